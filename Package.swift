@@ -85,14 +85,14 @@ let package = Package(
     library("Identifiers", ["Base"]),
     library("SQLite", ["CQuartetSQLite", "Base"]),
     // who belongs to a cluster; pure
-    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"]),
+    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"], cold),
     // made-up encounters for load and tests; pure
     library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
     // formats
     library("FHIR", ["Base", "JSON", "Identifiers"], beside),
     library("Wire", ["Base", "Raft", "Model"]),
     // drive
-    library("Replica", ["Base", "Raft", "Model", "Wire"]),
+    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration"]),
     library("ClientCore", ["Base", "Model", "Wire"]),
     // adapters
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
@@ -112,13 +112,13 @@ let package = Package(
       "Node",
       [
         "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
-        "QuartetClient", "Gateway", "CQuartetLinux",
+        "QuartetClient", "Gateway", "CQuartetLinux", "Administration",
       ]),
     library(
       "Simulator",
       [
         "Base", "Raft", "Model", "Wire", "Replica", "Storage", "Rig", "SQLite", "ClientCore", "Encounters", "Identifiers",
-        "JSON",
+        "JSON", "Topology", "Administration",
       ], unchecked),
     library(
       "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),
@@ -128,7 +128,7 @@ let package = Package(
       "QuartetCLI",
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
-        "Encounters", "Import",
+        "Encounters", "Import", "Raft", "Administration",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     // the simulator, which 'quartet simulate' hands over to, and nodes whose disks fail
@@ -165,7 +165,7 @@ let package = Package(
       "IdentifiersTests", ["Identifiers", "Base", "TestSupport"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
     tests("SyntheticTests", ["Synthetic", "FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
     tests("SQLiteTests", ["SQLite", "CQuartetSQLite", "Rig", "Storage", "Base", "TestSupport"]),
-    tests("ReplicaTests", ["Replica", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
+    tests("ReplicaTests", ["Replica", "Administration", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
     tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
     tests("QuartetClientTests", ["QuartetClient", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
     tests(

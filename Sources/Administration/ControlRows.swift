@@ -1,13 +1,19 @@
 public import QuartetBase
+import QuartetJSON
 public import QuartetModel
-import QuartetTopology
+public import QuartetTopology
 
-/// The rows of membership as one read found them, and the transactions that change them.
+/// The rows that steer the cluster as one read found them, and the transactions that change them.
 public struct ControlRows: Hashable, Sendable {
   public private(set) var nodes: [NodeID: NodeRow] = [:]
   /// By keyspace.
   public private(set) var groups: [String: GroupRow] = [:]
   public private(set) var nextReplica: NextReplicaRow?
+  /// What every change of members must keep.
+  public private(set) var goals: [SurvivalGoal] = []
+  /// The cluster's feature level; nil while it is that of genesis.
+  public private(set) var level: UInt16?
+  public private(set) var revoked: [Digest: RevokedRow] = [:]
   /// When each of the rows above was last written.
   private var revisions: [ControlKey: Revision] = [:]
 
@@ -23,7 +29,13 @@ public struct ControlRows: Hashable, Sendable {
     case node(NodeRow)
     case group(keyspace: String, GroupRow)
     case nextReplica(NextReplicaRow)
+    case goals([SurvivalGoal])
+    case level(UInt16)
+    case revoked(Digest, RevokedRow)
   }
+
+  /// No rows: the cluster is as it was founded.
+  public init() {}
 
   /// Reads what one query of ``ControlKey/range`` gave, with values. Rows of other kinds are passed over.
   public init(_ items: [KeyValue]) throws(Unreadable) {
@@ -35,6 +47,14 @@ public struct ControlRows: Hashable, Sendable {
         case .node(let node): nodes[node] = try NodeRow(node, from: bytes)
         case .group(let keyspace): groups[keyspace] = try GroupRow(from: bytes)
         case .nextReplica: nextReplica = try NextReplicaRow(from: bytes)
+        case .goals:
+          var reader = try RowReader(bytes)
+          goals = try reader.texts("survives", "goals such as supplier+node") { SurvivalGoal(word: $0) }
+        case .level:
+          var reader = try RowReader(bytes)
+          level = try reader.value("level").uint64.flatMap { UInt16(exactly: $0) }
+          guard (level ?? 0) > 0 else { throw .invalid("level", expected: "a number from 1 to \(UInt16.max)") }
+        case .revoked(let hash): revoked[hash] = RevokedRow(from: bytes)
         }
       } catch { throw Unreadable(key: key, error: error) }
       revisions[key] = item.modRevision
@@ -43,7 +63,7 @@ public struct ControlRows: Hashable, Sendable {
 
   /// Writes all of `changes`, or nothing when somebody else changed the membership since the read.
   ///
-  /// Compared are the rows written, those of all groups, and `c/next`: a plan looks at who belongs to each group. A node's
+  /// Compared are the rows written, those of all groups, `c/next`, goals and level: a plan looks at them. A node's
   /// address may change meanwhile. An absent row must still be absent. Of two changes of one row the last counts.
   public func transaction(_ changes: [Change]) -> Transaction {
     var puts: [ControlKey: [UInt8]] = [:]
@@ -52,9 +72,12 @@ public struct ControlRows: Hashable, Sendable {
       case .node(let row): puts[.node(row.node.id)] = row.bytes
       case .group(let keyspace, let row): puts[.group(keyspace: keyspace)] = row.bytes
       case .nextReplica(let row): puts[.nextReplica] = row.bytes
+      case .goals(let goals): puts[.goals] = row(["survives": .array(goals.map { .string($0.word) })], []).serialized()
+      case .level(let level): puts[.level] = row(["level": .integer(level)], []).serialized()
+      case .revoked(let hash, let row): puts[.revoked(hash)] = row.bytes
       }
     }
-    let read = Set(puts.keys).union(groups.keys.map { .group(keyspace: $0) }).union([.nextReplica])
+    let read = Set(puts.keys).union(groups.keys.map { .group(keyspace: $0) }).union([.nextReplica, .goals, .level])
     return Transaction(
       compares: read.sorted { $0.key < $1.key }.map { key in
         Compare(key: key.key, relation: .equal, target: .modRevision(revisions[key] ?? .zero))

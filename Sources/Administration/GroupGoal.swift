@@ -9,7 +9,7 @@ public struct GroupGoal: Hashable, Sendable {
   /// Nodes that nobody may talk to: the group does without their votes at once.
   public let isolated: Set<NodeID>
   /// Losses that the group may become unable to bear.
-  public let acceptedLosses: Set<NamedLoss>
+  public internal(set) var acceptedLosses: Set<NamedLoss>
 
   /// Rows that contradict one another, or the group.
   public enum Fault: Error, Hashable, Sendable, CustomStringConvertible {

@@ -51,6 +51,11 @@ public struct NodeRow: Hashable, Sendable {
     try NodeRow(node ?? self.node, store, replaced + [self.store], .member, others)
   }
 
+  /// The same node and store with other addresses or labels.
+  public func with(node: NodeDescription) throws(RowError) -> NodeRow {
+    try NodeRow(node, store, replaced, state, others)
+  }
+
   public func with(state: State) throws(RowError) -> NodeRow { try NodeRow(node, store, replaced, state, others) }
 
   /// Reads the value of the row of the node `id`.

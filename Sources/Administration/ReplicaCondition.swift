@@ -19,5 +19,5 @@ public struct ReplicaCondition: Hashable, Sendable {
   public static let unknown = ReplicaCondition(isReachable: false, isHealthy: false, hasCaughtUp: false)
 
   var isAlive: Bool { isReachable && isHealthy }
-  var isReady: Bool { isAlive && hasCaughtUp }
+  public var isReady: Bool { isAlive && hasCaughtUp }
 }

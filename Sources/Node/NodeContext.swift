@@ -49,6 +49,8 @@ struct NodeContext {
         patience: configuration.raft.leaderPatience),
       nodes: nodes)
     settings.retainedBytes = configuration.log.retentionBytes
+    // What a busy leader has on its way to a learner in another nation.
+    settings.capacity.promotionLag = 4_096
     return Replicas(
       record, states: headers, damage: damage, configuration: settings, seed: seed ^ record.bootCount, at: now)
   }

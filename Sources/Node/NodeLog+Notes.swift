@@ -26,6 +26,9 @@ extension NodeLog {
     case .leaseRanOut, .fateTold: break
     case .allReplicasHandedOver: info("leads nothing any more")
     case .membershipRefused(let group, let refusal): warning("\(group): membership is not changed: \(refusal)")
+    case .membersProposed(let group, let next):
+      let members = next.members.map { "\($0.node) (\($0.role), replica \($0.replica))" }
+      info("\(group) changes its members to \(members.joined(separator: ", "))")
     case .readmitted(let group, let replica): info("\(group) is a member again, as replica \(replica)")
     case .putBack:
       warning(

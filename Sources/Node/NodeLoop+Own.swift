@@ -37,6 +37,8 @@ extension NodeLoop {
           + "\(hello.versions.lowerBound) to \(hello.versions.upperBound): upgrade the older of the two")
       return
     }
+    // Clients know a node by its name, and must go on to the one that has this name now.
+    guard !replicas.controlView.isReplaced else { return refuse(token, .notServing, ControlView.replacedText) }
     clients.speaks(version, on: token.connection)
     answer(token, .hello(version: version))
   }
@@ -97,6 +99,7 @@ extension NodeLoop {
     let groups = founding.record.groups.map(\.group)
     context.stateQueue.put(.begin(founding.worker, groups))
     peers.dropAll(reactor)
+    follow(replicas.controlView)
     // Whoever was greeted by a node of no cluster may know another one, in which somebody at this address led; and its sessions go
     // by numbers that this one will give as well.
     for connection in clients.all(but: waitingForGenesis.map(\.connection)) { reactor.close(connection, afterFlush: true) }
@@ -112,6 +115,9 @@ extension NodeLoop {
     let details = replicas.groupDetails(at: now)
     var peers = replicas.peerStatus(at: now)
     for place in peers.indices { peers[place].roundTrip = roundTrips.to(peers[place].node, at: now) }
+    var detail = NodeStatus.Detail(warnings: warnings(groups, details), groups: details)
+    detail.controlRevision = replicas.controlRevision
+    detail.members = replicas.recordedNodes
     return NodeStatus(
       node: node.id.name, nation: node.nation.description, supplier: node.supplier.description,
       version: Versions.program, store: record.store, cluster: record.genesis?.cluster ?? .zero,
@@ -120,7 +126,7 @@ extension NodeLoop {
       isLowOnSpace: replicas.isLowOnSpace, fsyncAge: context.gauge.age(at: now),
       fsyncWorst: context.gauge.worst(at: now), sqliteVersion: context.sqliteVersion,
       hasWALResetFix: context.hasWALResetFix, notServing: replicas.reasonNotToServe(at: now), peers: peers, groups: groups,
-      detail: NodeStatus.Detail(warnings: warnings(groups, details), groups: details))
+      detail: detail)
   }
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
@@ -131,6 +137,6 @@ extension NodeLoop {
     for (group, detail) in zip(groups, details) {
       if let warning = NodeWarnings.memory(of: group.keyspace, remembered: detail.remembered) { warnings.append(warning) }
     }
-    return warnings + replicas.setAside.map(NodeWarnings.setAside)
+    return warnings + replicas.controlWarnings + replicas.setAside.map(NodeWarnings.setAside)
   }
 }

@@ -67,6 +67,7 @@ final class NodeLoop: ReactorHandler {
     self.peers = peers
     lastTurn = Clock.now()
     lastDisk = lastTurn
+    follow(replicas.controlView)
   }
 
   // MARK: Connections
@@ -95,6 +96,7 @@ final class NodeLoop: ReactorHandler {
     guard let callee = peers.connected(connection, at: reactor.now) else { return }
     scratch.removeAll()
     scratch.raw(ConnectionPreamble(role: .peer).encoded)
+    if let admission = replicas.admission(for: callee) { QuartetWire.Frame.append(admission, to: &scratch) }
     QuartetWire.Frame.append(PeerFrame.hello(replicas.hello(to: callee)), to: &scratch)
     reactor.send(connection, scratch.bytes)
   }
@@ -236,6 +238,7 @@ final class NodeLoop: ReactorHandler {
         guard let greeted = peers.welcomed(link) else { continue }
         let clock = PeerClock(reading, greeted: greeted)
         replicas.handle(.welcomed(link, hello, clock), at: now, into: &effects)
+        if let address = peers.address(of: hello.node) { replicas.handle(.reached(link, at: address), at: now, into: &effects) }
       case .refused(let refusal):
         if let node = peers.refused(link, at: now) {
           replicas.handle(.refused(node: node, refusal), at: now, into: &effects)
@@ -243,7 +246,8 @@ final class NodeLoop: ReactorHandler {
       case .messages(let messages), .promises(_, let messages):
         roundTrips.received(messages, at: now)
         replicas.handle(.received(link, frame), at: now, into: &effects)
-      case .snapshot, .digests, .space, .timedSpace: replicas.handle(.received(link, frame), at: now, into: &effects)
+      case .admission(let genesis, let control): replicas.handle(.admitted(genesis, control), at: now, into: &effects)
+      case .snapshot, .digests, .space, .timedSpace, .links: replicas.handle(.received(link, frame), at: now, into: &effects)
       }
     }
     inbox.removeAll(keepingCapacity: true)
@@ -314,6 +318,8 @@ final class NodeLoop: ReactorHandler {
         // Before all queries: a follower that lags, or this replica, can do nothing without these entries.
         context.readers.queue.put(.load(group, load), isUrgent: true)
       case .reply(let token, let reply): self.reply(token, reply)
+      case .control(let view): follow(view)
+      case .join(let genesis, let control): join(genesis, control)
       case .note(let note): context.log.note(note)
       }
     }

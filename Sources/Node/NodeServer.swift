@@ -135,13 +135,13 @@ public final class NodeServer: Sendable {
       let gateway = try startGateway()
       if let warning = NodeWarnings.plaintext(gateway.address) { context.log.warning(warning) }
       context.configuration.node.httpAddress = gateway.address.description
-      let peers = try context.configuration.peers.map { (node: $0.id, address: try Address(parsing: $0.peerAddress)) }
+      for peer in context.configuration.peers { _ = try Address(parsing: peer.peerAddress) }
       for (group, file, store) in states {
         if let damage = store.damage { context.log.error("\(group) starts out of service, \(file): \(damage)") }
       }
       let replicas = context.makeReplicas(record, states.map(\.store), at: Clock.now())
       let loop = NodeLoop(
-        reactor, mailbox, context, record, replicas, PeerLinks(listener: peerListener, peers: peers))
+        reactor, mailbox, context, record, replicas, PeerLinks(listener: peerListener))
       let workers = try startWorkers()
       let ending = Ending()
       let handed = Handover(value: loop)

@@ -105,7 +105,7 @@ struct LogThread {
       for group in genesis.groups {
         try stores.createState(group.group, file: GroupRecord.foundingFile(group), genesis: genesis)
       }
-      try stores.log.perform([.genesis(genesis)])
+      try stores.log.perform([.genesis(genesis)] + (record.control.rows.isEmpty ? [] : [.control(record.control)]))
       var founded = record
       founded.genesis = genesis
       founded.groups = genesis.groups.map { GroupRecord(founding: $0, of: genesis) }

@@ -6,7 +6,8 @@ import QuartetReplica
 struct PeerLinks {
   struct Peer {
     let node: NodeID
-    let address: Address
+    /// The first is dialled. When its link ends it becomes the last.
+    var addresses: [(text: String, address: Address)]
     var state = State.idle(until: .zero)
     var backoff = PeerLinks.backoffMin
     /// When this node greeted it last.
@@ -42,9 +43,22 @@ struct PeerLinks {
   static let backoffMin = Interval.milliseconds(50)
   static let backoffMax = Interval.milliseconds(1_000)
 
-  init(listener: ListenerID, peers: [(node: NodeID, address: Address)]) {
+  init(listener: ListenerID) {
     self.listener = listener
-    self.peers = peers.map { Peer(node: $0.node, address: $0.address) }
+    peers = []
+  }
+
+  /// Dials these from now on, and ends the links that it made to others.
+  mutating func follow(_ wanted: [(node: NodeID, addresses: [(text: String, address: Address)])], _ reactor: Reactor) {
+    let before = peers
+    peers = wanted.filter { !$0.addresses.isEmpty }.map { node, addresses in
+      guard var peer = before.first(where: { $0.node == node }),
+        let place = addresses.firstIndex(where: { $0.text == peer.addresses[0].text })
+      else { return Peer(node: node, addresses: addresses) }
+      peer.addresses = Array(addresses[place...] + addresses[..<place])
+      return peer
+    }
+    for connection in before.compactMap(\.connection) where slot(connection) == nil { reactor.close(connection) }
   }
 
   func owns(_ connection: ConnectionID) -> Bool { links[connection] != nil }
@@ -76,7 +90,7 @@ struct PeerLinks {
   mutating func dial(_ reactor: Reactor, options: ConnectionOptions, at now: Moment) {
     for slot in peers.indices {
       guard case .idle(let until) = peers[slot].state, until <= now else { continue }
-      let connection = reactor.connect(to: peers[slot].address, options: options)
+      let connection = reactor.connect(to: peers[slot].addresses[0].address, options: options)
       name(connection)
       peers[slot].state = .dialling(connection)
     }
@@ -99,6 +113,9 @@ struct PeerLinks {
     return peers[slot].greeted
   }
 
+  /// The address at which a peer is dialled now.
+  func address(of node: NodeID) -> String? { peers.first { $0.node == node }?.addresses[0].text }
+
   /// A refusal is an administrator's matter: no hurry to ask again.
   mutating func refused(_ link: LinkID, at now: Moment) -> NodeID? {
     guard let connection = connections[link], let slot = slot(connection) else { return nil }
@@ -115,6 +132,7 @@ struct PeerLinks {
     if let link = links.removeValue(forKey: connection) { connections[link] = nil }
     inbound[connection] = nil
     guard let slot = slot(connection) else { return nil }
+    peers[slot].addresses.append(peers[slot].addresses.removeFirst())
     peers[slot].state = .idle(until: now + peers[slot].backoff)
     peers[slot].backoff = min(peers[slot].backoff * 2, Self.backoffMax)
     return peers[slot].node

@@ -83,7 +83,8 @@ public struct Progress: Hashable, Sendable {
 
   /// What counts towards commitment.
   var countedMatch: LogIndex { isLost ? .zero : match }
-  var contact: Moment { lastContact ?? since }
+  /// When it was last heard, or else entered the table.
+  public var contact: Moment { lastContact ?? since }
   func canPipeline(within capacity: Capacity) -> Bool {
     inFlight.count < capacity.appendsInFlight && bytesInFlight < capacity.appendBytesInFlight
   }

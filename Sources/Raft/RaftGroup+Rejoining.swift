@@ -72,6 +72,12 @@ extension RaftGroup {
     for voter in inquiry.voters where voter != replica { effects.sends.append(message(to: voter, .question)) }
   }
 
+  /// Asks a leader that no known configuration names. Its answer tells who votes now: the known voters may all be gone.
+  mutating func askStranger(_ leader: ReplicaID, into effects: inout Effects) {
+    guard let inquiry = rejoining.inquiry, !inquiry.voters.contains(leader) else { return }
+    effects.sends.append(message(to: leader, .question))
+  }
+
   /// When it asks again because nobody leads whose log would free it.
   private var askingAgain: Moment { max(lastContactWithLeader ?? .zero, rejoining.ended) + timing.patience }
 

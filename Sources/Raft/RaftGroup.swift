@@ -8,7 +8,8 @@ public import QuartetBase
 public struct RaftGroup: Sendable {
   let group: GroupID
   let epoch: UInt32
-  let featureLevel: UInt16
+  /// The cluster's feature level, which a leader stamps on its entries.
+  public var featureLevel: UInt16
   /// Another id when the replica was removed and is admitted again; see ``Event/readmitted(as:)``.
   public internal(set) var replica: ReplicaID
   let timing: Timing

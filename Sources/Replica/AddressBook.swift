@@ -3,7 +3,7 @@ import QuartetRaft
 
 /// Where the replicas of one group stand.
 struct AddressBook {
-  private typealias Place = (replica: ReplicaID, node: NodeID)
+  typealias Place = (replica: ReplicaID, node: NodeID, store: Identifier)
 
   private static let strangersMax = 16
 
@@ -15,28 +15,33 @@ struct AddressBook {
 
   /// Takes over the members of the newest configuration.
   mutating func renew(_ configuration: Configuration) {
-    members = configuration.members.map { ($0.replica, $0.node) }
+    members = configuration.members.map { ($0.replica, $0.node, $0.store) }
   }
 
   /// Where a replica stands, by the newest configuration.
   func node(of replica: ReplicaID) -> NodeID? { members.first { $0.replica == replica }?.node }
 
   /// Where messages to a replica go: also to those that the newest configuration does not name.
-  func address(of replica: ReplicaID) -> NodeID? {
-    node(of: replica) ?? strangers.first { $0.replica == replica }?.node
+  func place(of replica: ReplicaID) -> Place? {
+    members.first { $0.replica == replica } ?? strangers.first { $0.replica == replica }
+  }
+
+  /// Whether the newest configuration has the replica on another store.
+  func contradicts(_ replica: ReplicaID, on store: Identifier) -> Bool {
+    members.contains { $0.replica == replica && $0.store != store }
   }
 
   /// Members of a configuration that has not come here.
   mutating func learn(_ configuration: Configuration) {
-    for member in configuration.members { heard(member.replica, from: member.node) }
+    for member in configuration.members { heard(member.replica, from: member.node, member.store) }
   }
 
   /// A replica has spoken from `node`.
-  mutating func heard(_ replica: ReplicaID, from node: NodeID) {
+  mutating func heard(_ replica: ReplicaID, from node: NodeID, _ store: Identifier) {
     if members.contains(where: { $0.replica == replica }) { return }
-    if let first = strangers.first, first.replica == replica, first.node == node { return }
+    if let first = strangers.first, first.replica == replica, first.store == store { return }
     strangers.removeAll { $0.replica == replica }
-    strangers.insert((replica, node), at: 0)
+    strangers.insert((replica, node, store), at: 0)
     if strangers.count > Self.strangersMax { strangers.removeLast() }
   }
 }

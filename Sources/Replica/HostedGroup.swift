@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 import QuartetModel
 import QuartetRaft
@@ -66,6 +67,11 @@ struct HostedGroup {
   var sick = SickList()
   var doubt: Doubt?
   var scrub = Scrub()
+  /// Who the control rows want as members; nil while they say nothing of this group.
+  var goal: GroupGoal?
+  var drive = MembershipDrive()
+  /// Why a replica that has yet to join, or has left, serves no callers.
+  var absence: String?
 
   /// Replicas differ, and nobody knows yet whose state is right.
   struct Doubt: Sendable {
@@ -92,12 +98,12 @@ struct HostedGroup {
 
   /// - Parameter damage: why the state file could not be opened; nil when it could.
   init(
-    _ record: GroupRecord, header: StateHeader, damage: StorageError? = nil, genesis: Genesis, node: NodeID,
+    _ record: GroupRecord, header: StateHeader, damage: StorageError? = nil, genesis: Genesis, replica: ReplicaID,
     bootCount: UInt64, seed: UInt64, timing: Timing, capacity: Capacity, at now: Moment
   ) {
     group = record.group
     keyspace = genesis.groups.first { $0.group == record.group }?.keyspace ?? ""
-    replica = record.replica(on: node)
+    self.replica = replica
     self.header = header
     stateFile = record.stateFile
     weight = LogWeight(first: record.snapshot.mark.index + 1, last: record.last.index, bytes: record.logBytes)
@@ -162,12 +168,12 @@ struct HostedGroup {
 }
 
 extension GroupRecord {
-  /// What the newest configuration in the log that has a replica on `node` calls it; 0: none has. A removal that is not
+  /// What the newest configuration in the log that has a replica on `store` calls it; nil: none has. A removal that is not
   /// committed may yet be replaced, and then its vote is wanted under that name.
-  fileprivate func replica(on node: NodeID) -> ReplicaID {
+  func replica(on node: NodeID, _ store: Identifier) -> ReplicaID? {
     let tail = tail.filter { $0.kind == .configuration }.compactMap { try? Configuration(bytes: $0.payload) }
     let all = [snapshot.configuration] + configurations.map(\.configuration) + tail
-    return all.reversed().lazy.compactMap { $0.member(on: node)?.replica }.first ?? ReplicaID(0)
+    return all.reversed().lazy.compactMap { $0.member(on: node) }.first { $0.store == store }?.replica
   }
 }
 

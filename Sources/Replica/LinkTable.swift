@@ -50,6 +50,19 @@ struct LinkTable: Sendable {
     for position in links.indices where links[position].link == link { return links[position].node }
     return nil
   }
+  func store(of link: LinkID) -> Identifier? {
+    for position in links.indices where links[position].link == link { return links[position].hello.store }
+    return nil
+  }
+  /// Whether the links with `node` end at another store than this: one of the two has replaced the other.
+  func leadElsewhere(_ node: NodeID, than store: Identifier) -> Bool {
+    for position in links.indices where links[position].hello.store == store { return false }
+    return links.contains { $0.node == node }
+  }
+  /// The stores with which there are links both ways, ascending.
+  var mutual: [Identifier] {
+    Set(links.filter(\.isOutbound).map(\.hello.store)).intersection(links.filter { !$0.isOutbound }.map(\.hello.store)).sorted()
+  }
   func outbound(to node: NodeID) -> Link? { links.last { $0.isOutbound && $0.node == node } }
   /// The protocol version that this node and a peer have in common; 1 when the peer has not told.
   func version(of node: NodeID) -> UInt16 {

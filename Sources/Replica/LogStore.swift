@@ -21,6 +21,8 @@ public enum LogOperation: Hashable, Sendable {
   indirect case genesis(Genesis)
   /// What is known of peers' stores. Never worth an fsync of its own.
   case peers([PeerRecord])
+  /// The newest control rows that the node knows.
+  indirect case control(ControlCopy)
 }
 
 /// One group's part of a write.
@@ -46,6 +48,7 @@ public struct NodeRecord: Sendable {
   public var groups: [GroupRecord]
   /// Why this store may not vote until caught up; empty when it may.
   public var damage: String
+  public var control = ControlCopy()
   public init(
     store: Identifier, bootCount: UInt64, nonce: Identifier, genesis: Genesis?, peers: [PeerRecord],
     groups: [GroupRecord], damage: String

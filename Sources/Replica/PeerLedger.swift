@@ -20,7 +20,8 @@ struct PeerLedger {
   }
 
   /// What `hello` is refused for; nil when it may join. Judges only: ``accept(_:)`` remembers.
-  func judge(_ hello: PeerHello, genesis: Genesis?, member: Member?, own: NodeID) -> PeerRefusal? {
+  /// - Parameter bound: the store that may speak under the peer's name.
+  func judge(_ hello: PeerHello, genesis: Genesis?, bound: Identifier?, own: NodeID) -> PeerRefusal? {
     guard let genesis else { return .noGenesis }
     if hello.versions.upperBound < Versions.protocolRange.lowerBound
       || hello.versions.lowerBound > Versions.protocolRange.upperBound
@@ -28,8 +29,8 @@ struct PeerLedger {
       return .version(Versions.protocolRange)
     }
     guard hello.callee == own else { return .wrongCallee(own) }
-    guard let member else { return .notAMember }
-    guard member.store == hello.store else { return .otherStore(bound: member.store) }
+    guard let bound else { return .notAMember }
+    guard bound == hello.store else { return .otherStore(bound: bound) }
     guard hello.cluster == genesis.cluster else { return .otherCluster(genesis.cluster) }
     guard hello.epoch == genesis.epoch else { return .otherEpoch(genesis.epoch) }
     guard let record = records.first(where: { $0.store == hello.store }) else { return nil }

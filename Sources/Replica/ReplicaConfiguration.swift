@@ -41,6 +41,8 @@ public struct ReplicaConfiguration: Sendable {
   public var digestInterval = Limits.digestInterval
   /// One of so many nanoseconds that the clocks of two machines may differ by.
   public var clockDrift: Int64 = 20_000
+  /// The highest feature level that this node can apply.
+  public var featureLevel = Versions.featureLevel
   /// Addresses that clients are told; from the node's configuration, which an administrator may change.
   public var nodes: [ClusterMap.Node]
 

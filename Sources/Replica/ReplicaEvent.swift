@@ -28,6 +28,10 @@ public enum ReplicaEvent: Sendable {
   case welcomed(LinkID, PeerHello, PeerClock? = nil)
   /// A peer that this node dialled refused it.
   case refused(node: NodeID, PeerRefusal)
+  /// A peer sent ``QuartetWire/PeerFrame/admission(_:_:)``, perhaps before its hello.
+  indirect case admitted(Genesis, ControlCopy)
+  /// The link that was welcomed goes to this one of the peer's addresses.
+  case reached(LinkID, at: String)
   case linkClosed(LinkID)
   /// A frame on a link that was greeted or welcomed.
   case received(LinkID, PeerFrame)
@@ -151,6 +155,10 @@ public enum ReplicaEffect: Sendable {
   case read(ReadJob)
   case load(GroupID, LogLoad)
   case reply(ClientToken, ClientReply)
+  /// The peers to dial, or the certificates to refuse, have changed.
+  indirect case control(ControlView)
+  /// This blank node is to become a member: store both, then make its replicas anew.
+  indirect case join(Genesis, ControlCopy)
   /// Something worth a line in the node's log; never a key or a value.
   case note(ReplicaNote)
 }
@@ -176,6 +184,8 @@ public enum ReplicaNote: Hashable, Sendable {
   /// A replica that leads no more told what became of a write that it had accepted.
   case fateTold(GroupID, wasApplied: Bool)
   case membershipRefused(GroupID, Refusal)
+  /// This leader takes a step towards the members that the control rows want.
+  case membersProposed(GroupID, Configuration)
   /// The replica goes by a later id: it was removed, and is a member again.
   case readmitted(GroupID, ReplicaID)
   /// This process was put back to an earlier moment, with its memory: it does as if it had started.

@@ -36,7 +36,7 @@ extension Replicas {
     // Those of which there is no replica here too: what no map names, clients take for what does not exist.
     let others = (genesis?.groups ?? []).filter { group in !hosted.contains { $0.group == group.group } }
       .map { ClusterMap.Keyspace(name: $0.keyspace, group: $0.group, leader: "", term: 0) }
-    return ClusterMap(cluster: genesis?.cluster ?? .zero, nodes: configuration.nodes, keyspaces: hosted + others)
+    return ClusterMap(cluster: genesis?.cluster ?? .zero, nodes: knownNodes, keyspaces: hosted + others)
   }
 
   /// Whether this node can serve linearizable reads and writes of every keyspace: it is in service, and has applied
@@ -73,6 +73,7 @@ extension Replicas {
       return refusals.isEmpty ? "belongs to no cluster yet" : refusals
     }
     if isForsworn { return disownedText }
+    if let absence = groups.first?.absence, groups.allSatisfy({ $0.absence == absence }) { return absence }
     let awaited = awaitedText(at: now)
     let reasons = groups.indices.compactMap { slot in
       whyNotServing(slot).map { "\(groups[slot].keyspace): \($0)\(cureText(slot))" }
@@ -85,7 +86,7 @@ extension Replicas {
     if !awaited.isEmpty { return "has started and \(awaited)" }
     if disk.isFull { return "no disk space left" }
     if !disowning.isEmpty { return disownedText }
-    let others = configuration.nodes.filter { $0.name != configuration.node.name }
+    let others = knownNodes.filter { $0.name != configuration.node.name }
     let refusing = others.filter { peer in
       NodeID(peer.name).map { links.outbound(to: $0) == nil && !links.refusal(of: $0).isEmpty } ?? false
     }

@@ -6,15 +6,16 @@ extension Replicas {
   /// What this node says of itself to `callee`.
   public func hello(to callee: NodeID) -> PeerHello {
     PeerHello(
-      versions: Versions.protocolRange, featureLevel: Versions.featureLevel, cluster: genesis?.cluster ?? .zero,
+      versions: Versions.protocolRange, featureLevel: configuration.featureLevel, cluster: genesis?.cluster ?? .zero,
       epoch: genesis?.epoch ?? 0, node: configuration.node, store: store, bootCount: bootCount, nonce: nonce,
       electionMin: configuration.timing.electionMin, callee: callee, logs: groups.map(\.logEnd))
   }
 
   mutating func greeted(_ link: LinkID, _ hello: PeerHello, at now: Moment, into effects: inout [ReplicaEffect]) {
-    if let refusal = judge(hello) {
+    if let refusal = judge(hello, at: now) {
       links.refuse(hello.node, FailedHandshake(refusal: refusal), at: now)
       effects.append(.note(.peerRefused(hello.node, refusal)))
+      if let rows = farewell(to: hello) { effects.append(.answer(link, rows)) }
       effects.append(.answer(link, .refused(refusal)))
       effects.append(.closeLink(link))
       return
@@ -38,7 +39,7 @@ extension Replicas {
     case .doubtful where !wasInDoubt: return closeAllLinks(into: &effects)
     case .doubtful, .sound, nil: break
     }
-    if let refusal = judge(hello) {
+    if let refusal = judge(hello, at: now) {
       links.refuse(hello.node, FailedHandshake(refusal: refusal), at: now)
       effects.append(.note(.peerRefused(hello.node, refusal)))
       effects.append(.closeLink(link))
@@ -54,6 +55,7 @@ extension Replicas {
     let why = FailedHandshake(refusedBy: node, refusal: refusal)
     links.refuse(node, why, at: now)
     effects.append(.note(.refusedBy(node, refusal)))
+    if isOutdated(refusal, of: node) { return }
     // Only leaders know what a store acknowledged, so one peer's word is enough: the others would count the votes of a
     // replica that has forgotten entries, and could elect a leader without them.
     guard refusal.disownsStore else { return }
@@ -134,9 +136,9 @@ extension Replicas {
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
   }
 
-  private mutating func judge(_ hello: PeerHello) -> PeerRefusal? {
+  private mutating func judge(_ hello: PeerHello, at now: Moment) -> PeerRefusal? {
     for slot in groups.indices { noteAcknowledgements(slot) }
-    let refusal = ledger.judge(hello, genesis: genesis, member: member(hello.node), own: configuration.node)
+    let refusal = ledger.judge(hello, genesis: genesis, bound: boundStore(of: hello.node, at: now), own: configuration.node)
     switch refusal {
     // What matters to the other side is whether somebody else goes by its name now.
     case .olderBoot, .doubled:
@@ -161,7 +163,7 @@ extension Replicas {
   }
 
   /// The member that a node's name stands for, in any group.
-  private func member(_ node: NodeID) -> Member? {
+  func member(_ node: NodeID) -> Member? {
     for group in groups {
       if let member = group.raft.possibleMember(on: node) { return member }
     }
@@ -180,6 +182,7 @@ extension Replicas {
     // Before the first of its acknowledgements comes over this link.
     if let least = links.electionMin { for slot in groups.indices { groups[slot].raft.learnProtection(least) } }
     space.toldAt = nil
+    control.toldAt = nil
   }
 
   /// A store's process has started again: what it promised before counts no more, nor does it wait for what was promised to it.
@@ -209,21 +212,23 @@ extension Replicas {
   }
 
   mutating func received(_ link: LinkID, _ frame: PeerFrame, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard !isForsworn, let peer = links.node(of: link) else { return }
+    guard !isForsworn, let peer = links.node(of: link), let store = links.store(of: link) else { return }
     switch frame {
     case .hello, .welcome, .timedWelcome, .refused:
       effects.append(.closeLink(link))
     case .messages(let messages):
-      for message in messages { deliver(message, from: peer, at: now, into: &effects) }
+      for message in messages { deliver(message, from: peer, store, at: now, into: &effects) }
     case .promises(let starts, let messages):
       learn(starts, at: now, into: &effects)
       // It may have been told that its link is one of an earlier start.
       guard links.node(of: link) != nil else { return }
-      for message in messages { deliver(message, from: peer, at: now, into: &effects) }
+      for message in messages { deliver(message, from: peer, store, at: now, into: &effects) }
     case .snapshot(let frame):
       snapshotFrame(frame, from: peer, at: now, into: &effects)
     case .digests(let reports):
-      for report in reports { compare(report, from: peer, at: now, into: &effects) }
+      for report in reports { compare(report, from: peer, store, at: now, into: &effects) }
+    case .admission(let genesis, let copy): admitted(genesis, copy, at: now, into: &effects)
+    case .links(let stores): control.linked[store] = (stores, now)
     case .space(let report): space.heard(report, from: peer)
     case .timedSpace(let report, let reading):
       space.heard(report, from: peer)
@@ -232,7 +237,7 @@ extension Replicas {
   }
 
   private mutating func deliver(
-    _ message: GroupMessage, from peer: NodeID, at now: Moment, into effects: inout [ReplicaEffect]
+    _ message: GroupMessage, from peer: NodeID, _ store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = slot(message.group) else { return }
     if message.message.to != groups[slot].replica {
@@ -241,10 +246,10 @@ extension Replicas {
       effects.append(.note(.readmitted(message.group, message.message.to)))
       step(slot, .readmitted(as: message.message.to), at: now, into: &effects)
     }
-    // A replica may speak only for the node that it stands on; one that this node does not know yet (it was added, and
+    // A replica may speak only from the store that it stands on; one that this node does not know yet (it was added, and
     // the configuration has not come here) is believed for its link's sake.
-    if let node = groups[slot].addresses.node(of: message.message.from), node != peer { return }
-    groups[slot].addresses.heard(message.message.from, from: peer)
+    if groups[slot].addresses.contradicts(message.message.from, on: store) { return }
+    groups[slot].addresses.heard(message.message.from, from: peer, store)
     if groups[slot].isInstalling || isDeaf(slot, to: message.message), case .append = message.message.body { return }
     if case .standing(let standing) = message.message.body {
       for placed in standing.configurations { groups[slot].addresses.learn(placed.configuration) }
@@ -283,7 +288,8 @@ extension Replicas {
   /// is not of an earlier term is enough; ids only rise, so an old message cannot take it back.
   private func readmits(_ slot: Int, _ message: Message, from peer: NodeID) -> Bool {
     guard message.to > groups[slot].replica, message.term >= groups[slot].raft.term else { return false }
-    if let place = groups[slot].addresses.node(of: message.to), place != configuration.node { return false }
+    // Control rows give a store one id. Another one means the store that it replaced, or that replaces it.
+    if groups[slot].goal != nil || groups[slot].addresses.contradicts(message.to, on: store) { return false }
     if let place = groups[slot].addresses.node(of: message.from), place != peer { return false }
     switch message.body {
     case .append, .heartbeat: return true
@@ -301,9 +307,11 @@ extension Replicas {
   }
 
   private mutating func compare(
-    _ report: DigestReport, from peer: NodeID, at now: Moment, into effects: inout [ReplicaEffect]
+    _ report: DigestReport, from peer: NodeID, _ store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    guard let slot = slot(report.group), let member = groups[slot].raft.configuration.member(on: peer) else { return }
+    guard let slot = slot(report.group), let member = groups[slot].raft.configuration.member(on: peer),
+      member.store == store
+    else { return }
     let isNews = groups[slot].digests.record(
       report.index, from: member.replica, chain: report.chainHead, set: report.setHash)
     judgeDigests(slot, at: now, into: &effects)

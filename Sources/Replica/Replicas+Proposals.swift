@@ -75,6 +75,11 @@ extension Replicas {
         return Failure(code: .unauthorised, outcome: .notApplied, message: "not allowed to write these keys")
       }
     }
+    if slot == control.slot {
+      if let refusal = control.refusal(of: command) { return refusal }
+      // Nodes that are low on space must be replaceable by larger ones.
+      if control.isControl(command), lackOfRoom(slot)?.isTotal == false { return nil }
+    }
     return refusalForSpace(slot, command)
   }
 

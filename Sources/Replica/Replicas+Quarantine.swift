@@ -48,6 +48,7 @@ extension Replicas {
       return "this replica is out of service: \(quarantine.reason)"
         + (obstacle.map { "; it also holds acknowledged entries that the leader's history lacks, and \($0)" } ?? "")
     }
+    if let absence = groups[slot].absence { return absence }
     if isForsworn { return "this node's store is not what it was, or runs twice: \(disownedText)" }
     if groups[slot].doubt?.isInForce ?? false {
       return "the replicas' states differ, and too few have told theirs to say which is right"

@@ -70,7 +70,7 @@ extension Replicas {
   }
 
   /// The moment as of which this replica's applied state was the newest; nil when nothing vouches for it.
-  private func basis(_ slot: Int, at now: Moment) -> Moment? {
+  func basis(_ slot: Int, at now: Moment) -> Moment? {
     if groups[slot].raft.role == .leader {
       guard groups[slot].applied >= groups[slot].raft.commit else { return nil }
       if groups[slot].raft.leaseValid(at: now) { return now }
@@ -138,6 +138,7 @@ extension Replicas {
   }
 
   mutating func readDone(_ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]) {
+    if done.id == control.reading?.job { return controlRead(done, at: now, into: &effects) }
     if let position = jobs.firstIndex(where: { $0.id == done.id }) {
       let job = jobs.remove(at: position)
       if let slot = slot(done.group) {

@@ -95,7 +95,7 @@ extension Replicas {
     _ slot: Int, to replica: ReplicaID, transfer: UInt64, _ body: SnapshotFrame.Body,
     into effects: inout [ReplicaEffect]
   ) {
-    guard !isForsworn, let node = node(slot, replica) else { return }
+    guard !isForsworn, let node = destination(slot, replica) else { return }
     let frame = SnapshotFrame(
       group: groups[slot].group, from: groups[slot].replica, to: replica, transfer: transfer, body: body)
     effects.append(.send(node, .snapshot(frame)))
@@ -145,7 +145,8 @@ extension Replicas {
   mutating func snapshotFrame(
     _ frame: SnapshotFrame, from peer: NodeID, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    guard let slot = slot(frame.group), frame.to == groups[slot].replica, node(slot, frame.from) == peer else { return }
+    guard let slot = slot(frame.group), frame.to == groups[slot].replica, destination(slot, frame.from) == peer
+    else { return }
     groups[slot].sick.refresh(frame.from, at: now)
     switch frame.body {
     case .offer(let description): offered(slot, frame, description, at: now, into: &effects)

@@ -33,7 +33,8 @@ extension Replicas {
   public func groupDetails(at now: Moment) -> [NodeStatus.GroupDetail] {
     groups.indices.map { slot in
       NodeStatus.GroupDetail(
-        group: groups[slot].group, writeRefusal: writeRefusal(slot, at: now), remembered: groups[slot].header.remembered)
+        group: groups[slot].group, writeRefusal: writeRefusal(slot, at: now), remembered: groups[slot].header.remembered,
+        change: changeText(slot, at: now))
     }
   }
 
@@ -53,7 +54,7 @@ extension Replicas {
 
   /// The links to the other nodes.
   public func peerStatus(at now: Moment) -> [NodeStatus.Peer] {
-    configuration.nodes.compactMap { peer in
+    knownNodes.compactMap { peer in
       guard peer.name != configuration.node.name, let node = NodeID(peer.name) else { return nil }
       return NodeStatus.Peer(
         node: peer.name, isConnected: links.outbound(to: node) != nil, refusal: refusalText(node), roundTrip: .zero)

@@ -23,6 +23,7 @@ public struct Replicas: Sendable {
   /// What is known of peers changes with every acknowledgement; it is written a few times a second at most.
   var isLedgerDue = false
   var links = LinkTable()
+  var control: ControlState
   var peerClocks = PeerClocks()
   var clock = ClusterClock()
   /// When leadership was last given up because of this node's clock.
@@ -86,6 +87,7 @@ public struct Replicas: Sendable {
     var random = SplitMix64(seed: seed)
     nextTransfer = random.next() >> 16
     groups = []
+    control = ControlState(record, at: now)
     lastHousekeeping = now
     lastFreshness = now
     if let genesis = record.genesis {
@@ -93,7 +95,9 @@ public struct Replicas: Sendable {
         groups.append(
           HostedGroup(
             group, header: states[position], damage: position < damage.count ? damage[position] : nil, genesis: genesis,
-            node: configuration.node, bootCount: record.bootCount, seed: random.next(), timing: configuration.timing,
+            replica: group.replica(on: configuration.node, store) ?? control.replica(of: store),
+            // Its first start may be that of a copy which was made before it joined, so the rule after a start holds.
+            bootCount: control.hasJoined ? max(2, record.bootCount) : record.bootCount, seed: random.next(), timing: configuration.timing,
             capacity: configuration.capacity, at: now))
         groups[position].raft.prefer(configuration.preferences.preference(of: groups[position].keyspace))
       }
@@ -101,6 +105,7 @@ public struct Replicas: Sendable {
     for slot in groups.indices { groups[slot].scrub.rest(configuration.scrubPause ?? .zero, at: now) }
     // What is to be written goes out with the first turn.
     var notes: [ReplicaEffect] = []
+    followControl(at: now, into: &notes)
     for slot in groups.indices where groups[slot].quarantine != nil { updateSuspension(slot, at: now, into: &notes) }
   }
 
@@ -135,6 +140,8 @@ public struct Replicas: Sendable {
     case .greeted(let link, let hello): greeted(link, hello, at: now, into: &effects)
     case .welcomed(let link, let hello, let clock): welcomed(link, hello, clock, at: now, into: &effects)
     case .refused(let node, let refusal): refused(by: node, refusal, at: now, into: &effects)
+    case .admitted(let genesis, let copy): admitted(genesis, copy, at: now, into: &effects)
+    case .reached(let link, let address): if let node = links.node(of: link) { control.reached[node] = address }
     case .linkClosed(let link): links.close(link)
     case .received(let link, let frame): received(link, frame, at: now, into: &effects)
     case .client(let token, let body): client(token, body, at: now, into: &effects)
@@ -239,12 +246,14 @@ public struct Replicas: Sendable {
     if case .becameRole(.leader, _) = note {
       groups[slot].sick.removeAll()
       groups[slot].pace = ProposalPace()
+      groups[slot].drive = MembershipDrive(elected: now)
     }
   }
 
   /// Puts a message where the end of the turn collects it. A replica talks to itself without the network.
   mutating func post(_ slot: Int, _ message: Message) {
-    guard !isForsworn, !(peerClocks.isInDoubt && message.body.isPromise), let node = node(slot, message.to) else { return }
+    guard !isForsworn, !(peerClocks.isInDoubt && message.body.isPromise), let node = destination(slot, message.to)
+    else { return }
     let groupMessage = GroupMessage(group: groups[slot].group, message: asPeerKnows(message, node))
     if let position = outbox.firstIndex(where: { $0.node == node }) {
       outbox[position].messages.append(groupMessage)
@@ -254,7 +263,13 @@ public struct Replicas: Sendable {
   }
 
   func node(_ slot: Int, _ replica: ReplicaID) -> NodeID? {
-    groups[slot].addresses.address(of: replica)
+    groups[slot].addresses.place(of: replica)?.node
+  }
+
+  /// The node to which a frame for `replica` goes; nil while another store answers under that node's name.
+  func destination(_ slot: Int, _ replica: ReplicaID) -> NodeID? {
+    guard let place = groups[slot].addresses.place(of: replica) else { return nil }
+    return links.leadElsewhere(place.node, than: place.store) ? nil : place.node
   }
 
   func slot(_ group: GroupID) -> Int? { groups.firstIndex { $0.group == group } }
@@ -284,7 +299,7 @@ public struct Replicas: Sendable {
       case .cut(let group, let through): if let slot = slot(group) { submission.cuts.append((slot, through)) }
       case .install(let group, _, _), .rebuild(let group, _, _):
         if let slot = slot(group) { submission.installs.append(slot) }
-      case .write, .genesis, .peers, .setAside: break
+      case .write, .genesis, .peers, .setAside, .control: break
       }
     }
     list += operations
@@ -339,6 +354,7 @@ public struct Replicas: Sendable {
       cutLog(slot, at: now, into: &effects)
       if isStopping { handOver(slot, at: now, into: &effects) }
     }
+    tendControl(at: now, into: &effects)
     leadByRightClock(at: now, into: &effects)
     isLedgerDue = true
     guard now - lastFreshness >= configuration.freshnessInterval else { return }

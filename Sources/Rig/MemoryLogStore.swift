@@ -77,10 +77,12 @@ public final class MemoryLogStore: LogStore {
       seen.logs[slot].shape.hardState.suspended = suspended
       groups.append(record)
     }
-    return NodeRecord(
+    var record = NodeRecord(
       store: seen.identity.store, bootCount: bootCount,
       nonce: Identifier(high: random.next(), low: random.next()), genesis: seen.genesis, peers: seen.peers,
       groups: groups, damage: seen.identity.damage)
+    record.control = seen.control
+    return record
   }
 
   public func perform(_ operations: [LogOperation]) throws(StorageError) {
@@ -232,6 +234,7 @@ struct MemoryLogImage {
   var identity = StoreIdentity(store: .zero, bootCount: 0, damage: "")
   var genesis: Genesis?
   var peers: [PeerRecord] = []
+  var control = ControlCopy()
   /// Ascending by group.
   var logs: [Log] = []
   /// Histories that were given up, ascending by name.
@@ -255,6 +258,7 @@ struct MemoryLogImage {
       aside.sort { $0.record.name < $1.record.name }
     case .genesis(let genesis): try found(genesis)
     case .peers(let records): merge(records)
+    case .control(let copy): control = copy
     }
   }
 

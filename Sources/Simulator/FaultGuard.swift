@@ -9,6 +9,7 @@ struct FaultGuard {
   private struct Known {
     let index: LogIndex
     let halves: [[Int]]
+    let stores: [Identifier]
   }
 
   private let topology: SimulatedTopology
@@ -21,7 +22,9 @@ struct FaultGuard {
   init(_ genesis: Genesis, _ topology: SimulatedTopology) {
     self.topology = topology
     committed = genesis.groups.map { _ in .genesis }
-    known = genesis.groups.map { [Known(index: .genesis, halves: Self.halves($0.configuration, topology))] }
+    known = genesis.groups.map {
+      [Known(index: .genesis, halves: Self.halves($0.configuration, topology), stores: $0.configuration.members.map(\.store))]
+    }
   }
 
   private static func halves(_ configuration: Configuration, _ topology: SimulatedTopology) -> [[Int]] {
@@ -32,8 +35,11 @@ struct FaultGuard {
 
   mutating func appended(_ slot: Int, _ index: LogIndex, _ configuration: Configuration) {
     let halves = Self.halves(configuration, topology)
-    guard index >= committed[slot], !known[slot].contains(where: { $0.index == index && $0.halves == halves }) else { return }
-    known[slot].append(Known(index: index, halves: halves))
+    let stores = configuration.members.map(\.store)
+    guard index >= committed[slot],
+      !known[slot].contains(where: { $0.index == index && $0.halves == halves && $0.stores == stores })
+    else { return }
+    known[slot].append(Known(index: index, halves: halves, stores: stores))
     known[slot].sort { $0.index < $1.index }
   }
 
@@ -50,6 +56,12 @@ struct FaultGuard {
   }
 
   mutating func lose(_ node: Int) { lost.insert(node) }
+  /// No configuration names the node's lost store any more.
+  mutating func regain(_ node: Int) { lost.remove(node) }
+
+  /// Whether a configuration that may be in force names the store.
+  func names(_ store: Identifier) -> Bool { known.joined().contains { $0.stores.contains(store) } }
+  func votesEverywhere(_ node: Int) -> Bool { known.joined().allSatisfy { $0.halves.allSatisfy { $0.contains(node) } } }
 
   /// Whether `nodes` alone are a majority everywhere.
   func suffice(_ nodes: [Int]) -> Bool {

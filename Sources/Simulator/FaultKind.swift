@@ -51,6 +51,9 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   case hungDisk, failedSync, failedCall
   /// A read that lasts: no checkpoint gets past what it sees.
   case heldReader
+  // In profile `members`:
+  /// A node that gets a blank disk or is removed, also while another change is under way; a replaced disk that runs again.
+  case memberReplaced, memberRemoved, changeChanged, oldDiskStarted
 
   /// Whether worlds of a profile have such a fault.
   public func occurs(in profile: SimulationProfile) -> Bool {
@@ -59,7 +62,10 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
       .zeroedPage, .misdirectedWrite, .staleRead, .helix, .hungDisk, .failedSync, .failedCall, .heldReader:
       profile == .disk
     // There a row rots with its page.
-    case .rottenRow, .divergedReplica, .restoredMachine: profile != .disk
+    case .rottenRow, .divergedReplica: profile != .disk && profile != .members
+    case .restoredMachine: profile != .disk
+    case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted: profile == .members
+    case .wipedNode, .doubledNode, .rivalChanges, .changeAtElection: profile != .members
     default: true
     }
   }

@@ -29,8 +29,8 @@ struct FaultPlan {
   /// Between two faults.
   let faultEvery: Interval
 
-  init(_ random: inout SplitMix64) {
-    topology = SimulatedTopology(&random)
+  init(_ random: inout SplitMix64, everybodyVotes: Bool = false) {
+    topology = SimulatedTopology(&random, everybodyVotes: everybodyVotes)
     clients = 4 + random.below(12)
     callsPerSecond = Int64(20 + random.below(30))
     var (timing, isQuick) = Self.drawTiming(&random)

@@ -20,7 +20,7 @@ struct SimulatedTopology {
   static let keyspaces = ["system", "england", "scotland", "wales", "northern-ireland"]
   private static let suppliersMax = 6
 
-  init(_ random: inout SplitMix64) {
+  init(_ random: inout SplitMix64, everybodyVotes: Bool = false) {
     let count = [3, 3, 3, 4, 5, 5, 5, 5, 6, 7, 7, 9][random.below(12)]
     let suppliers = 2 + random.below(min(count, Self.suppliersMax) - 1)
     // Mostly spread as an administrator would spread them, at times as it came about.
@@ -35,7 +35,7 @@ struct SimulatedTopology {
         supplier: "supplier-\(supplier % suppliers + 1)")
     }
     distance = [100, 1_000, 1_000, 1_000, 1_000, 1_500][random.below(6)]
-    let everybodyVotes = random.oneIn(2)
+    let everybodyVotes = random.oneIn(2) || everybodyVotes
     roles = Self.keyspaces.map { keyspace in
       everybodyVotes
         ? Array(repeating: .voter, count: count)

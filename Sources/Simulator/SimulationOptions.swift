@@ -8,6 +8,8 @@ public enum SimulationProfile: String, Hashable, Sendable, CaseIterable {
   case disk
   /// Stores as in `core`; clients are services that work on encounters, and the rules of the domain are judged too.
   case encounters
+  /// Stores as in `core`; nodes are replaced, removed and added by control rows.
+  case members
 }
 
 /// What one seed is run with. Everything that is not given is drawn from the seed.

@@ -34,6 +34,13 @@ extension World {
         at: now + random.interval(.microseconds(50), plan.readMax))
     case .reply(let token, let reply):
       replyLeaves(node, token, reply)
+    case .control(let view):
+      for (peer, out) in nodes[node].outbound where !view.peers.contains(where: { $0.node == peer }) {
+        close(node, out.link)
+        queue.schedule(.event(node: node, incarnation: nodes[node].incarnation, .linkClosed(out.link)), at: now)
+      }
+    case .join(_, let control):
+      queue.schedule(.join(node: node, incarnation: nodes[node].incarnation, control), at: now + plan.fsyncMax)
     case .note(let what): noted(node, what)
     }
   }

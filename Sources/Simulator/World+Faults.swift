@@ -10,7 +10,7 @@ extension World {
     guard writesBehind(10) < 80, duel == nil else { return }
     if !returning.isEmpty { return harmBesideCopies() }
     guard !isHeld else { return }
-    guard let mischief = plan.mischief.next(&random) else { return }
+    guard let mischief = plan.mischief.next(&random), !administers(insteadOf: mischief) else { return }
     perform(mischief)
   }
 

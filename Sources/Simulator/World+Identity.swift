@@ -43,6 +43,18 @@ extension World {
     count(.doubledNode)
     let copy = nodes[node].disk.copy()
     hold()
+    let twin = addTwin(of: node, on: copy)
+    // Either is the clone of a machine that runs on, or both were started from the same disk.
+    if random.oneIn(2) {
+      kill(node)
+      queue.schedule(.restart(node: node), at: now + random.interval(.milliseconds(1), .milliseconds(60)))
+    }
+    betray(Imposture(kind: .doubled, node: node, twin: twin))
+    queue.schedule(.restart(node: twin), at: now + random.interval(.milliseconds(1), .milliseconds(60)))
+  }
+
+  /// A second machine under the name of `node`.
+  func addTwin(of node: Int, on copy: any NodeDisk) -> Int {
     let twin = nodes.count
     twins += 1
     nodes.append(
@@ -52,13 +64,7 @@ extension World {
     network.put(twin, beside: node)
     nodes[twin].isImposter = true
     boot(twin)
-    // Either is the clone of a machine that runs on, or both were started from the same disk.
-    if random.oneIn(2) {
-      kill(node)
-      queue.schedule(.restart(node: node), at: now + random.interval(.milliseconds(1), .milliseconds(60)))
-    }
-    betray(Imposture(kind: .doubled, node: node, twin: twin))
-    queue.schedule(.restart(node: twin), at: now + random.interval(.milliseconds(1), .milliseconds(60)))
+    return twin
   }
 
   /// Whether some group has it for a member. Who has been removed is refused for that, whatever its store is.
@@ -149,6 +155,7 @@ extension World {
     if nodes[node].isImposter || nodes[other].isImposter { return true }
     if nodes[node].isOldCopy, refusal.disownsStore { return true }
     if case .notAMember = refusal { return true }
+    if administrator != nil, refusal == .noGenesis || refusal.isOfOtherStore { return true }
     return false
   }
 

@@ -51,6 +51,9 @@ extension World {
     queue.schedule(.dial(from: from, due: nodes[from].nextDial), at: nodes[from].nextDial)
     guard nodes[from].pausedUntil == nil else { return }
     for place in everyone where nodes[place].id != nodes[from].id && nodes[from].outbound[nodes[place].id] == nil {
+      if administrator != nil, nodes[from].replicas?.controlView.peers.contains(where: { $0.node == nodes[place].id }) != true {
+        continue
+      }
       let to = whoAnswers(for: place)
       guard nodes[to].isUp, let hello = nodes[from].hello(to: nodes[to].id) else { continue }
       let link = LinkID(nextLink)
@@ -63,6 +66,9 @@ extension World {
       pendingDials[peerLink] = PendingDial(
         from: from, fromIncarnation: nodes[from].incarnation, link: link, to: to, toIncarnation: nodes[to].incarnation,
         greeted: reading(from))
+      if let admission = nodes[from].replicas?.admission(for: nodes[to].id) {
+        transmit(admission, from: from, to: to, toIncarnation: nodes[to].incarnation, link: peerLink)
+      }
       transmit(.hello(hello), from: from, to: to, toIncarnation: nodes[to].incarnation, link: peerLink)
     }
   }
@@ -114,7 +120,8 @@ extension World {
         violation = violation ?? "identity: \(nodes[from].id) refused \(nodes[to].id): \(words.text(refusal))"
       }
       arrive(to, .refused(node: nodes[from].id, refusal))
-    case .messages, .promises, .snapshot, .digests, .space, .timedSpace:
+    case .admission(let genesis, let control): arrive(to, .admitted(genesis, control))
+    case .messages, .promises, .snapshot, .digests, .space, .timedSpace, .links:
       guard nodes[from].incarnation == fromIncarnation else { return }
       if case .digests = frame { meet(.digestsCompared) }
       arrive(to, .received(link, frame))

@@ -47,6 +47,7 @@ extension World {
 
   /// Enough nodes for every group, and seldom more than that: often those that are left when a nation or a supplier is gone.
   private func drawCore() -> [Int] {
+    if administrator != nil { return Array(everyone) }
     var core = survival.sound
     // To tell which of two replicas is right takes a majority that can be caught up without either's state: it may need
     // everybody.
@@ -125,6 +126,8 @@ extension World {
   }
 
   var whatIsMissing: String {
+    if case let change = unfinishedChange, !change.isEmpty { return change }
+    if administrator?.lost.isEmpty == false { return "a configuration names a lost store" }
     for client in clients where !client.isIdle || !checks.finished.contains(client.position) {
       return "client \(client.position) has no answer"
     }

@@ -129,7 +129,7 @@ extension World {
       case .cut:
         meet(.logCut)
         if nodes[node].sendsSnapshot { count(.logCutWhileRestoring) }
-      case .genesis, .peers, .setAside: break
+      case .genesis, .peers, .setAside, .control: break
       }
     }
   }

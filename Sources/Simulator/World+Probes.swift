@@ -24,6 +24,7 @@ extension World {
     case .fateTold(_, let wasApplied): meet(wasApplied ? .fateToldLateApplied : .fateToldLateNotApplied)
     case .membershipRefused(_, let refusal): probe(refusal)
     case .readmitted: meet(.readmitted)
+    case .membersProposed: break
     case .putBack: meet(.standstillNoticed)
     case .refusedBy, .rebuilding, .snapshotSent, .allReplicasHandedOver: break
     }

@@ -147,7 +147,7 @@ extension World {
       case .write(let writes): for write in writes { after.write(node, write.group, write.persist) }
       case .install(let group, let description, _): after.install(node, group, description.mark)
       case .rebuild(let group, let description, _): after.rebuild(node, group, description.mark)
-      case .cut, .genesis, .peers, .setAside: break
+      case .cut, .genesis, .peers, .setAside, .control: break
       }
     }
     // All of it, or nothing: it was one transaction.

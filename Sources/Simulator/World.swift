@@ -47,6 +47,8 @@ public final class World {
     case requestCopy(node: Int, ClientToken, ClientRequest.Body)
     case impostureEnds(node: Int)
     case holdEnds
+    case administer
+    case join(node: Int, incarnation: Int, ControlCopy)
     case copyIsLookedAt(node: Int)
     case diskHasSpace(node: Int)
     case diskReport(node: Int, incarnation: Int)
@@ -77,6 +79,8 @@ public final class World {
   var workload: Workload
   /// What clients do in profile `encounters`; nil in others.
   var shift: EncounterShift?
+  /// Of profile `members`; nil in others.
+  var administrator: Administrator?
   /// Connections of the clients that run the production machine.
   var connections: [UInt64: ClientConnection] = [:]
   var nextConnection = World.firstConnection
@@ -149,7 +153,7 @@ public final class World {
     self.onLine = onLine
     turn = options.profile == .disk ? try SQLiteTurn(seed: options.seed) : nil
     random = SplitMix64(seed: options.seed)
-    plan = FaultPlan(&random)
+    plan = FaultPlan(&random, everybodyVotes: options.profile == .members)
     disks = World.diskFaults(options, nodes: plan.topology.count, turn)
     workload = Workload(&random)
     shift = options.profile == .encounters ? EncounterShift(seed: options.seed, defect: options.defect) : nil
@@ -177,8 +181,11 @@ public final class World {
       boot(position)
       try start(position)
     }
+    if options.profile == .members { appointAdministrator() }
+    // The histories of clients know nothing of the administrator's rows in `system`.
+    let used = Array(genesis.groups.dropFirst(administrator == nil ? 0 : 1))
     for client in 0..<plan.clients {
-      let group = genesis.groups[client % genesis.groups.count]
+      let group = used[client % used.count]
       clients.append(
         SimulatedClient(
           position: client, group: group.group, keyspace: group.keyspace, target: client % nodes.count))
@@ -302,6 +309,8 @@ public final class World {
     case .roomIsMade(let places): for node in places { nodes[node].isLow = false }
     case .requestCopy(let node, let token, let body): if nodes[node].isUp { arrive(node, .client(token, body)) }
     case .impostureEnds(let node): endImposture(node)
+    case .administer: administer()
+    case .join(let node, let incarnation, let control): join(node, incarnation, control)
     case .holdEnds: endHold()
     case .copyIsLookedAt(let node): lookAtCopy(node)
     case .diskHasSpace(let node): giveSpace(node)

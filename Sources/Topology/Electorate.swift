@@ -47,6 +47,17 @@ public struct SurvivalGoal: Hashable, Sendable, CustomStringConvertible {
     self.thenOneNodeMore = thenOneNodeMore
   }
 
+  /// Reads `supplier`, `nation` or the name of a label, each with `+node` for one node more.
+  public init?(word: String) {
+    let parts = word.filter { !$0.isWhitespace }.split(separator: "+", omittingEmptySubsequences: false).map(String.init)
+    guard isLabelText(parts[0]), parts.count == 1 || parts.count == 2 && parts[1].lowercased() == "node" else { return nil }
+    let known: [String: SurvivalDimension] = ["supplier": .supplier, "nation": .nation]
+    self.init(known[parts[0].lowercased()] ?? .label(parts[0]), thenOneNodeMore: parts.count == 2)
+  }
+
+  /// As ``init(word:)`` reads it.
+  public var word: String { "\(dimension)" + (thenOneNodeMore ? "+node" : "") }
+
   public var description: String { "any one \(dimension)" + (thenOneNodeMore ? ", and then one node more" : "") }
 }
 

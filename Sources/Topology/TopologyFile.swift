@@ -5,6 +5,8 @@ public struct TopologyFile: Hashable, Sendable {
   public let cluster: ClusterDescription
   /// The directory under which each node has one of its own name.
   public let dataDirectory: String
+  /// What the cluster is to survive; nil when the file does not say.
+  public let goals: [SurvivalGoal]?
 
   /// Node i, from 0, takes this many ports from base-port + `portsPerNode` × i: client, peer, http, the rest spare.
   public static let portsPerNode = 10
@@ -24,6 +26,9 @@ public struct TopologyFile: Hashable, Sendable {
             Node i, from 0, has its client port at base-port + 10 i, its peer port one above, its http port two above. \
             Absent, each node needs its own addresses.
             """),
+          Knob(
+            "survives", .text, .off(example: .text("supplier+node, nation")),
+            "Goals that changes of members must keep: supplier, nation or a label, each with +node for one node more."),
         ]),
       SettingsSchema.Table(
         "node", isRepeated: true, countMin: 1, doc: "One table for each node.",
@@ -75,6 +80,17 @@ public struct TopologyFile: Hashable, Sendable {
     }
     cluster = ClusterDescription(nodes: nodes)
     dataDirectory = settings[""].text("data")
+    goals = settings[""].optionalText("survives")?.split(separator: ",").compactMap { word in
+      let goal = SurvivalGoal(word: String(word))
+      switch goal?.dimension {
+      case .supplier, .nation: return goal
+      case .label(let name) where nodes.contains { $0.label(name) != nil }: return goal
+      default:
+        let mend = "write supplier, nation or a label that nodes have, each with +node for one node more"
+        problems.append(SettingsProblem(line: 0, .relation(what: "survives: '\(word)' is no goal", mend: mend)))
+        return nil
+      }
+    }
     problems += cluster.problems.map {
       SettingsProblem(line: 0, .relation(what: $0, mend: "mend the [[node]] tables"))
     }

@@ -7,6 +7,12 @@ extension NodeStatus {
     public var warnings: [String]
     /// One for each of ``NodeStatus/groups``, in the same order.
     public var groups: [GroupDetail]
+    /// The highest feature level that the node's program can apply.
+    public var featureLevel = Versions.featureLevel
+    /// The revision of `system` as of which the node knows the control rows; zero while there are none.
+    public var controlRevision = Revision.zero
+    /// The nodes that belong to the cluster by these rows; empty while the members are the founders.
+    public var members: [ClusterMap.Node] = []
     /// Warnings beyond so many are not sent.
     static let warningsMax = 64
 
@@ -23,8 +29,11 @@ extension NodeStatus {
     public var writeRefusal: String
     /// Requests in the keyspace's memory, of ``QuartetBase/Limits/rememberedRequestsMax`` at most.
     public var remembered: UInt64
+    /// From the leader: how far a change of members is, and what it waits for. Empty when the members are as desired.
+    public var change: String
 
-    public init(group: GroupID, writeRefusal: String, remembered: UInt64) {
+    public init(group: GroupID, writeRefusal: String, remembered: UInt64, change: String = "") {
+      self.change = change
       self.group = group
       self.writeRefusal = writeRefusal
       self.remembered = remembered
@@ -51,12 +60,15 @@ extension ClientReply {
   }
 }
 
-/// Warnings (a list of texts), groups (a list).
+/// Warnings (a list of texts), groups (a list), feature level (2), revision of the control rows (8), members (a list).
 extension NodeStatus.Detail: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.count(min(warnings.count, Self.warningsMax))
     for warning in warnings.prefix(Self.warningsMax) { writer.prose(warning) }
     writer.list(groups)
+    writer.u16(featureLevel)
+    writer.u64(controlRevision.rawValue)
+    writer.list(members)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -64,21 +76,26 @@ extension NodeStatus.Detail: WirePart {
     for _ in 0..<(try reader.count("status' warnings", limit: Self.warningsMax, each: 4)) {
       warnings.append(try reader.prose("status' warning"))
     }
-    groups = try reader.list("status' details of groups", limit: Bounds.groupsMax, each: 16)
+    groups = try reader.list("status' details of groups", limit: Bounds.groupsMax, each: 20)
+    featureLevel = try reader.u16("status' feature level")
+    controlRevision = try reader.revision("status' revision of control rows")
+    members = try reader.list("status' members", limit: Bounds.nodesMax, each: ClusterMap.Node.byteCountMin)
   }
 }
 
-/// Group (4), refusal, remembered requests (8).
+/// Group (4), refusal, remembered requests (8), change of members.
 extension NodeStatus.GroupDetail: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.u32(group.rawValue)
     writer.prose(writeRefusal)
     writer.u64(remembered)
+    writer.prose(change)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
     group = try reader.group("detail's group")
     writeRefusal = try reader.prose("detail's refusal of writes")
     remembered = try reader.counter("detail's remembered requests")
+    change = try reader.prose("detail's change of members")
   }
 }

@@ -3,7 +3,7 @@ public import QuartetBase
 /// | bytes | what |
 /// |---|---|
 /// | 1 | kind: 1 hello, 2 welcome, 3 refused, 4 messages, 5 snapshot, 6 digests, 7 space; from protocol 2 on 8 promises, 9 timed welcome, 10 timed
-/// space |
+/// space, 11 admission, 12 links |
 /// | 2 | version, ``version`` |
 /// | … | the body |
 ///
@@ -25,6 +25,8 @@ extension PeerFrame: WireForm {
     case promises = 8
     case timedWelcome = 9
     case timedSpace = 10
+    case admission = 11
+    case links = 12
   }
 
   private var kind: Kind {
@@ -39,6 +41,8 @@ extension PeerFrame: WireForm {
     case .promises: .promises
     case .timedWelcome: .timedWelcome
     case .timedSpace: .timedSpace
+    case .admission: .admission
+    case .links: .links
     }
   }
 
@@ -58,6 +62,12 @@ extension PeerFrame: WireForm {
     case .timedWelcome(let hello, let clock):
       hello.write(to: &writer)
       clock.write(to: &writer)
+    case .admission(let genesis, let control):
+      writer.blob(genesis.encoded)
+      control.write(to: &writer)
+    case .links(let stores):
+      writer.count(stores.count)
+      for store in stores { writer.identifier(store) }
     case .promises(let starts, let messages):
       writer.list(starts)
       writer.list(messages)
@@ -82,6 +92,15 @@ extension PeerFrame: WireForm {
     case .snapshot: self = .snapshot(try SnapshotFrame(from: &reader))
     case .digests:
       self = .digests(try reader.list("digests", limit: Bounds.groupsMax, each: DigestReport.byteCount))
+    case .admission:
+      let genesis = try Genesis(decoding: try reader.blob("genesis", limit: Bounds.genesisBytesMax))
+      self = .admission(genesis, try ControlCopy(from: &reader))
+    case .links:
+      var stores: [Identifier] = []
+      for _ in 0..<(try reader.count("links", limit: Bounds.nodesMax, each: 16)) {
+        stores.append(try reader.identifier("linked store"))
+      }
+      self = .links(stores)
     case .space: self = .space(try SpaceReport(from: &reader))
     case .timedSpace:
       let report = try SpaceReport(from: &reader)

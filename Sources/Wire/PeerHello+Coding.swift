@@ -131,7 +131,7 @@ extension PeerRefusal: CustomStringConvertible {
       "the address that \(refused) called leads to node \(node): correct the peer's address"
     case .otherStore(let bound):
       "the cluster knows \(refused) with store \(bound), not with the one in its data directory: restore the right "
-        + "directory, or remove the node and add it again with the new one"
+        + "directory, or start it with an empty one and run 'quartet cluster replace \(refused)'"
     case .olderBoot(let seen):
       "a later start of the store of \(refused) is known (number \(seen)): it was put back to an older copy, and takes part again "
         + "when others have told what it missed"

@@ -100,6 +100,11 @@ public enum PeerFrame: Hashable, Sendable {
   case space(SpaceReport)
   /// The same for peers of protocol 2, with what the clocks show.
   case timedSpace(SpaceReport, ClockReading)
+  /// What a node must know to take part: for a blank node, and for one whose control rows are old. It may come before the
+  /// hello, because such a node refuses the sender.
+  indirect case admission(Genesis, ControlCopy)
+  /// The stores with which a node that is to become a voter has links both ways.
+  case links([Identifier])
 }
 
 extension PeerFrame {

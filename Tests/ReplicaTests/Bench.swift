@@ -199,7 +199,7 @@ final class Bench {
       case .load(_, let load) where loadsAtOnce: events.append(loaded(load))
       case .load(_, let load): loads.append(load)
       case .note(let note): notes.append(note)
-      case .answer, .closeLink, .closeAllLinks: break
+      case .answer, .closeLink, .closeAllLinks, .control, .join: break
       }
     }
     for event in events { feed(event) }

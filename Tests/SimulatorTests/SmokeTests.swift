@@ -28,6 +28,18 @@ import Testing
     #expect(reports.allSatisfy { $0.acknowledgedWrites >= 20 })
   }
 
+  @Test("nodes are replaced, removed and added while leaders die and changes are changed, and nothing is lost")
+  func members() async throws {
+    let reports = try await Seeds.run(Seeds.smoke(.members, first: max(1, Seeds.smokeCount / 4)))
+    for report in reports {
+      guard let violation = report.violation else { continue }
+      Issue.record("seed \(report.seed): \(violation)\nreplay: \(Seeds.replay(report.seed)) --profile members")
+    }
+    for kind in [FaultKind.memberReplaced, .memberRemoved, .changeChanged, .changeInterrupted, .oldDiskStarted] {
+      #expect(reports.contains { $0.faults.contains { $0.kind == kind && $0.count > 0 } }, "no \(kind) took effect")
+    }
+  }
+
   private func expectEveryFault(_ reports: [SimulationReport]) {
     for (place, kind) in FaultKind.allCases.enumerated() where kind.occurs(in: .core) {
       let count = reports.reduce(0) { $0 + $1.faults[place].count }

@@ -20,6 +20,7 @@ struct Checks {
   private var safety = StateMachineSafety()
   private var commitment = Commitment()
   private var configurations = OneConfiguration()
+  private var replicaIDs = OneStoreForEachReplica()
   private var durableOrder = DurableOrder()
   private var termAndVote = TermAndVote()
   private var commits = MonotoneCommit()
@@ -49,6 +50,7 @@ struct Checks {
     facts = Facts(genesis, nodes: nodes)
     tails = BoundedTail(bytesMax: uncommittedBytes)
     logTime = LogTimeNeverAhead(fastestClock: fastestClock)
+    for group in genesis.groups { replicaIDs.found(group.group, group.configuration) }
   }
 
   /// - Returns: which rule the observation breaks, and how: "rule: what happened".
@@ -95,7 +97,9 @@ struct Checks {
     case .applying:
       durableOrder.observe(observation, facts) ?? safety.observe(observation, facts)
         ?? applied.observe(observation, facts)
-    case .committed: exactlyOnce.observe(observation, facts) ?? outcomes.observe(observation, facts)
+    case .committed:
+      exactlyOnce.observe(observation, facts) ?? outcomes.observe(observation, facts)
+        ?? replicaIDs.observe(observation, facts)
     case .told:
       durability.observe(observation, facts) ?? outcomes.observe(observation, facts)
         ?? monotonicReads.observe(observation, facts)

@@ -35,6 +35,8 @@ struct TraceWords {
     case .digests(let reports):
       reports.map { "\(name($0.group)) digests at \($0.index) \($0.chainHead.short) \($0.setHash.short)" }
         .joined(separator: "; ")
+    case .admission(_, let control): "control rows of revision \(control.revision)"
+    case .links(let stores): "links with \(stores.count) stores"
     case .space(let report), .timedSpace(let report, _): "space, \(report.free) bytes free\(report.isLow ? ", low" : "")"
     }
   }
@@ -122,6 +124,7 @@ struct TraceWords {
     case .rebuild(let group, let description, _): "\(name(group)) state rebuilt at \(description.mark.mark)"
     case .setAside(let aside): "\(aside) set aside"
     case .genesis: "genesis"
+    case .control(let control): "control rows of revision \(control.revision)"
     case .peers: "what is known of peers"
     }
   }
@@ -170,6 +173,8 @@ struct TraceWords {
     case .allReplicasHandedOver: "handed over everything"
     case .membershipRefused(let group, let refusal): "\(name(group)) membership refused: \(refusal)"
     case .readmitted(let group, let replica): "\(name(group)) is replica \(replica) from now on"
+    case .membersProposed(let group, let next):
+      "changes \(group) to " + next.members.map { "\($0.replica) \($0.role) on \($0.node)" }.joined(separator: ", ")
     case .putBack: "finds that it was put back, and begins again"
     }
   }

@@ -24,6 +24,7 @@ struct LogSalvage {
     try file.make { (target) throws(SQLiteError) in
       try LogFile.save(opened.identity, target)
       if let genesis = opened.genesis { try LogFile.save(genesis, target) }
+      if let control = opened.control { try ControlTable(connection: target).save(control) }
       let savePeer = try target.prepare("INSERT INTO peers(store, record) VALUES (?1, ?2)")
       for peer in opened.peers {
         try savePeer.bind(1, peer.store.bytes)

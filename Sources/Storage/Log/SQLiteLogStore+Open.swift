@@ -42,9 +42,10 @@ extension SQLiteLogStore {
       let opened = try opening.recover(&connection, identity, walDamage: walDamage)
       if walDamage != nil { try marker.remove() }
       let nonce = Identifier(high: random.next(), low: random.next())
-      let record = NodeRecord(
+      var record = NodeRecord(
         store: opened.identity.store, bootCount: opened.identity.bootCount, nonce: nonce, genesis: opened.genesis,
         peers: opened.peers, groups: opened.groups.map(\.record), damage: opened.identity.damage)
+      record.control = opened.control ?? ControlCopy()
       let log = try SQLiteLogStore(
         path: path, vfs: vfs, options: options, connection: connection, identity: opened.identity,
         isFounded: opened.genesis != nil, shapes: opened.groups.map(\.shape))
@@ -82,6 +83,7 @@ struct LogOpening {
     var identity: StoreIdentity
     var genesis: Genesis?
     var peers: [PeerRecord]
+    var control: ControlCopy?
     /// Ascending by group.
     var groups: [(record: GroupRecord, shape: GroupShape)]
   }
@@ -157,7 +159,8 @@ struct LogOpening {
       groups[slot].record.hardState.suspended = true
       groups[slot].shape.hardState.suspended = true
     }
-    let opened = Opened(identity: identity, genesis: genesis, peers: peers, groups: groups)
+    let opened = Opened(
+      identity: identity, genesis: genesis, peers: peers, control: try readControl(connection), groups: groups)
     if walDamage == nil, buried.isEmpty {
       try settle(connection, opened)
     } else {
@@ -190,6 +193,12 @@ struct LogOpening {
     return try SealedRow.open(row, StorageWords.genesis) { (reader) throws(DecodeError) in
       try Genesis(decoding: try reader.blob("genesis", limit: Bounds.genesisBytesMax))
     }
+  }
+
+  private func readControl(_ connection: Connection) throws(StorageError) -> ControlCopy? {
+    let row = try reading { () throws(SQLiteError) in try ControlTable(connection: connection).row() }
+    guard let row else { return nil }
+    return try SealedRow.open(row, StorageWords.peers) { (reader) throws(DecodeError) in try ControlCopy(from: &reader) }
   }
 
   private func readPeers(_ connection: Connection) throws(StorageError) -> [PeerRecord] {

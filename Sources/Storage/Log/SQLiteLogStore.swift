@@ -15,6 +15,7 @@ internal import QuartetWire
 /// | `replicas` | by group: ``QuartetWire/HardStateRecord``, the place of its log, the log's first index |
 /// | `log_<group>` | by index: ``QuartetWire/StoredEntry`` |
 /// | `buried` | entries behind a damaged one, kept as they were found; entries of histories that were given up |
+/// | `control` | at most one: ``QuartetWire/ControlCopy``, sealed (``ControlTable``) |
 /// | `aside` | by name: ``QuartetReplica/SetAside``; made with the first of them (``BuriedHistory``) |
 ///
 /// A table a group with the index as its rowid: SQLite appends to such a table at its right edge without searching.
@@ -160,6 +161,8 @@ public final class SQLiteLogStore: LogStore {
       try storing("set a history aside") { () throws(SQLiteError) in
         try BuriedHistory(connection: connection).bury(aside)
       }
+    case .control(let copy):
+      try storing("save the control rows") { () throws(SQLiteError) in try ControlTable(connection: connection).save(copy) }
     case .genesis(let genesis): try found(genesis)
     case .peers(let records): peersDue += records
     }

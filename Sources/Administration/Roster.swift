@@ -1,0 +1,109 @@
+public import QuartetBase
+public import QuartetRaft
+public import QuartetTopology
+
+/// Who is to belong to the cluster, while a command plans a change. ``changes(accepting:)`` gives the rows to write.
+///
+/// A store joins once, and has one replica id in all groups for as long as it exists.
+public struct Roster: Sendable {
+  /// Removed nodes included.
+  public private(set) var nodes: [NodeID: NodeRow]
+  private var groups: [String: GroupRow]
+  private var next: NextReplicaRow
+  private let rows: ControlRows
+
+  /// A change that cannot be made.
+  public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
+    public let description: String
+  }
+
+  /// - Parameters:
+  ///   - founded: each keyspace's configuration at genesis. It counts where there is no row.
+  ///   - addresses: where a founder listens now.
+  public init(
+    _ rows: ControlRows, founded: [String: Configuration],
+    addresses: (NodeID) -> (client: String, peer: String, http: String)
+  ) throws {
+    self.rows = rows
+    nodes = rows.nodes
+    groups = rows.groups
+    let founders = founded.values.flatMap(\.members)
+    next = try rows.nextReplica ?? NextReplicaRow(ReplicaID((founders.map(\.replica.rawValue).max() ?? 0) + 1))
+    for (keyspace, configuration) in founded where groups[keyspace] == nil {
+      groups[keyspace] = try GroupRow(
+        members: configuration.members.map { .init(replica: $0.replica, node: $0.node, store: $0.store, role: $0.role) }
+      )
+    }
+    for founder in founders where nodes[founder.node] == nil {
+      guard let supplier = Supplier(founder.supplier) else {
+        throw RowError.invalid("supplier", expected: "a supplier's name")
+      }
+      let (client, peer, http) = addresses(founder.node)
+      let node = NodeDescription(
+        id: founder.node, nation: founder.nation, supplier: supplier,
+        labels: founder.labels.compactMap { NodeLabel($0.name, $0.value) }, clientAddress: client, peerAddress: peer,
+        httpAddress: http)
+      nodes[founder.node] = try NodeRow(node: node, store: founder.store)
+    }
+  }
+
+  /// By name.
+  public var members: [NodeRow] { nodes.values.filter { $0.state == .member }.sorted { $0.node.id < $1.node.id } }
+
+  public func member(_ id: NodeID) throws(Refusal) -> NodeRow {
+    guard let row = nodes[id], row.state == .member else {
+      let names = members.map(\.node.id.name).joined(separator: ", ")
+      throw Refusal(description: "\(id) is no member of the cluster; members are \(names)")
+    }
+    return row
+  }
+
+  /// A blank store becomes a voter of every group. It takes the place of a member that has its name.
+  public mutating func admit(_ node: NodeDescription, store: Identifier) throws {
+    guard !nodes.values.contains(where: { $0.store == store || $0.replaced.contains(store) }) else {
+      throw Refusal(
+        description: "the store of \(node.id) has been in this cluster: start the node with an empty data directory")
+    }
+    nodes[node.id] = try nodes[node.id]?.replacing(with: store, on: node) ?? NodeRow(node: node, store: store)
+    let replica = GroupRow.Replica(replica: next.replica, node: node.id, store: store, role: .voter)
+    next = try next.following()
+    groups = try groups.mapValues { try $0.with(members: $0.members.filter { $0.node != node.id } + [replica]) }
+  }
+
+  public mutating func remove(_ id: NodeID) throws {
+    let row = try member(id)
+    guard members.count > 1 else { throw Refusal(description: "\(id) is the last node of the cluster") }
+    groups = try groups.mapValues { try $0.with(members: $0.members.filter { $0.node != id }) }
+    nodes[id] = try row.with(state: .removed)
+  }
+
+  /// Gives a member other addresses or labels.
+  public mutating func describe(_ node: NodeDescription) throws {
+    let row = try member(node.id)
+    guard row.node.nation == node.nation, row.node.supplier == node.supplier else {
+      throw Refusal(
+        description: "\(node.id) stands in \(row.node.nation) and is run by \(row.node.supplier); to change that, "
+          + "replace it by a node with an empty data directory")
+    }
+    nodes[node.id] = try row.with(node: node)
+  }
+
+  /// Who is to belong to one group.
+  public func goal(of keyspace: String, accepting losses: [NamedLoss] = []) throws -> GroupGoal {
+    guard let row = groups[keyspace] else { throw Refusal(description: "there is no keyspace '\(keyspace)'") }
+    return try GroupGoal(
+      row.with(members: row.members, acceptedLosses: row.acceptedLosses + losses), nodes: nodes,
+      present: Configuration(members: []))
+  }
+
+  /// The rows that differ from those that were read. The first change writes a row for every founder: a new node
+  /// learns their addresses from these.
+  public func changes(accepting losses: [NamedLoss] = []) throws(RowError) -> [ControlRows.Change] {
+    var changes: [ControlRows.Change] = nodes.values.filter { rows.nodes[$0.node.id] != $0 }.map { .node($0) }
+    for (keyspace, group) in groups {
+      let row = try group.with(members: group.members, acceptedLosses: group.acceptedLosses + losses)
+      if row != rows.groups[keyspace] { changes.append(.group(keyspace: keyspace, row)) }
+    }
+    return changes + (next == rows.nextReplica ? [] : [.nextReplica(next)])
+  }
+}

@@ -1,0 +1,92 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetWire
+
+/// What a node knows of the control rows.
+struct ControlState: Sendable {
+  /// The group of keyspace `system`.
+  let slot: Int?
+  /// This store is no founder.
+  let hasJoined: Bool
+
+  /// The newest rows, from this node's replica or from a peer, and since when the node has them.
+  private(set) var copy = ControlCopy()
+  private(set) var rows = ControlRows()
+  private(set) var adopted: Moment
+
+  /// The rows in this node's replica at the last read, and a moment at which no newer ones were committed.
+  var own: ControlCopy?
+  var ownAsOf: Moment?
+  var reading: (job: UInt64, revision: Revision, asOf: Moment?)?
+  /// Why the rows in this node's replica are not followed; empty when they are.
+  var problem = ""
+  /// Where the rows that are followed contradict each other.
+  var contradictions: [String] = []
+
+  /// What the shell was told last.
+  var view = ControlView()
+  /// When peers were last sent the rows; nil: they are to be sent.
+  var toldAt: Moment?
+  /// Peers that refused this node because they lack the rows, and how many more greetings bring them.
+  var uninformed: [NodeID: Int] = [:]
+  /// The address at which each peer answered last.
+  var reached: [NodeID: String] = [:]
+  /// By the store of a learner: the stores with which it has links both ways, and when it said so.
+  var linked: [Identifier: (stores: [Identifier], at: Moment)] = [:]
+
+  init(_ record: NodeRecord, at now: Moment) {
+    let groups = record.genesis?.groups ?? []
+    let system = groups.first { $0.keyspace == ControlKey.keyspace }
+    slot = record.groups.firstIndex { $0.group == system?.group }
+    hasJoined = !groups.contains { $0.configuration.members.contains { $0.store == record.store } }
+    adopted = now
+    do { try adopt(record.control, at: now) } catch { problem = "\(error)" }
+  }
+
+  mutating func adopt(_ new: ControlCopy, at now: Moment) throws(ControlRows.Unreadable) {
+    rows = try ControlRows(new.rows)
+    copy = new
+    adopted = now
+    toldAt = nil
+  }
+
+  /// The id that the rows give a store; 0, which neither votes nor campaigns, if they give it none.
+  func replica(of store: Identifier) -> ReplicaID {
+    rows.groups.values.flatMap(\.members).filter { $0.store == store }.map(\.replica).max() ?? ReplicaID(0)
+  }
+
+  /// Whether a command is about control rows alone.
+  func isControl(_ command: Command) -> Bool { command.touched.allSatisfy { ControlKey($0.start) != nil } }
+
+  /// Refuses a write by hand that would destroy the record of the members.
+  func refusal(of command: Command) -> Failure? {
+    guard !copy.rows.isEmpty, case .transaction(let transaction) = command.body else { return nil }
+    for operation in transaction.success + transaction.failure {
+      switch operation {
+      case .delete(let range, _):
+        guard copy.rows.contains(where: { range.contains($0.key) && ControlKey($0.key)?.isPermanent == true }) else {
+          continue
+        }
+      case .put(let key, let value, _):
+        guard ControlKey(key) != nil, (try? ControlRows([ControlCopy.Row(key: key, value: value.bytes)])) == nil else {
+          continue
+        }
+      case .range: continue
+      }
+      return Failure(
+        code: .invalidArgument, outcome: .notApplied,
+        message: "this would delete or damage rows under 'c/' that say who belongs to the cluster; "
+          + "change them with 'quartet cluster'")
+    }
+    return nil
+  }
+}
+
+extension ControlRows {
+  init(_ rows: [ControlCopy.Row]) throws(Unreadable) {
+    try self.init(
+      rows.map { KeyValue(key: $0.key, value: Value($0.value), createRevision: .zero, modRevision: .zero, version: 1) })
+  }
+}

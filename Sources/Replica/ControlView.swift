@@ -1,0 +1,21 @@
+public import QuartetAdministration
+public import QuartetBase
+
+/// What the control rows mean for a node's connections.
+public struct ControlView: Hashable, Sendable {
+  /// Another node that this one dials.
+  public struct Peer: Hashable, Sendable {
+    public var node: NodeID
+    /// To be tried in turn: the one of its control row, and the one of this node's settings.
+    public var addresses: [String]
+  }
+
+  /// By name.
+  public var peers: [Peer] = []
+  /// Certificates and authorities to refuse, by the SHA-256 of their DER form.
+  public var revoked: [Digest: RevokedRow] = [:]
+  /// Another store has this node's name now.
+  public var isReplaced = false
+
+  public static let replacedText = "this node is refused because its store was replaced by another: stop it"
+}

@@ -1,0 +1,122 @@
+import QuartetAdministration
+public import QuartetBase
+import QuartetRaft
+import QuartetTopology
+public import QuartetWire
+
+/// Which nodes belong to the cluster, by the control rows where there are any.
+extension Replicas {
+  /// What to send to `callee` before the hello; nil unless it has refused this node for want of the control rows.
+  public mutating func admission(for callee: NodeID) -> PeerFrame? {
+    // Twice, since the peer may have two addresses. Not for ever: a program that does not know the frame hangs up.
+    guard let left = control.uninformed[callee], left > 0, let genesis else { return nil }
+    control.uninformed[callee] = left - 1
+    return .admission(genesis, control.copy)
+  }
+
+  mutating func admitted(_ told: Genesis, _ copy: ControlCopy, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard let genesis else {
+      // A founder's store that lacks genesis is left to 'cluster init'.
+      guard let row = (try? ControlRows(copy.rows))?.nodes[configuration.node], row.store == store,
+        row.state == .member, damage.isEmpty, (try? told.validate()) != nil,
+        !told.groups.contains(where: { $0.configuration.members.contains { $0.store == store } })
+      else { return }
+      return effects.append(.join(told, copy))
+    }
+    guard told == genesis, copy.revision > max(control.copy.revision, control.own?.revision ?? .zero),
+      copy.rows != control.copy.rows
+    else { return }
+    try? adoptControl(copy, at: now, into: &effects)
+  }
+
+  /// Whether a peer refuses this node because it has not heard of a change of members. Then it is sent the rows.
+  mutating func isOutdated(_ refusal: PeerRefusal, of peer: NodeID) -> Bool {
+    guard let own = control.rows.nodes[configuration.node], own.store == store, control.rows.nodes[peer] != nil else {
+      return false
+    }
+    switch refusal {
+    case .noGenesis, .notAMember: break
+    case .otherStore(let bound) where own.replaced.contains(bound): break
+    default: return false
+    }
+    control.uninformed[peer] = 2
+    return true
+  }
+
+  /// The rows for a refused peer that was a member once, so that it learns what became of it.
+  func farewell(to hello: PeerHello) -> PeerFrame? {
+    guard let genesis, hello.versions.upperBound >= 2, let row = control.rows.nodes[hello.node],
+      row.replaced.contains(hello.store) || (row.store == hello.store && row.state == .removed)
+    else { return nil }
+    return .admission(genesis, control.copy)
+  }
+
+  /// The store that may speak under a node's name; nil when none may.
+  func boundStore(of node: NodeID, at now: Moment) -> Identifier? {
+    guard let row = control.rows.nodes[node] else { return member(node)?.store }
+    if row.state == .member || isStillNeeded(row) { return row.store }
+    // A configuration that has not come here may name the removed node, and no leader may be possible without it.
+    let patience = configuration.timing.electionMax * 2
+    let lacksLeader = groups.contains { group in
+      group.raft.role != .leader && group.raft.lastContactWithLeader.map { now - $0 > patience } ?? true
+    }
+    return row.state == .removed && lacksLeader ? row.store : nil
+  }
+
+  /// The nation and supplier that the cluster has on record for a node.
+  public func standing(of node: NodeID) -> (nation: Nation, supplier: String)? {
+    control.rows.nodes[node].map { ($0.node.nation, $0.node.supplier.name) }
+      ?? member(node).map { ($0.nation, $0.supplier) }
+  }
+
+  /// A removed node takes part until every group has committed its removal.
+  private func isStillNeeded(_ row: NodeRow) -> Bool {
+    row.state == .removed && groups.contains { $0.raft.possibleMember(on: row.node.id)?.store == row.store }
+  }
+
+  var peersToDial: [ControlView.Peer] {
+    var addresses: [NodeID: [String]] = [:]
+    for node in configuration.nodes { if let id = NodeID(node.name) { addresses[id] = [node.peer] } }
+    for (id, row) in control.rows.nodes {
+      let isWanted =
+        row.state == .member || isStillNeeded(row) || links.links.contains { $0.node == id && !$0.isOutbound }
+      addresses[id] =
+        isWanted ? [row.node.peerAddress] + (addresses[id] ?? []).filter { $0 != row.node.peerAddress } : nil
+    }
+    addresses[configuration.node] = nil
+    return addresses.sorted { $0.key < $1.key }.map { ControlView.Peer(node: $0.key, addresses: $0.value) }
+  }
+
+  /// The nodes as clients are told them.
+  var knownNodes: [ClusterMap.Node] { control.rows.nodes.isEmpty ? configuration.nodes : recordedNodes }
+
+  /// The nodes by the control rows. Where a row and the settings differ, the address that answered decides.
+  public var recordedNodes: [ClusterMap.Node] {
+    control.rows.nodes.values.filter { $0.state == .member || isStillNeeded($0) }.map(\.node).map { node in
+      if let set = configuration.nodes.first(where: { $0.name == node.id.name }), set.peer != node.peerAddress,
+        node.id == configuration.node ? !set.isWildcard : control.reached[node.id] == set.peer
+      {
+        return set
+      }
+      return ClusterMap.Node(
+        name: node.id.name, nation: node.nation.description, supplier: node.supplier.name, client: node.clientAddress,
+        peer: node.peerAddress, http: node.httpAddress)
+    }.sorted { $0.name < $1.name }
+  }
+
+  /// Why a replica serves no callers although nothing is wrong with it.
+  func absence(_ slot: Int) -> String? {
+    guard let own = control.rows.nodes[configuration.node], groups[slot].raft.role != .leader else { return nil }
+    if own.replaced.contains(store) { return ControlView.replacedText }
+    let votes = groups[slot].raft.configuration.member(groups[slot].replica)?.votes ?? false
+    guard !votes else { return nil }
+    if own.state != .member { return "this node was removed from the cluster" }
+    let isToVote = groups[slot].goal?.members.contains { $0.store == store && $0.votes } ?? false
+    return isToVote ? "this node is joining the cluster and has not caught up" : nil
+  }
+}
+
+extension ClusterMap.Node {
+  /// It listens on all addresses of its machine, which tells others nothing.
+  fileprivate var isWildcard: Bool { client.hasPrefix("0.0.0.0:") || client.hasPrefix("[::]:") }
+}

@@ -1,0 +1,125 @@
+import QuartetAdministration
+public import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetWire
+
+/// How a node learns the control rows: from its replica of `system`, and from peers that know newer ones.
+extension Replicas {
+  /// What ``ReplicaEffect/control(_:)`` said last, or holds at the start.
+  public var controlView: ControlView { control.view }
+  /// The revision of `system` as of which this node knows the control rows.
+  public var controlRevision: Revision { control.copy.revision }
+
+  /// What an administrator has to mend in the control rows.
+  public var controlWarnings: [String] {
+    ((control.problem.isEmpty ? [] : [control.problem]) + control.contradictions).map {
+      "the rows under 'c/' in 'system' are not carried out: \($0)"
+    }
+  }
+
+  mutating func tendControl(at now: Moment, into effects: inout [ReplicaEffect]) {
+    readControl(at: now, into: &effects)
+    guard let genesis, control.copy.revision > .zero else { return }
+    // A leader that has left `system` learns of a change in no other way, so the rows are repeated while one is open.
+    let isOpen = groups.indices.contains { isChanging($0) }
+    if control.toldAt.map({ isOpen && now - $0 >= .seconds(5) }) ?? true {
+      control.toldAt = now
+      sendToAll(.admission(genesis, control.copy), into: &effects)
+    }
+    if groups.contains(where: { $0.raft.configuration.member($0.replica)?.role == .learner }), isOpen {
+      sendToAll(.links(links.mutual), into: &effects)
+    }
+    for slot in groups.indices {
+      groups[slot].absence = absence(slot)
+      driveMembership(slot, at: now, into: &effects)
+    }
+    renewView(into: &effects)
+  }
+
+  private func sendToAll(_ frame: PeerFrame, into effects: inout [ReplicaEffect]) {
+    guard !isForsworn else { return }
+    for node in links.nodes where links.version(of: node) >= 2 { effects.append(.send(node, frame)) }
+  }
+
+  private mutating func readControl(at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard let slot = control.slot, control.reading == nil, groups[slot].quarantine == nil, groups[slot].doubt == nil,
+      !groups[slot].isInstalling
+    else { return }
+    let knowsCommit = groups[slot].raft.role != .leader || groups[slot].raft.hasCommittedInTerm
+    let asOf = knowsCommit ? basis(slot, at: now) : nil
+    guard control.own?.revision != groups[slot].revision else {
+      control.ownAsOf = asOf ?? control.ownAsOf
+      return weighOwnRows(at: now, into: &effects)
+    }
+    control.reading = (nextJob, groups[slot].revision, asOf)
+    let query = ReadRequest.Query.range(RangeQuery(range: ControlKey.range))
+    effects.append(.read(ReadJob(id: nextJob, group: groups[slot].group, work: .query(query))))
+    nextJob += 1
+  }
+
+  mutating func controlRead(_ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard let slot = control.slot, let reading = control.reading else { return }
+    control.reading = nil
+    guard done.id >= groups[slot].firstJob, groups[slot].quarantine == nil else { return }
+    if case .failed(.storage(.corrupt(let what))) = done.result {
+      return foundDamage(slot, "\(what)", at: now, into: &effects)
+    }
+    guard case .value(.range(let found), let revision) = done.result, revision >= reading.revision else { return }
+    let rows = found.items.filter { ControlKey($0.key) != nil }
+    control.own = ControlCopy(revision: revision, rows: rows.map { .init(key: $0.key, value: $0.value?.bytes ?? []) })
+    control.ownAsOf = reading.asOf
+    control.problem = found.more ? "there are more than one read gives; move other keys out of 'c/'" : ""
+    weighOwnRows(at: now, into: &effects)
+  }
+
+  /// The replica's rows count if they are newer, or if the leader has vouched for them since a peer's copy came.
+  private mutating func weighOwnRows(at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard let own = control.own, control.problem.isEmpty, own.rows != control.copy.rows,
+      own.revision > control.copy.revision || control.ownAsOf.map({ $0 > control.adopted }) ?? false
+    else { return }
+    do { try adoptControl(own, at: now, into: &effects) } catch { control.problem = "\(error)" }
+  }
+
+  mutating func adoptControl(
+    _ copy: ControlCopy, at now: Moment, into effects: inout [ReplicaEffect]
+  ) throws(ControlRows.Unreadable) {
+    try control.adopt(copy, at: now)
+    operations.append(.control(copy))
+    followControl(at: now, into: &effects)
+  }
+
+  /// Does at once what the rows in force demand.
+  mutating func followControl(at now: Moment, into effects: inout [ReplicaEffect]) {
+    for link in links.links where control.rows.nodes[link.node].map({ $0.store != link.hello.store }) ?? false {
+      links.close(link.link)
+      effects.append(.closeLink(link.link))
+    }
+    control.contradictions = []
+    let level = control.rows.level ?? 1
+    if level > configuration.featureLevel {
+      control.contradictions.append("they want feature level \(level); install the newer program on this node")
+    }
+    for slot in groups.indices {
+      groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, min(level, configuration.featureLevel))
+      groups[slot].goal = nil
+      if let row = control.rows.groups[groups[slot].keyspace] {
+        do {
+          groups[slot].goal = try GroupGoal(row, nodes: control.rows.nodes, present: groups[slot].raft.configuration)
+        } catch {
+          control.contradictions.append("in '\(groups[slot].keyspace)' \(error)")
+        }
+      }
+      groups[slot].absence = absence(slot)
+    }
+    renewView(into: &effects)
+  }
+
+  private mutating func renewView(into effects: inout [ReplicaEffect]) {
+    let isReplaced = control.rows.nodes[configuration.node]?.replaced.contains(store) ?? false
+    let view = ControlView(peers: isReplaced ? [] : peersToDial, revoked: control.rows.revoked, isReplaced: isReplaced)
+    guard view != control.view else { return }
+    control.view = view
+    effects.append(.control(view))
+  }
+}

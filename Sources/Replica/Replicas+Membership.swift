@@ -1,0 +1,176 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetRaft
+import QuartetWire
+
+/// What a leader remembers of a change of members. The next leader needs none of it.
+struct MembershipDrive: Sendable {
+  var elected = Moment.zero
+  /// What the change waited for at the last look.
+  var wait = ""
+  /// The commit index half a second to a second ago. In a busy group no follower ever has the newest.
+  var recent: (commit: LogIndex, next: LogIndex, at: Moment)?
+  var handedOver: Moment?
+  /// How far each learner was when its present snapshot or run of entries began.
+  var starts: [ReplicaID: (progress: LearnerProgress, at: Moment)] = [:]
+}
+
+/// How much of a snapshot or of the log a learner has.
+struct LearnerProgress: Sendable {
+  var isSnapshot: Bool
+  var done: UInt64
+  var total: UInt64
+
+  /// - Parameter start: an earlier reading, by which the time left is estimated.
+  func text(since start: (progress: LearnerProgress, at: Moment)?, at now: Moment) -> String {
+    let amount = isSnapshot ? "\(done >> 20) of \((total >> 20) + 1) MiB of a snapshot" : "\(done) of \(total) entries"
+    if isSnapshot, done == total { return "checks its snapshot" }
+    guard let start, case let before = start.progress.left, before > left, now > start.at else {
+      return "has \(amount)"
+    }
+    let seconds = Double(left) / Double(before - left) * Double((now - start.at).milliseconds) / 1_000
+    return "has \(amount), about \(UInt64(min(seconds, 1e9)) + 1) s left"
+  }
+
+  private var left: UInt64 { total - min(done, total) }
+}
+
+/// Each leader brings its group to the members that the control rows want, one step at a time.
+extension Replicas {
+  func isChanging(_ slot: Int) -> Bool {
+    guard let goal = groups[slot].goal else { return false }
+    let present = groups[slot].raft.configuration
+    return present.members != goal.members || present.isJoint
+      || groups[slot].raft.commit < groups[slot].raft.configurationIndex
+  }
+
+  mutating func driveMembership(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard groups[slot].raft.role == .leader, let goal = groups[slot].goal, isChanging(slot), !isStopping else {
+      groups[slot].drive = MembershipDrive(elected: groups[slot].drive.elected)
+      return
+    }
+    noteProgress(slot, at: now)
+    groups[slot].drive.wait = advance(slot, to: goal, at: now, into: &effects)
+  }
+
+  /// Takes the next step if it can, and returns what it waits for.
+  private mutating func advance(
+    _ slot: Int, to goal: GroupGoal, at now: Moment, into effects: inout [ReplicaEffect]
+  ) -> String {
+    let (present, own) = (groups[slot].raft.configuration, groups[slot].replica)
+    let conditions = conditions(slot, at: now)
+    // Rows from before this election may be older than those that the last leader followed, and would undo its steps.
+    guard let asOf = control.ownAsOf, asOf > groups[slot].drive.elected, control.own?.rows == control.copy.rows else {
+      if !goal.members.contains(where: { $0.replica == own }), now - groups[slot].drive.elected > .seconds(2) {
+        _ = handOver(slot, within: goal, conditions, at: now, into: &effects)
+      }
+      return "the leader waits for the newest rows of 'system'"
+    }
+    let next: Configuration
+    switch goal.nextStep(from: present, conditions: conditions) {
+    case .done: return "the last step is being committed"
+    case .wait(let reason): return "\(reason)"
+    case .propose(let configuration): next = configuration
+    }
+    let leaving = present.members.filter {
+      $0.votes && !next.incoming.contains($0.replica) && conditions[$0.replica]?.isReady == true
+    }
+    // A node that still votes elsewhere may have to lead there, and needs `system` to take the next step.
+    if slot == control.slot, let needed = leaving.first(where: { votesOutsideSystem($0.store) }) {
+      return "\(needed.node) leaves the other keyspaces first"
+    }
+    if !next.incoming.contains(own), handOver(slot, within: goal, conditions, at: now, into: &effects) {
+      return "\(configuration.node) transfers its leadership before it leaves"
+    }
+    refusal = nil
+    step(slot, .change(next), at: now, into: &effects)
+    if case .illegalChange(let why) = refusal { return "\(why)" }
+    if refusal == nil { effects.append(.note(.membersProposed(groups[slot].group, next))) }
+    return "a step is being committed"
+  }
+
+  private func votesOutsideSystem(_ store: Identifier) -> Bool {
+    groups.indices.contains { slot in
+      // A replica that has left its group is not told of later changes.
+      slot != control.slot && !groups[slot].isRemoved && groups[slot].raft.leader != nil
+        && groups[slot].raft.configuration.members.contains { $0.store == store && $0.votes }
+    }
+  }
+
+  /// Transfers leadership to a voter that stays, of this node's nation if there is one. False if none is ready.
+  private mutating func handOver(
+    _ slot: Int, within goal: GroupGoal, _ conditions: [ReplicaID: ReplicaCondition], at now: Moment,
+    into effects: inout [ReplicaEffect]
+  ) -> Bool {
+    // Writes pause during a transfer, so one that failed is not repeated at once.
+    if let last = groups[slot].drive.handedOver, now - last < .seconds(2) { return true }
+    let voters = groups[slot].raft.configuration.incoming
+    let fit = goal.members.filter {
+      $0.role == .voter && voters.contains($0.replica) && conditions[$0.replica]?.isReady == true
+    }
+    guard let target = fit.first(where: { $0.nation == configuration.nation }) ?? fit.first else { return false }
+    groups[slot].drive.handedOver = now
+    step(slot, .transfer(to: target.replica), at: now, into: &effects)
+    return true
+  }
+
+  private func conditions(_ slot: Int, at now: Moment) -> [ReplicaID: ReplicaCondition] {
+    let raft = groups[slot].raft
+    let patience = configuration.timing.electionMax * 2
+    let voters = raft.configuration.members.filter(\.votes)
+    var conditions = [raft.replica: ReplicaCondition(isReachable: true, isHealthy: true, hasCaughtUp: true)]
+    for peer in raft.progress {
+      guard let member = raft.configuration.member(peer.replica),
+        control.rows.nodes[member.node].map({ $0.store == member.store }) ?? true
+      else { continue }
+      var isReachable = now - peer.contact <= patience
+      let hasCaughtUp = peer.state != .snapshot && peer.match >= groups[slot].drive.recent?.commit ?? raft.commit
+      if !member.votes, hasCaughtUp {
+        let linked = control.linked[member.store].flatMap { now - $0.at <= patience ? $0.stores : nil } ?? []
+        isReachable = isReachable && voters.count { linked.contains($0.store) } > voters.count / 2
+      }
+      // A learner that installs a snapshot says that it may not lead. That is no fault.
+      let isHealthy = !(peer.isSuspended || peer.isLost) || !(member.votes || hasCaughtUp)
+      conditions[peer.replica] = ReplicaCondition(
+        isReachable: isReachable, isHealthy: isHealthy, hasCaughtUp: hasCaughtUp)
+    }
+    return conditions
+  }
+
+  // MARK: Progress
+
+  private mutating func noteProgress(_ slot: Int, at now: Moment) {
+    let commit = groups[slot].raft.commit
+    let recent = groups[slot].drive.recent
+    if recent.map({ now - $0.at >= .milliseconds(500) }) ?? true {
+      groups[slot].drive.recent = (recent?.next ?? commit, commit, now)
+    }
+    for (member, progress) in learners(slot) {
+      let start = groups[slot].drive.starts[member.replica]?.progress
+      guard start.map({ $0.isSnapshot != progress.isSnapshot || $0.done == 0 || $0.done > progress.done }) ?? true
+      else { continue }
+      groups[slot].drive.starts[member.replica] = (progress, now)
+    }
+  }
+
+  private func learners(_ slot: Int) -> [(Member, LearnerProgress)] {
+    let raft = groups[slot].raft
+    return raft.configuration.members.filter { $0.role == .learner }.map { member in
+      if let sending = groups[slot].sending, let bytes = sending.description?.bytes,
+        let peer = sending.peers.first(where: { $0.replica == member.replica })
+      {
+        return (member, LearnerProgress(isSnapshot: true, done: peer.received, total: bytes))
+      }
+      let match = raft.progress(of: member.replica)?.match ?? .zero
+      return (member, LearnerProgress(isSnapshot: false, done: match.rawValue, total: raft.lastIndex.rawValue))
+    }
+  }
+
+  /// How far a change of members is, as its leader sees it; empty when there is none.
+  func changeText(_ slot: Int, at now: Moment) -> String {
+    guard groups[slot].raft.role == .leader, isChanging(slot) else { return "" }
+    let drive = groups[slot].drive
+    let progress = learners(slot).map { "\($0.node) \($1.text(since: drive.starts[$0.replica], at: now))" }
+    return ([drive.wait.isEmpty ? "the change begins" : drive.wait] + progress).joined(separator: "; ")
+  }
+}

@@ -1,0 +1,166 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetReplica
+import QuartetTopology
+import QuartetWire
+
+/// What the administrator of profile `members` wants.
+struct Administrator {
+  /// By node: the store that is to be a member; nil for none.
+  var wanted: [Identifier?]
+  /// By node: the store that it runs on.
+  var stores: [Identifier]
+  /// By node: stores that are gone, and that a configuration may still name.
+  var lost: [Int: [Identifier]] = [:]
+  /// The disk that was lost last. It may turn up again.
+  var oldDisk: (node: Int, disk: any NodeDisk)?
+  /// What the logs of a node hold when it has just joined.
+  let founded: [NodeLogs.Log]
+}
+
+/// Profile `members`: nodes lose their disks, are replaced, removed and added. The administrator only writes control rows,
+/// and does not wait for one change before the next. Leaders do the rest.
+extension World {
+  func appointAdministrator() {
+    let stores = founders.map(\.store)
+    administrator = Administrator(
+      wanted: stores, stores: stores, founded: genesis.groups.map { checks.facts.logs[0, $0.group] })
+    queue.schedule(.administer, at: now + .seconds(1))
+  }
+
+  /// Whether the administrator has acted in place of `mischief`.
+  func administers(insteadOf mischief: Mischief) -> Bool {
+    guard administrator != nil else { return false }
+    switch mischief {
+    case .membership, .expel, .aimAtElection, .aimAtChange, .duel, .wipe, .double, .rot: break
+    // The bound on older copies is about the members at that time.
+    case .restoreBackup where !backups.isEmpty && !unfinishedChange.isEmpty: return true
+    default: guard random.oneIn(5) else { return false }
+    }
+    if random.oneIn(3) { huntsChanges = true }
+    let node = random.below(everyone.count)
+    if random.oneIn(3) { dismiss(node) } else { renew(node) }
+    return true
+  }
+
+  /// Nodes that vote in every configuration that may be in force or may follow. They must outnumber the lost ones.
+  private func steady(without node: Int) -> Int {
+    survival.sound.count { $0 != node && administrator?.wanted[$0] != nil && survival.votesEverywhere($0) }
+  }
+
+  private func dismiss(_ node: Int) {
+    guard administrator?.wanted[node] != nil, steady(without: node) > max(1, survival.lost.count) else { return }
+    note("\(nodes[node].id) is to be removed")
+    count(.memberRemoved)
+    if !unfinishedChange.isEmpty { count(.changeChanged) }
+    administrator?.wanted[node] = nil
+  }
+
+  private func renew(_ node: Int) {
+    guard let before = administrator, steady(without: node) > survival.lost.union([node]).count else { return }
+    note("\(nodes[node].id) loses its disk, and is to join with a blank one")
+    count(.memberReplaced)
+    if !unfinishedChange.isEmpty { count(.changeChanged) }
+    if nodes[node].isUp { kill(node) }
+    survival.lose(node)
+    backups.removeAll { $0.node == node }
+    nodes[node].frozen = nil
+    administrator?.oldDisk = (node, nodes[node].disk)
+    administrator?.lost[node, default: []].append(before.stores[node])
+    replaceDisk(of: node, with: nodes[node].disk.blank())
+    observe(.replaced(node: node, by: before.founded))
+    restart(node)
+    guard let store = nodes[node].hello(to: nodes[node].id)?.store else { return }
+    administrator?.stores[node] = store
+    administrator?.wanted[node] = store
+  }
+
+  func administer() {
+    queue.schedule(.administer, at: now + random.interval(.milliseconds(100), .milliseconds(600)))
+    for node in everyone {
+      guard let lost = administrator?.lost[node], !lost.contains(where: survival.names), isSettled(lost) else {
+        continue
+      }
+      administrator?.lost[node] = nil
+      survival.regain(node)
+      observe(.caughtUp(node: node))
+      startOldDisk(of: node)
+    }
+    do { try writeRows() } catch { violation = violation ?? "members: no rows can be written: \(error)" }
+  }
+
+  /// The rows as the leader of `system` has them.
+  private func controlRows() throws -> (leader: Int, rows: ControlRows)? {
+    let system = genesis.groups[0].group
+    guard let leader = leader(of: system), nodes[leader].pausedUntil == nil, let reader = nodes[leader].readers[system],
+      case .range(let found) = try reader.answer(.range(RangeQuery(range: ControlKey.range))).value
+    else { return nil }
+    return (leader, try ControlRows(found.items))
+  }
+
+  private func isSettled(_ lost: [Identifier]) -> Bool {
+    guard let row = (try? controlRows())?.rows.groups[ControlKey.keyspace] else { return false }
+    return !row.members.contains { lost.contains($0.store) }
+  }
+
+  private func writeRows() throws {
+    guard let wanted = administrator?.wanted, let (leader, rows) = try controlRows() else { return }
+    let founded = Dictionary(uniqueKeysWithValues: genesis.groups.map { ($0.keyspace, $0.configuration) })
+    var roster = try Roster(rows, founded: founded) { (MachineClient.address($0), "", "") }
+    let before = roster.nodes
+    for node in everyone {
+      guard let row = before[nodes[node].id], let store = wanted[node], store != row.store else { continue }
+      try roster.admit(row.node, store: store)
+    }
+    for node in everyone where wanted[node] == nil && before[nodes[node].id]?.state == .member {
+      try roster.remove(nodes[node].id)
+    }
+    guard roster.nodes != before else { return }
+    let losses = before.values.flatMap {
+      [NamedLoss.node($0.node.id), .supplier($0.node.supplier), .nation($0.node.nation)]
+    }
+    let command = Command(
+      envelope: Envelope(), body: .transaction(rows.transaction(try roster.changes(accepting: losses))))
+    let token = ClientToken(connection: World.noConnection, number: eventCount)
+    arrive(leader, .client(token, .propose(keyspace: ControlKey.keyspace, command: command.bytes)))
+  }
+
+  /// The disk of a replaced node is found and started, and answers at the node's address half of the time.
+  private func startOldDisk(of node: Int) {
+    guard let old = administrator?.oldDisk, old.node == node, twins == 0, !isHealing, random.oneIn(2) else { return }
+    note("the old disk of \(nodes[node].id) is started")
+    count(.oldDiskStarted)
+    restart(addTwin(of: node, on: old.disk))
+  }
+
+  /// A blank node stores what it was sent, and goes on as a member.
+  func join(_ node: Int, _ incarnation: Int, _ control: ControlCopy) {
+    guard isCurrent(node, incarnation), !nodes[node].disk.isFull, let stores = nodes[node].stores else { return }
+    do {
+      for group in genesis.groups {
+        try stores.createState(group.group, file: GroupRecord.foundingFile(group), genesis: genesis)
+      }
+      try stores.log.perform([.genesis(genesis), .control(control)])
+    } catch {
+      violation = violation ?? "members: \(nodes[node].id) cannot join: \(error)"
+    }
+    kill(node)
+    restart(node)
+  }
+
+  /// Where the voters are not the wanted ones; empty when they are.
+  var unfinishedChange: String {
+    guard let wanted = administrator?.wanted.compactMap({ $0 }).sorted() else { return "" }
+    for (slot, group) in genesis.groups.enumerated() {
+      guard let leader = leader(of: group.group), let replicas = nodes[leader].replicas,
+        let members = replicas.configuration(of: group.group)?.members
+      else { return "nobody leads '\(group.keyspace)'" }
+      if members.allSatisfy(\.votes), members.map(\.store).sorted() == wanted { continue }
+      let wait = replicas.groupDetails(at: reading(leader))[slot].change
+      return "the members of '\(group.keyspace)' are not the wanted ones: \(wait)"
+    }
+    return ""
+  }
+}
