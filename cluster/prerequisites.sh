@@ -7,7 +7,7 @@ install_prerequisites() {
   fi
   local missing=()
   [ -e /usr/include/sqlite3.h ] || missing+=(libsqlite3-dev)
-  ls /usr/include/openssl/sha.h /usr/include/*/openssl/sha.h >/dev/null 2>&1 || missing+=(libssl-dev)
+  [ -e /usr/include/openssl/sha.h ] || missing+=(libssl-dev)
   local tool
   for tool in "$@"; do command -v "$tool" >/dev/null 2>&1 || missing+=("$tool"); done
   [ ${#missing[@]} -eq 0 ] && return 0

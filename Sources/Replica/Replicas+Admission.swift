@@ -92,7 +92,9 @@ extension Replicas {
 
   /// The nodes by the control rows. Where a row and the settings differ, the address that answered decides.
   public var recordedNodes: [ClusterMap.Node] {
-    control.rows.nodes.values.filter { $0.state == .member || isStillNeeded($0) }.map(\.node).map { node in
+    // The command that adds a blank node asks it for its addresses.
+    guard genesis != nil else { return configuration.nodes }
+    return control.rows.nodes.values.filter { $0.state == .member || isStillNeeded($0) }.map(\.node).map { node in
       if let set = configuration.nodes.first(where: { $0.name == node.id.name }), set.peer != node.peerAddress,
         node.id == configuration.node ? !set.isWildcard : control.reached[node.id] == set.peer
       {

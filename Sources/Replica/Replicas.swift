@@ -239,7 +239,9 @@ public struct Replicas: Sendable {
     case .leaderChanged(.some, _):
       groups[slot].reads.queued += groups[slot].reads.retrying
       groups[slot].reads.retrying = []
-    case .configurationChanged: groups[slot].configurationChanged()
+    case .configurationChanged:
+      groups[slot].configurationChanged()
+      groups[slot].absence = absence(slot)
     default: break
     }
     // What an earlier leadership knew of the others' states is old.

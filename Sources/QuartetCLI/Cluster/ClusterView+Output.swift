@@ -7,6 +7,7 @@ extension ClusterView {
   /// For people.
   var text: String {
     var lines = [summary, "May be lost now without harm: \(marginLine)", ""]
+    if !changes.isEmpty { lines += ["Members are being changed:"] + changes.map { "  \($0)" } + [""] }
     lines += nodeTable.lines
     for keyspace in keyspaces {
       let leader = keyspace.leader.map { "led by \($0.node.name)" } ?? "no leader"
@@ -139,6 +140,7 @@ extension ClusterView {
       "term": .integer(keyspace.term),
       "writes_possible": .bool(keyspace.problem == nil),
       "writes_refused": .string(keyspace.problem?.cause ?? ""),
+      "change": .string(change(in: keyspace)),
       "remembered_requests": remembered(keyspace).map { .integer($0) } ?? .null,
       "margin": .string(keyspace.marginText),
       "may_lose_nodes": .integer(margin.nodes),

@@ -56,9 +56,9 @@ struct ClusterView: Sendable {
   }
 
   /// Asks every node at once; each has a second.
-  static func ask(_ client: QuartetClient, _ cluster: ClusterFile) async -> ClusterView {
+  static func answers(_ client: QuartetClient, _ nodes: [ClusterFile.Node]) async -> [Node] {
     let answers = await withTaskGroup(of: (Int, Node).self) { group in
-      for (position, file) in cluster.nodes.enumerated() {
+      for (position, file) in nodes.enumerated() {
         group.addTask {
           do throws(QuartetError) {
             let status = try await client.status(at: file.client, timeout: .seconds(1))
@@ -72,7 +72,7 @@ struct ClusterView: Sendable {
       for await answer in group { answers.append(answer) }
       return answers
     }
-    return ClusterView(nodes: answers.sorted { $0.0 < $1.0 }.map(\.1))
+    return answers.sorted { $0.0 < $1.0 }.map(\.1)
   }
 
   // MARK: Keyspaces

@@ -14,7 +14,7 @@ enum ClusterCommands {
       .init("quartet cluster status --watch", "Who leads, who lags, what may be lost now, once a second."),
       .init("quartet cluster verify", "Recompute every digest on every node and compare."),
     ],
-    children: [status, verify, transfer, initialise])
+    children: [status, verify, transfer, initialise] + MembershipCommands.specs)
 
   private static let status = CommandSpec(
     "status", "Show whether callers can write, every node and replica, and what may be lost now without harm",

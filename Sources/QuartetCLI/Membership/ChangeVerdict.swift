@@ -1,0 +1,81 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetRaft
+import QuartetTopology
+import QuartetWire
+
+/// What a change of members costs: goals that it breaks, and losses that the cluster can bear now and not afterwards.
+struct ChangeVerdict {
+  /// Why each loss must be accepted, by its name.
+  private var costs: [String: String] = [:]
+  private let members: [NodeDescription]
+
+  init(_ change: MembershipChange) throws {
+    members = change.roster.members.map(\.node)
+    if let problem = ClusterDescription(nodes: members).problems.first { throw CommandFailure.refused(problem) }
+    for keyspace in change.record.view.keyspaces { try forecast(keyspace, change) }
+    let before = Electorate(voters: change.before.members.map { Voter($0.node) })
+    for goal in change.goals {
+      // What was accepted once must not stand in the way of replacing a node.
+      let known = change.record.rows.goals.contains(goal) ? before.shortfalls(of: goal) : []
+      for new in electorate.shortfalls(of: goal)
+      where !known.contains(where: { $0.value == new.value && $0.votes - $0.mayLose >= new.votes - new.mayLose }) {
+        costs["\(new.dimension) \(new.value.isEmpty ? "unset" : new.value)"] = "the goal '\(goal)' breaks: \(new)"
+      }
+    }
+  }
+
+  private mutating func forecast(_ keyspace: ClusterView.Keyspace, _ change: MembershipChange) throws {
+    // Without a leader the group may need the very store that this change would shut out.
+    guard let voters = keyspace.leader?.group.voters else {
+      throw CommandFailure(
+        .unavailable, "unavailable", "\(keyspace.name) has no leader; see 'quartet cluster status', then repeat")
+    }
+    var present = try change.before.goal(of: keyspace.name).members
+    for place in present.indices where !voters.contains(present[place].node.name) { present[place].role = .learner }
+    // Voters that an unfinished change removes. The rows no longer have their ids, and any others will do here.
+    for row in change.before.nodes.values where row.state != .member && voters.contains(row.node.id.name) {
+      present.append(
+        Member(
+          replica: ReplicaID(.max - UInt64(present.count)), node: row.node.id, store: row.store, role: .voter,
+          nation: row.node.nation, supplier: row.node.supplier.name))
+    }
+    let answering = change.record.view.nodes.compactMap(\.status?.store)
+    let new = change.roster.members.filter { change.before.nodes[$0.node.id]?.store != $0.store }.map(\.store)
+    let forecast = Forecast(
+      from: Configuration(members: present), to: try change.roster.goal(of: keyspace.name), ready: Set(answering + new))
+    switch forecast.obstacle {
+    // Leaders wait for a new node of an earlier change, and status names it.
+    case nil, .newcomers: break
+    case let obstacle?: throw CommandFailure.refused("in \(keyspace.name) the change could not end: \(obstacle)")
+    }
+    for loss in forecast.losses { costs["\(loss)"] = "the loss of \(loss) would stop writes; now it would not" }
+  }
+
+  private var electorate: Electorate { Electorate(voters: members.map { Voter($0) }) }
+
+  /// What may be lost afterwards, while all members work.
+  var margin: String { SurvivalMargin(of: electorate, healthy: Set(members.map(\.id))).description }
+
+  var outlook: [String] {
+    let even = "\(members.count) voters bear no more lost nodes than \(members.count - 1); one more would help."
+    return ["May be lost afterwards: \(margin)"] + (members.count.isMultiple(of: 2) ? [even] : [])
+  }
+
+  /// The losses to record. Throws unless `list` names every cost.
+  func accepted(_ list: String) throws(CommandFailure) -> [NamedLoss] {
+    let named = list.lowercased().split(separator: ",").map {
+      $0.split { $0.isWhitespace || $0 == "=" || $0 == ":" }.joined(separator: " ")
+    }
+    let open = costs.filter { !named.contains($0.key.lowercased()) }.sorted { $0.key < $1.key }
+    guard open.isEmpty else {
+      throw CommandFailure(
+        .notApplied, "lossNotAccepted",
+        "nothing was changed, because\n" + open.map { "  \($0.value)\n" }.joined()
+          + "To do it all the same, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")
+    }
+    // Leaders may see a loss that this command does not, for example of a node that answers and lags.
+    let possible = members.flatMap { [NamedLoss.node($0.id), .supplier($0.supplier), .nation($0.nation)] }
+    return costs.keys.compactMap { NamedLoss($0) } + possible.filter { named.contains("\($0)".lowercased()) }
+  }
+}

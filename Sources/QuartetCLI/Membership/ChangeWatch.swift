@@ -1,0 +1,56 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetClient
+import QuartetNetwork
+import QuartetTopology
+import QuartetWire
+
+/// Waits until every keyspace has the members that were recorded, and says meanwhile what they wait for.
+struct ChangeWatch {
+  let members: [NodeRow]
+  /// Of the write that recorded them.
+  let revision: Revision
+
+  func run(_ client: QuartetClient, _ first: ClusterView, _ console: Console) async throws {
+    var view = first
+    var told: (lines: [String], at: Moment)?
+    while true {
+      view = await ClusterView.ask(client, ClusterFile(nodes: view.nodes.map(\.file)))
+      let lines = waits(view)
+      if lines.isEmpty { return }
+      if told == nil { console.say("The nodes go on if you stop watching: 'quartet cluster status' shows the same.") }
+      if told.map({ $0.lines != lines && Clock.now() - $0.at >= .seconds(1) }) ?? true {
+        told = (lines, Clock.now())
+        for line in lines { console.say("  \(line)") }
+      }
+      if view.changes.isEmpty, view.writesPossible { try await checkStillWanted(client, view) }
+      try await Task.sleep(nanoseconds: 200_000_000)
+    }
+  }
+
+  private func waits(_ view: ClusterView) -> [String] {
+    guard !view.keyspaces.isEmpty else { return ["no node answers"] }
+    let wanted = Set(members.map(\.node.id.name))
+    let lines = view.byKeyspace { keyspace in
+      guard let leader = keyspace.leader else { return "there is no leader" }
+      if case let change = view.change(in: keyspace), !change.isEmpty { return change }
+      let known = view.nodes.first { $0.file.name == leader.node.name }?.status?.detail?.controlRevision ?? .zero
+      return known >= revision && Set(leader.group.voters) == wanted ? "" : "the leader has not begun"
+    }
+    guard lines.isEmpty else { return lines }
+    // A new voter hears of its vote a moment after the leader.
+    return view.nodes.filter { node in
+      members.contains { $0.store == node.status?.store }
+        && node.status?.groups.allSatisfy { $0.voters.contains(node.file.name) } == false
+    }.map { "\($0.file.name) has yet to hear that it votes" }
+  }
+
+  private func checkStillWanted(_ client: QuartetClient, _ view: ClusterView) async throws {
+    guard let rows = try? await ClusterRecord(client, ClusterFile(nodes: view.nodes.map(\.file))).rows,
+      Set(rows.nodes.values.filter { $0.state == .member }.map(\.store)) != Set(members.map(\.store))
+    else { return }
+    throw CommandFailure(
+      .partly, "superseded", "a later change of members has followed this one; see 'quartet cluster status'",
+      outcome: .applied)
+  }
+}

@@ -1,0 +1,53 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetClient
+import QuartetModel
+import QuartetWire
+
+/// What a command reads before it writes control rows.
+struct ClusterRecord {
+  let rows: ControlRows
+  let genesis: Genesis
+  let view: ClusterView
+
+  init(_ client: QuartetClient, _ file: ClusterFile) async throws {
+    let read = try await client.keyspace(ControlKey.keyspace).range(RangeQuery(range: ControlKey.range))
+    guard !read.value.more else {
+      throw CommandFailure.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
+    }
+    do { rows = try ControlRows(read.value.items) } catch {
+      throw CommandFailure.refused("\(error); correct it with 'quartet kv put --keyspace system'")
+    }
+    // The file may name only some of the founders.
+    var file = file
+    for node in try await client.cluster().nodes where file.node(node.name) == nil {
+      file.nodes.append(ClusterFile.Node(node))
+    }
+    view = await ClusterView.ask(client, file)
+    guard let member = view.nodes.first(where: { $0.status?.cluster == read.origin.cluster }) else {
+      throw CommandFailure(.unavailable, "unavailable", "no node tells its status; try again")
+    }
+    genesis = try Genesis(decoding: try await client.identity(at: member.file.client).genesis)
+  }
+
+  /// Nodes whose program knows nothing of control rows.
+  var outdated: [String] { view.nodes.filter { $0.status != nil && $0.status?.detail == nil }.map(\.file.name) }
+
+  /// Writes `changes` unless the rows have changed since they were read.
+  func write(_ changes: [ControlRows.Change], _ client: QuartetClient) async throws -> Revision {
+    guard outdated.isEmpty else {
+      throw CommandFailure.refused(
+        "upgrade \(WriteProblem.list(outdated)) first: the program there is too old for this")
+    }
+    let written = try await client.keyspace(ControlKey.keyspace).transaction(rows.transaction(changes))
+    guard written.value.succeeded else {
+      throw CommandFailure(
+        .notApplied, "conflict", "another change was recorded meanwhile; look at 'quartet cluster status' and repeat")
+    }
+    return written.revision
+  }
+}
+
+extension CommandFailure {
+  static func refused(_ message: String) -> CommandFailure { CommandFailure(.notApplied, "changeRefused", message) }
+}

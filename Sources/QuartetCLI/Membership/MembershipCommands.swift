@@ -1,0 +1,85 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetTopology
+
+/// `quartet cluster replace`, `add`, `remove` and `apply`.
+enum MembershipCommands {
+  static let specs = [replace, add, remove, apply, UpgradeCommand.spec]
+
+  private static let options = [
+    OptionSpec("--plan", nil, "Show what would change, and change nothing."),
+    OptionSpec(
+      "--accept-loss-of", "LIST",
+      "What the cluster may become unable to lose, with commas between: 'supplier B, nation wales, node wales-1'."),
+    OptionSpec("--no-wait", nil, "End as soon as the change is recorded."),
+    CommandTree.timeoutOption, CommandTree.clusterOption,
+  ]
+
+  private static let common = """
+    The command records the change and watches it. The nodes carry it out, also if the command is ended; 'quartet \
+    cluster status' shows how far they are. It is safe to repeat. Exit code 0: done; 2: refused, and nothing was changed.
+    """
+
+  private static let replace = CommandSpec(
+    "replace", "Put a blank node in the place of a lost one",
+    discussion: """
+      First start the node with an empty data directory. It copies all data, and votes when it has caught up. The old \
+      disk is refused from then on.
+
+      \(common)
+      """,
+    arguments: [ArgumentSpec("NODE", "The node to replace.")],
+    options: [
+      OptionSpec("--by", "ADDRESS", "The blank node's client address, if it is not NODE's. It may have another name.")
+    ] + options,
+    examples: [
+      .init("quartet cluster replace england-2", "The same machine with a new disk."),
+      .init("quartet cluster replace england-2 --by 10.1.3.7:7400", "Another machine."),
+    ],
+    action: .asynchronous { invocation in
+      let old = try name(invocation.required(0))
+      return try await MembershipChange.run(invocation) { try await $0.replace(old, by: invocation.text("--by")) }
+    })
+
+  private static let add = CommandSpec(
+    "add", "Add a blank node to the cluster",
+    discussion: "First start the node with an empty data directory. It votes when it has caught up.\n\n\(common)",
+    arguments: [ArgumentSpec("ADDRESS", "Its client address, host:port.")], options: options,
+    examples: [.init("quartet cluster add 10.1.3.2:7400 --plan", "See what the cluster could lose with it.")],
+    action: .asynchronous { invocation in
+      try await MembershipChange.run(invocation) { try await $0.add(at: invocation.required(0)) }
+    })
+
+  private static let remove = CommandSpec(
+    "remove", "Take a node out of the cluster",
+    discussion: "A node that leads transfers leadership first. It can come back only with an empty disk.\n\n\(common)",
+    arguments: [ArgumentSpec("NODE", "The node to remove. It may run or be lost.")], options: options,
+    examples: [.init("quartet cluster remove wales-2 --accept-loss-of 'supplier A'", "Though A is then needed.")],
+    action: .asynchronous { invocation in
+      let node = try name(invocation.required(0))
+      return try await MembershipChange.run(invocation) { try $0.remove(node) }
+    })
+
+  private static let apply = CommandSpec(
+    "apply", "Make the cluster what a topology file describes",
+    discussion: """
+      Adds the nodes that are new in the file, replaces those that answer with an empty disk, and removes those that the \
+      file lacks, as one change. It also records addresses, labels and the goals under 'survives'.
+
+      \(common)
+      """,
+    arguments: [ArgumentSpec("FILE", "A topology file.")], options: options,
+    examples: [.init("quartet cluster apply nodes.topology --plan", "Show the difference.")],
+    action: .asynchronous { invocation in
+      let path = invocation.required(0)
+      let bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
+      let file: TopologyFile
+      do { file = try TopologyFile(parsing: bytes) } catch { throw CommandFailure.badData("'\(path)':\n\(error)") }
+      return try await MembershipChange.run(invocation) { try await $0.apply(file) }
+    })
+
+  private static func name(_ text: String) throws(CommandFailure) -> NodeID {
+    guard let node = NodeID(text.lowercased()) else { throw .usage("'\(text)' is no name of a node") }
+    return node
+  }
+}

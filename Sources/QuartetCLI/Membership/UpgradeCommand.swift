@@ -1,0 +1,64 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetWire
+
+/// `quartet cluster upgrade`
+enum UpgradeCommand {
+  static let spec = CommandSpec(
+    "upgrade", "Show which program each node runs, and end an upgrade",
+    discussion: """
+      Nodes write nothing that the program before cannot read until the cluster's feature level is raised. --finish \
+      raises it to the highest level that every node can apply. After that no node can go back to an older program. It \
+      is refused (exit code 2) while a node does not answer or still has to be upgraded.
+      """,
+    options: [
+      OptionSpec("--finish", nil, "Raise the feature level."), CommandTree.timeoutOption, CommandTree.clusterOption,
+    ],
+    examples: [.init("quartet cluster upgrade --finish", "After the last node was upgraded.")],
+    action: .asynchronous { invocation in
+      try await invocation.withClient { client, file in
+        let record = try await ClusterRecord(client, file)
+        let before = record.rows.level ?? record.genesis.featureLevel
+        let level = invocation.has("--finish") ? max(before, try commonLevel(record.view.nodes)) : before
+        if level > before { _ = try await record.write([.level(level)], client) }
+        show(record.view.nodes, level, isRaised: level > before, invocation)
+        return .ok
+      }
+    })
+
+  /// The level that all nodes can apply, if all run the same program.
+  static func commonLevel(_ nodes: [ClusterView.Node]) throws(CommandFailure) -> UInt16 {
+    let silent = nodes.filter { $0.status == nil }.map(\.file.name)
+    guard silent.isEmpty else {
+      throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove, then repeat")
+    }
+    let highest = nodes.compactMap(\.status?.detail?.featureLevel).max() ?? 1
+    let older = nodes.filter { $0.status?.detail?.featureLevel != highest }.map(\.file.name)
+    guard older.isEmpty else { throw .refused("upgrade \(WriteProblem.list(older)) first") }
+    return highest
+  }
+
+  private static func show(_ nodes: [ClusterView.Node], _ level: UInt16, isRaised: Bool, _ invocation: Invocation) {
+    var table = TextTable(["NODE", "VERSION", ">PROTOCOL", ">HIGHEST LEVEL"])
+    var list: [JSONValue] = []
+    for node in nodes {
+      let highest = node.status.map { $0.detail?.featureLevel ?? 1 }
+      table.add([
+        node.file.name, node.status?.version ?? "unreachable", node.status.map { $0.detail == nil ? "1" : "2" } ?? "-",
+        highest.map { "\($0)" } ?? "-",
+      ])
+      list.append([
+        "name": .string(node.file.name), "version": node.status.map { .string($0.version) } ?? .null,
+        "feature_level": highest.map { .integer($0) } ?? .null,
+      ])
+    }
+    if invocation.isJSON {
+      return invocation.console.json([
+        "feature_level": .integer(level), "raised": .bool(isRaised), "nodes": .array(list),
+      ])
+    }
+    let end = isRaised ? " now." : invocation.has("--finish") ? ", the highest that the nodes know." : "."
+    for line in ["The cluster is at feature level \(level)\(end)", ""] + table.lines { invocation.console.line(line) }
+  }
+}
