@@ -1,3 +1,4 @@
+import Glibc
 import QuartetBase
 import QuartetEncounters
 import QuartetIdentifiers
@@ -399,7 +400,7 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
     #expect(stored.count == Set(resources.map { $0.text() }).count)
     // References to entries of the bundle are changed; with these written alike, everything is as it was.
     let before = Set(resources.map { Samples.withoutLinks($0).text() })
-    #expect(Set(stored.map { Samples.withoutLinks($0).text() }) == before)
+    #expect(Set(stored.map { Samples.withoutLinks(Samples.withoutService($0)).text() }) == before)
   }
 }
 
@@ -407,6 +408,7 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
 /// beside the package.
 private enum Samples {
   static let folder: String? = {
+    if let named = getenv("QUARTET_FHIR_SAMPLES") { return String(cString: named) }
     let package = #filePath.split(separator: "/").dropLast(3)
     let near = (1...2).map { "/" + package.dropLast($0).joined(separator: "/") + "/shared/fhir-samples" }
     return near.first { LocalFiles.isDirectory($0) }
@@ -423,6 +425,14 @@ private enum Samples {
       "bars-message-booking-response", "bars-servicerequest-patch", "bars-servicerequest-put", "bars-servicerequest-read",
     ]
     return !name.contains("stu3") && !broken.contains { name == $0 + ".json" }
+  }
+
+  /// The store adds to a slot the healthcare service that its schedule names.
+  static func withoutService(_ resource: JSONValue) -> JSONValue {
+    guard resource["resourceType"] == "Slot", let added = resource["extension"]?.array, added.count == 1,
+      added[0]["valueIdentifier"]?["system"] == "https://quartet.example/Id/healthcare-service"
+    else { return resource }
+    return .object((resource.members ?? []).filter { $0.name != "extension" })
   }
 
   static func withoutLinks(_ value: JSONValue) -> JSONValue {
