@@ -9,7 +9,10 @@ install_prerequisites() {
   [ -e /usr/include/sqlite3.h ] || missing+=(libsqlite3-dev)
   [ -e /usr/include/openssl/sha.h ] || missing+=(libssl-dev)
   local tool
-  for tool in "$@"; do command -v "$tool" >/dev/null 2>&1 || missing+=("$tool"); done
+  # A tool whose package has another name is given as TOOL:PACKAGE.
+  for tool in "$@"; do
+    PATH=$PATH:/usr/sbin:/sbin command -v "${tool%:*}" >/dev/null 2>&1 || missing+=("${tool#*:}")
+  done
   [ ${#missing[@]} -eq 0 ] && return 0
   local root=()
   [ "$(id -u)" = 0 ] || root=(sudo)

@@ -1,5 +1,6 @@
 public import QuartetBase
 public import QuartetJSON
+import QuartetRaft
 public import QuartetTopology
 
 /// The row `c/node/NAME`: who the node is, where it listens, and which store may speak in its name.
@@ -33,6 +34,9 @@ public struct NodeRow: Hashable, Sendable {
   ) throws(RowError) {
     guard !store.isZero, !replaced.contains(where: \.isZero) else { throw .invalid("store", expected: "not zero") }
     guard Set(replaced + [store]).count == replaced.count + 1 else { throw .twice("a store") }
+    guard node.labels.count <= Member.labelsMax else {
+      throw .invalid("labels", expected: "at most \(Member.labelsMax)")
+    }
     for (name, text) in [("client", node.clientAddress), ("peer", node.peerAddress), ("http", node.httpAddress)] {
       // Whether it can be dialled is for the network to say; here it must be fit for logs. Empty: none.
       guard text.utf8.count <= 261, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {

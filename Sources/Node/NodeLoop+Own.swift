@@ -117,7 +117,7 @@ extension NodeLoop {
     for place in peers.indices { peers[place].roundTrip = roundTrips.to(peers[place].node, at: now) }
     var detail = NodeStatus.Detail(warnings: warnings(groups, details), groups: details)
     detail.controlRevision = replicas.controlRevision
-    detail.members = replicas.recordedNodes
+    detail.members = replicas.knownNodes
     return NodeStatus(
       node: node.id.name, nation: node.nation.description, supplier: node.supplier.description,
       version: Versions.program, store: record.store, cluster: record.genesis?.cluster ?? .zero,

@@ -61,7 +61,7 @@ extension Member {
     self.nation = nation
     supplier = try reader.text("member's supplier", limit: 63)
     labels = []
-    for _ in 0..<(try reader.count("member's labels", limit: 16, each: 8)) {
+    for _ in 0..<(try reader.count("member's labels", limit: Member.labelsMax, each: 8)) {
       let name = try reader.text("label's name", limit: 63)
       labels.append(Label(name: name, value: try reader.text("label's value", limit: 63)))
     }

@@ -24,6 +24,8 @@ public struct Member: Hashable, Sendable {
   /// Further failure domains that an administrator declared, sorted by name.
   public var labels: [Label]
 
+  public static let labelsMax = 16
+
   /// A declared failure domain, for example `building` = `leeds-2`.
   public struct Label: Hashable, Sendable {
     public var name: String
@@ -75,6 +77,7 @@ public struct Configuration: Hashable, Sendable {
     for (left, right) in zip(members, members.dropFirst()) where left.replica >= right.replica {
       throw .invalid(field: "members' order")
     }
+    guard members.allSatisfy({ $0.labels.count <= Member.labelsMax }) else { throw .tooLong(field: "labels") }
     guard members.contains(where: \.votes) else { throw .invalid(field: "voters") }
     for (left, right) in zip(outgoing, outgoing.dropFirst()) where left >= right {
       throw .invalid(field: "outgoing voters' order")

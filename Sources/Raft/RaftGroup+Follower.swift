@@ -3,8 +3,7 @@ import QuartetBase
 /// A follower's half of replication (TH 3.5).
 extension RaftGroup {
   mutating func receive(heartbeat beat: Heartbeat, from sender: ReplicaID, into effects: inout Effects) {
-    if isRejoining { return askStranger(sender, into: &effects) }
-    guard role != .leader else { return }
+    guard role != .leader, !isRejoining else { return }
     heardLeader(sender, round: beat.round, into: &effects)
     leaderQuorumAge = min(max(beat.quorumAge, .zero), Self.ageUnknown)
     isSuccessor = beat.isSuccessor

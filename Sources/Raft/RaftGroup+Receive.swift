@@ -4,6 +4,7 @@ import QuartetBase
 extension RaftGroup {
   mutating func receive(_ message: Message, into effects: inout Effects) {
     guard message.to == replica, message.from != replica, message.term.rawValue < Self.numberMax else { return }
+    if isRejoining { askStranger(message, into: &effects) }
     switch message.body {
     case .preVote(let request):
       // Its term is one that the sender has not entered, so nobody else does.

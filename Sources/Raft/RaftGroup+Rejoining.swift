@@ -72,10 +72,15 @@ extension RaftGroup {
     for voter in inquiry.voters where voter != replica { effects.sends.append(message(to: voter, .question)) }
   }
 
-  /// Asks a leader that no known configuration names. Its answer tells who votes now: the known voters may all be gone.
-  mutating func askStranger(_ leader: ReplicaID, into effects: inout Effects) {
-    guard let inquiry = rejoining.inquiry, !inquiry.voters.contains(leader) else { return }
-    effects.sends.append(message(to: leader, .question))
+  /// Asks a leader or candidate that no known configuration names. Its answer tells who votes now: the known voters may
+  /// all be gone.
+  mutating func askStranger(_ heard: Message, into effects: inout Effects) {
+    switch heard.body {
+    case .heartbeat, .preVote, .vote:
+      guard let inquiry = rejoining.inquiry, !inquiry.voters.contains(heard.from) else { return }
+      effects.sends.append(message(to: heard.from, .question))
+    default: break
+    }
   }
 
   /// When it asks again because nobody leads whose log would free it.

@@ -8,7 +8,7 @@ public import QuartetWire
 extension Replicas {
   /// What to send to `callee` before the hello; nil unless it has refused this node for want of the control rows.
   public mutating func admission(for callee: NodeID) -> PeerFrame? {
-    // Twice, since the peer may have two addresses. Not for ever: a program that does not know the frame hangs up.
+    // Once for each address that the peer may have. Not for ever: a program that does not know the frame hangs up.
     guard let left = control.uninformed[callee], left > 0, let genesis else { return nil }
     control.uninformed[callee] = left - 1
     return .admission(genesis, control.copy)
@@ -39,9 +39,18 @@ extension Replicas {
     case .otherStore(let bound) where own.replaced.contains(bound): break
     default: return false
     }
-    control.uninformed[peer] = 2
+    control.uninformed[peer] = 3
     return true
   }
+
+  /// Whether this node was removed and the members have finished with it. Old copies of removed nodes may be a majority
+  /// of the configuration that they know, so they must not take the members' refusals for silence.
+  func isShutOut(_ refusal: PeerRefusal, by peer: NodeID) -> Bool {
+    refusal == .notAMember && control.rows.nodes[configuration.node]?.state == .removed
+      && !links.links.contains { $0.isOutbound && isRecordedMember($0.node) } && isRecordedMember(peer)
+  }
+
+  func isRecordedMember(_ node: NodeID) -> Bool { control.rows.nodes[node]?.state == .member }
 
   /// The rows for a refused peer that was a member once, so that it learns what became of it.
   func farewell(to hello: PeerHello) -> PeerFrame? {
@@ -83,17 +92,17 @@ extension Replicas {
       addresses[id] =
         isWanted ? [row.node.peerAddress] + (addresses[id] ?? []).filter { $0 != row.node.peerAddress } : nil
     }
+    // A wrong address in a row must not end a link that works.
+    for (id, address) in control.reached where addresses[id]?.contains(address) == false {
+      addresses[id]?.append(address)
+    }
     addresses[configuration.node] = nil
     return addresses.sorted { $0.key < $1.key }.map { ControlView.Peer(node: $0.key, addresses: $0.value) }
   }
 
-  /// The nodes as clients are told them.
-  var knownNodes: [ClusterMap.Node] { control.rows.nodes.isEmpty ? configuration.nodes : recordedNodes }
-
-  /// The nodes by the control rows. Where a row and the settings differ, the address that answered decides.
-  public var recordedNodes: [ClusterMap.Node] {
-    // The command that adds a blank node asks it for its addresses.
-    guard genesis != nil else { return configuration.nodes }
+  /// The nodes as clients are told them. Where a row and the settings differ, the address that answered decides.
+  public var knownNodes: [ClusterMap.Node] {
+    guard !control.rows.nodes.isEmpty else { return configuration.nodes }
     return control.rows.nodes.values.filter { $0.state == .member || isStillNeeded($0) }.map(\.node).map { node in
       if let set = configuration.nodes.first(where: { $0.name == node.id.name }), set.peer != node.peerAddress,
         node.id == configuration.node ? !set.isWildcard : control.reached[node.id] == set.peer

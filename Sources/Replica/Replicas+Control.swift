@@ -30,6 +30,10 @@ extension Replicas {
     if groups.contains(where: { $0.raft.configuration.member($0.replica)?.role == .learner }), isOpen {
       sendToAll(.links(links.mutual), into: &effects)
     }
+    // A node that is dialled no more cannot take its word back.
+    for (node, why) in disowning where why.refusal.isOfOtherStore && !control.view.isReplaced {
+      if !control.view.peers.contains(where: { $0.node == node }) { takenBack(by: node, at: now, into: &effects) }
+    }
     for slot in groups.indices {
       groups[slot].absence = absence(slot)
       driveMembership(slot, at: now, into: &effects)

@@ -60,11 +60,12 @@ extension Replicas {
     let (present, own) = (groups[slot].raft.configuration, groups[slot].replica)
     let conditions = conditions(slot, at: now)
     // Rows from before this election may be older than those that the last leader followed, and would undo its steps.
-    guard let asOf = control.ownAsOf, asOf > groups[slot].drive.elected, control.own?.rows == control.copy.rows else {
-      if !goal.members.contains(where: { $0.replica == own }), now - groups[slot].drive.elected > .seconds(2) {
-        _ = handOver(slot, within: goal, conditions, at: now, into: &effects)
-      }
-      return "the leader waits for the newest rows of 'system'"
+    if control.ownAsOf.map({ $0 <= groups[slot].drive.elected }) ?? true || control.own?.rows != control.copy.rows {
+      // A leader that is to leave may have left `system`. If no other can lead, its peers' copies of the rows must do.
+      let waited = now - groups[slot].drive.elected
+      guard !goal.members.contains(where: { $0.replica == own }), waited > .seconds(2),
+        !handOver(slot, within: goal, conditions, at: now, into: &effects), waited > configuration.timing.patience
+      else { return "the leader waits for the newest rows of 'system'" }
     }
     let next: Configuration
     switch goal.nextStep(from: present, conditions: conditions) {

@@ -55,6 +55,7 @@ extension Replicas {
     let why = FailedHandshake(refusedBy: node, refusal: refusal)
     links.refuse(node, why, at: now)
     effects.append(.note(.refusedBy(node, refusal)))
+    if isShutOut(refusal, by: node) { disown(node, why, at: now, into: &effects) }
     if isOutdated(refusal, of: node) { return }
     // Only leaders know what a store acknowledged, so one peer's word is enough: the others would count the votes of a
     // replica that has forgotten entries, and could elect a leader without them.
@@ -73,6 +74,10 @@ extension Replicas {
     // A store that is being caught up gives no promise that it should not, so it need not wait for the welcome of the peer that found
     // it out.
     guard isForsworn || refusal.isOfOtherStore else { return }
+    disown(node, why, at: now, into: &effects)
+  }
+
+  private mutating func disown(_ node: NodeID, _ why: FailedHandshake, at now: Moment, into effects: inout [ReplicaEffect]) {
     disowning.removeAll { $0.node == node }
     disowning.append((node, why))
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
@@ -129,9 +134,11 @@ extension Replicas {
     beginAgain(after: bootCount, .startedAgain, at: now, into: &effects)
   }
 
-  private mutating func takenBack(by node: NodeID, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard !isForsworn, let position = disowning.firstIndex(where: { $0.node == node }) else { return }
-    disowning.remove(at: position)
+  /// What `node` said against this store counts no more.
+  mutating func takenBack(by node: NodeID, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard !isForsworn, !disowning.isEmpty else { return }
+    let isMember = isRecordedMember(node)
+    disowning.removeAll { $0.node == node || (isMember && $0.why.refusal == .notAMember) }
     guard disowning.isEmpty else { return }
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
   }

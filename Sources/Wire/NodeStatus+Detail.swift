@@ -11,8 +11,7 @@ extension NodeStatus {
     public var featureLevel = Versions.featureLevel
     /// The revision of `system` as of which the node knows the control rows; zero while there are none.
     public var controlRevision = Revision.zero
-    /// The nodes that belong to the cluster by these rows; empty while the members are the founders. A blank node lists
-    /// those of its settings.
+    /// The nodes that belong to the cluster by these rows, or else by its settings.
     public var members: [ClusterMap.Node] = []
     /// Warnings beyond so many are not sent.
     static let warningsMax = 64

@@ -1,13 +1,14 @@
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
+import QuartetIdentifiers
 import Testing
 
 extension ClusterScenarios {
   @Suite("Clocks that are wrong", .serialized)
   struct Clocks {
     @Test(
-      "A node whose clock is an hour fast says so, leads nothing for long, and ends nobody's claim",
+      "A node whose clock is an hour fast says so, leads nothing for long, and changes no claim and no order of fifty desks",
       .timeLimit(.minutes(2)))
     func fastNode() async throws {
       let options = LabCluster.Options(usesFaultFiles: true)
@@ -48,9 +49,46 @@ extension ClusterScenarios {
         await #expect(throws: EncounterError.self) {
           try await store.perform(ClaimTask(task, holder: "desk 2", seconds: 600), as: request(ahead: 7_200))
         }
+        try await fiftyDesks(lab, at: others)
         _ = try await eventually("another node leads") { () -> Bool? in
           guard let leader = await lab.leader(of: "england")?.node else { return nil }
           return leader == "england-1" ? nil : true
+        }
+      }
+    }
+
+    /// Desks from two years slow to two years fast, while the fast node is made leader again and again.
+    private func fiftyDesks(_ lab: LabCluster, at now: Int64) async throws {
+      let service = EncounterLab.service(.england, "RRU")
+      let clocks = try (0..<50).map {
+        try #require(Instant(milliseconds: now + Int64($0 * 37 % 50 - 25) * 2_522_880_000))
+      }
+      try await EncounterCrowd.with(clocks.count, of: lab) { crowd in
+        let number = try PatientNumber("9434765919")
+        let patient = try await crowd.stores[0].settle(
+          RegisterPatient(at: .england, R4.Patient(number, isVerified: true)))
+        var tasks: [ResourceID] = []
+        var timesLed = 0
+        for (place, desk) in crowd.stores.enumerated() {
+          if place % 10 == 0 { try? await lab.client.transferLeadership(of: "england", to: "england-1") }
+          if await lab.leader(of: "england")?.node == "england-1" { timesLed += 1 }
+          let open = OpenEncounter(
+            at: EncounterLab.services[0], for: .patient(patient.result.id), R4.Encounter(.virtual))
+          let opened = try await desk.settle(open, as: EncounterLab.request(at: clocks[place])).result
+          #expect((opened.repeatCaller.answer == .yes) == (place >= 2))
+          let ambulance = RequestAmbulance(
+            for: opened.encounter.id, from: service, try #require(Priority(.england, "C2")), at: R4.Location("here"))
+          tasks.append(
+            try #require(try await desk.settle(ambulance, as: EncounterLab.request(at: clocks[place])).result.task))
+        }
+        #expect(timesLed > 0)
+        #expect(try await crowd.stores[0].dispatchQueue(of: service).map(\.task) == tasks)
+        for task in tasks.prefix(3) {
+          let holds = try await crowd.all { place, desk in
+            let claim = ClaimTask(task, holder: "desk \(place)", seconds: 600)
+            return (try? await desk.settle(claim, as: EncounterLab.request(at: clocks[place]))) != nil
+          }
+          #expect(holds.count { $0 } == 1)
         }
       }
     }

@@ -132,6 +132,10 @@ enum Golden {
       PeerFrame.digests([
         DigestReport(group: GroupID(2), index: LogIndex(1_024), chainHead: digest, setHash: .zero)
       ])),
+    Sample(
+      "admission",
+      PeerFrame.admission(genesis, ControlCopy(revision: Revision(9), rows: [.init(key: "c/next", value: [1, 2])]))),
+    Sample("links", PeerFrame.links([id, otherID])),
     Sample("space", PeerFrame.space(SpaceReport(free: 1 << 27, isLow: true))),
     Sample(
       "timed-space",

@@ -158,9 +158,12 @@ extension Maker {
   }
 
   mutating func statusDetail() -> NodeStatus.Detail {
-    NodeStatus.Detail(
+    var detail = NodeStatus.Detail(
       warnings: list { $0.text() },
-      groups: list { NodeStatus.GroupDetail(group: $0.group(), writeRefusal: $0.text(), remembered: $0.counter()) })
+      groups: list { NodeStatus.GroupDetail(group: $0.group(), writeRefusal: $0.text(), remembered: $0.counter(), change: $0.text()) })
+    detail.controlRevision = Revision(counter())
+    detail.members = list { $0.clusterNode() }
+    return detail
   }
 
   mutating func genesis() -> Genesis {

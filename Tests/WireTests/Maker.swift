@@ -209,7 +209,9 @@ struct Maker {
   }
 
   mutating func peerFrame() -> PeerFrame {
-    switch random.below(11) {
+    switch random.below(13) {
+    case 11: .admission(genesis(), ControlCopy(revision: Revision(counter()), rows: [.init(key: "c/", value: Array(text().utf8))]))
+    case 12: .links(list { $0.identifier() })
     case 0: .hello(hello())
     case 1: .welcome(hello())
     case 2: .refused(refusal())

@@ -23,7 +23,13 @@ struct ClusterRecord {
     for node in try await client.cluster().nodes where file.node(node.name) == nil {
       file.nodes.append(ClusterFile.Node(node))
     }
-    view = await ClusterView.ask(client, file)
+    var view = await ClusterView.ask(client, file)
+    // An election or a transfer is no reason to refuse a command.
+    for _ in 0..<5 where view.keyspaces.contains(where: { $0.leader == nil }) {
+      try await Task.sleep(nanoseconds: 400_000_000)
+      view = await ClusterView.ask(client, file)
+    }
+    self.view = view
     guard let member = view.nodes.first(where: { $0.status?.cluster == read.origin.cluster }) else {
       throw CommandFailure(.unavailable, "unavailable", "no node tells its status; try again")
     }

@@ -32,7 +32,11 @@ struct MembershipChange {
     self.client = client
     self.record = record
     let founded = Dictionary(uniqueKeysWithValues: record.genesis.groups.map { ($0.keyspace, $0.configuration) })
-    let known = record.view.nodes.map(\.file.mapNode) + record.genesis.nodes
+    // Not from the cluster file: this command may reach the nodes by other addresses than they reach each other.
+    let told = record.view.nodes.compactMap(\.status).filter { $0.cluster == record.genesis.cluster }
+    let known =
+      told.flatMap { status in (status.detail?.members ?? []).filter { $0.name != status.node } }
+      + record.view.nodes.map(\.file.mapNode) + record.genesis.nodes
     before = try Roster(record.rows, founded: founded) { id in
       known.first { $0.name == id.name }.map { ($0.client, $0.peer, $0.http) } ?? ("", "", "")
     }
@@ -59,7 +63,11 @@ struct MembershipChange {
       return try roster.remove(old)
     }
     // The command is being repeated.
-    if new.store == row.store, !row.replaced.isEmpty, address == nil || address == listed { return }
+    if new.store == row.store, !row.replaced.isEmpty, address == nil || address == listed,
+      new.serves || !record.view.changes.isEmpty
+    {
+      return
+    }
     let isAsBefore = new.node.clientAddress == row.node.clientAddress && new.matches(row.node)
     try admit(new, as: new.described(labels: isAsBefore ? row.node.labels : []))
   }
@@ -84,8 +92,13 @@ struct MembershipChange {
         continue
       }
       // A member that is down keeps its place.
-      if let new = try? await Newcomer(at: node.clientAddress, client), new.store != row.store {
+      let isMoved = node.clientAddress != row.node.clientAddress || node.peerAddress != row.node.peerAddress
+      let new = try? await Newcomer(at: node.clientAddress, client)
+      if let new, new.store != row.store {
         try admit(new, as: node)
+      } else if isMoved, new?.node.peerAddress != node.peerAddress {
+        throw CommandFailure.refused(
+          "\(node.id) does not listen at the file's addresses: correct the file, or restart the node with them first")
       } else {
         try roster.describe(node)
       }
@@ -99,6 +112,11 @@ struct MembershipChange {
       throw CommandFailure.refused(
         "at \(node.clientAddress) answers \(Self.text(new.node)), not \(Self.text(node)): correct the file or its settings"
       )
+    }
+    let voters = record.view.keyspaces.compactMap(\.leader?.group).flatMap { $0.voters + $0.outgoing }
+    if roster.nodes[node.id]?.state == .removed, voters.contains(node.id.name) {
+      throw CommandFailure.refused(
+        "\(node.id) is being removed and still votes: keep it running until that has ended, or use another name")
     }
     if let row = roster.nodes[node.id], row.state == .member, new.store == row.store || isHeard(row) {
       throw CommandFailure.refused(
@@ -133,6 +151,9 @@ struct MembershipChange {
       } else {
         let verb = old?.state == .member ? "replace the store of" : "add"
         lines.append("\(verb) \(Self.text(row.node)) at \(row.node.clientAddress)")
+        if row.node.labels.isEmpty, before.members.contains(where: { !$0.node.labels.isEmpty }) {
+          lines.append("leave \(id) without labels; 'quartet cluster apply' records them")
+        }
       }
     }
     guard goals != record.rows.goals else { return lines }
@@ -147,7 +168,9 @@ struct MembershipChange {
     let verdict = try ChangeVerdict(self)
     let steps = steps
     if !invocation.isJSON {
-      let plan = steps.isEmpty ? ["Nothing new: the cluster has this on record."] : steps.map { "Plan: \($0)" }
+      let plan =
+        steps.isEmpty
+        ? ["Nothing new: the cluster has these nodes and their present stores on record."] : steps.map { "Plan: \($0)" }
       for line in plan + verdict.outlook { invocation.console.line(line) }
     }
     let losses = try verdict.accepted(invocation.text("--accept-loss-of") ?? "")

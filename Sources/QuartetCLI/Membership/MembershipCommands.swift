@@ -4,7 +4,7 @@ import QuartetTopology
 
 /// `quartet cluster replace`, `add`, `remove` and `apply`.
 enum MembershipCommands {
-  static let specs = [replace, add, remove, apply, UpgradeCommand.spec]
+  static let specs = [replace, add, remove, apply, UpgradeCommand.spec, SettingsCommand.spec]
 
   private static let options = [
     OptionSpec("--plan", nil, "Show what would change, and change nothing."),
@@ -71,10 +71,7 @@ enum MembershipCommands {
     arguments: [ArgumentSpec("FILE", "A topology file.")], options: options,
     examples: [.init("quartet cluster apply nodes.topology --plan", "Show the difference.")],
     action: .asynchronous { invocation in
-      let path = invocation.required(0)
-      let bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
-      let file: TopologyFile
-      do { file = try TopologyFile(parsing: bytes) } catch { throw CommandFailure.badData("'\(path)':\n\(error)") }
+      let file = try TopologyFile(reading: invocation.required(0))
       return try await MembershipChange.run(invocation) { try await $0.apply(file) }
     })
 

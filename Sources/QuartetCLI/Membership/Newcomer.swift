@@ -9,6 +9,7 @@ struct Newcomer {
   let node: NodeDescription
   let store: Identifier
   let isBlank: Bool
+  let serves: Bool
 
   init(at text: String, _ client: QuartetClient) async throws {
     guard let address = try? Address(parsing: text) else {
@@ -37,6 +38,7 @@ struct Newcomer {
       httpAddress: reachable(own?.http))
     store = status.store
     isBlank = status.cluster.isZero
+    serves = status.notServing.isEmpty
   }
 
   func matches(_ other: NodeDescription) -> Bool {

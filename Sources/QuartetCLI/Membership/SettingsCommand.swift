@@ -1,0 +1,42 @@
+import QuartetBase
+import QuartetJSON
+import QuartetTopology
+
+/// `quartet cluster settings`
+enum SettingsCommand {
+  static let spec = CommandSpec(
+    "settings", "Print the settings file of a node on a machine of its own",
+    discussion: "For /etc/quartet/node.conf. It expects root.pem, node.pem and node.key in /etc/quartet/tls.",
+    arguments: [ArgumentSpec("NODE", "The node's name.")],
+    options: [OptionSpec("--topology", "FILE", "A topology file that describes the nodes.")],
+    examples: [.init("quartet cluster settings wales-1 --topology nodes.topology", "The settings of wales-1.")],
+    action: .blocking { invocation in
+      guard let path = invocation.text("--topology") else { throw CommandFailure.usage("--topology FILE is missing") }
+      let file = try TopologyFile(reading: path)
+      guard var text = NodeID(invocation.required(0).lowercased()).flatMap(file.nodeSettings) else {
+        let names = WriteProblem.list(file.cluster.nodes.map(\.id.name))
+        throw CommandFailure.badData("'\(path)' has no node '\(invocation.required(0))'; it has \(names)")
+      }
+      text += """
+
+        [tls]
+        root = "/etc/quartet/tls/root.pem"
+        certificate = "/etc/quartet/tls/node.pem"
+        key = "/etc/quartet/tls/node.key"
+
+        """
+      if invocation.isJSON {
+        invocation.console.json(["settings": .string(text)])
+      } else {
+        invocation.console.write(text)
+      }
+      return .ok
+    })
+}
+
+extension TopologyFile {
+  init(reading path: String) throws {
+    let bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
+    do { try self.init(parsing: bytes) } catch { throw CommandFailure.badData("'\(path)':\n\(error)") }
+  }
+}

@@ -1,0 +1,26 @@
+import QuartetBase
+import Testing
+
+extension LabCluster {
+  /// Runs a command that must succeed, and returns what it printed.
+  @discardableResult
+  func does(_ words: String...) async throws -> String {
+    let result = try await quartet(words: words, within: .seconds(120))
+    guard result.code == 0 else {
+      throw LabFailure("\(words) ended with \(result.code): \(result.text)\(result.errors)")
+    }
+    return result.text
+  }
+
+  func refuses(_ words: String..., saying reason: String, at place: SourceLocation = #_sourceLocation) async throws {
+    let result = try await quartet(words: words)
+    #expect(result.code == 2 && result.errors.contains(reason), "\(result.text)\(result.errors)", sourceLocation: place)
+  }
+
+  /// Waits until status says that every keyspace takes writes.
+  func untilWriting() async throws {
+    _ = try await eventually("all keyspaces take writes", within: .seconds(60), every: .milliseconds(200)) {
+      try await self.quartet("cluster", "status").code == 0 ? true : nil
+    }
+  }
+}

@@ -1,0 +1,55 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetTopology
+import Testing
+
+/// A desk on each machine that opens encounters of its nation for as long as a scenario runs.
+struct MachineDesks: Sendable {
+  /// By machine.
+  let clients: [String: QuartetClient]
+
+  /// Afterwards every acknowledged encounter must be there, and all nodes must agree.
+  static func working(on machines: Machines, _ body: (MachineDesks) async throws -> Void) async throws {
+    var clients: [String: QuartetClient] = [:]
+    defer { for client in clients.values { client.close() } }
+    for name in machines.names { clients[name] = try await machines.client(on: name) }
+    let desks = MachineDesks(clients: clients)
+    try await withThrowingTaskGroup(of: (NodeDescription, [ResourceID]).self) { group in
+      for node in machines.nodes { group.addTask { (node, try await desks.work(at: node)) } }
+      try await body(desks)
+      group.cancelAll()
+      var count = 0
+      for try await (node, opened) in group {
+        #expect(!opened.isEmpty)
+        count += opened.count
+        for start in stride(from: 0, to: opened.count, by: 50) {
+          let keys = opened[start...].prefix(50).map { Key("r/Encounter/\($0.text)") }
+          let rows = try await desks.home(of: node).get(keys).value
+          #expect(!rows.contains(nil), "encounters of the desk on \(node.id) are lost")
+        }
+      }
+      print("measured: \(count) acknowledged encounters were read back")
+    }
+    try await machines.untilStatus()
+    try await machines.shell("quartet cluster verify && quartet encounters check")
+  }
+
+  func client(_ node: NodeDescription) throws -> QuartetClient { try #require(clients[node.id.name]) }
+  func home(of node: NodeDescription) throws -> Keyspace { try client(node).keyspace("\(node.nation)") }
+
+  private func work(at node: NodeDescription) async throws -> [ResourceID] {
+    let store = EncounterStore(try client(node))
+    let open = OpenEncounter(
+      at: EncounterLab.services[Int(node.nation.rawValue) - 1], for: .new(R4.Patient(unknown: nil)),
+      R4.Encounter(.virtual))
+    var opened: [ResourceID] = []
+    while !Task.isCancelled {
+      if let done = try? await store.perform(open, as: EncounterLab.request()) {
+        opened.append(done.result.encounter.id)
+      }
+      try? await pass(.milliseconds(500))
+    }
+    return opened
+  }
+}

@@ -1,0 +1,110 @@
+import Glibc
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetNetwork
+import QuartetTestSupport
+import QuartetTopology
+
+/// The machines of `Tests/Machines/net`, operated by the commands of `cluster/MACHINES.md`.
+struct Machines: Sendable {
+  let directory: String
+  let nodes: [NodeDescription]
+
+  private static let net = Lab.package + "/Tests/Machines/net"
+
+  static func arePossible() throws -> Bool {
+    if getuid() == 0, access("/dev/net/tun", W_OK) == 0, (try? LabFiles.run("unshare", "-nm", "true")) != nil {
+      return true
+    }
+    try Missing("the right to make network namespaces", remedy: "run Tests/run as root, with /dev/net/tun").skip()
+    return false
+  }
+
+  /// Makes the machines with package, certificates and settings. No node runs yet.
+  static func with(_ body: (Machines) async throws -> Void) async throws {
+    let topology = Lab.package + "/cluster/seven-machines.topology"
+    let machines = Machines(
+      directory: try LabFiles.temporaryDirectory(),
+      nodes: try TopologyFile(parsing: LabFiles.bytes(of: topology)).cluster.nodes)
+    defer {
+      try? LabFiles.run(net, "down", machines.directory)
+      if Lab.environment("QUARTET_KEEP") == nil { try? LabFiles.remove(machines.directory) }
+    }
+    try await machines.network("up")
+    try await machines.shell(
+      """
+      cp '\(topology)' nodes.topology
+      mv "$('\(Lab.package)/cluster/package' --binary '\(Lab.binary ?? "")')" quartet.deb
+      dpkg-deb --extract quartet.deb package
+      ln -s package/usr/bin bin
+      """)
+    try await machines.manual("Make certificates")
+    for name in machines.names { try await machines.manual("Prepare a machine", node: name) }
+    try await body(machines)
+  }
+
+  var names: [String] { nodes.map(\.id.name) }
+
+  func start() async throws {
+    for name in names { try await manual("Start a node", node: name) }
+    try await manual("Found the cluster")
+  }
+
+  @discardableResult
+  func network(_ verb: String, _ words: [String] = []) async throws -> String {
+    let name = "\(directory)/run-\(UInt64.random(in: 0...UInt64.max))"
+    let process = try LabProcess([Self.net, verb, directory] + words, output: name + ".out", errors: name + ".err")
+    defer { process.destroy() }
+    guard (try? await process.end(within: .seconds(180))) == 0 else {
+      throw LabFailure(
+        "\(verb) \(words) failed: \(LabFiles.text(of: name + ".err"))\(LabFiles.text(of: name + ".out"))")
+    }
+    return LabFiles.text(of: name + ".out")
+  }
+
+  /// Runs on the administrator's machine, and returns what was printed.
+  @discardableResult
+  func shell(_ script: String) async throws -> String {
+    try await network("run", ["bash", "-euo", "pipefail", "-c", script])
+  }
+
+  /// Runs the commands under a heading of the manual, for `node` if it is given.
+  @discardableResult
+  func manual(_ heading: String, node: String? = nil) async throws -> String {
+    let sections = LabFiles.text(of: Lab.package + "/cluster/MACHINES.md").split(separator: "\n## ")
+    guard let block = sections.first(where: { $0.hasPrefix(heading + "\n") })?.split(separator: "```").dropFirst().first
+    else { throw LabFailure("the manual has no commands under '\(heading)'") }
+    let lines = block.split(separator: "\n").dropFirst().map { line in
+      node.flatMap { line.hasPrefix("node=") ? "node=\($0)" : nil } ?? String(line)
+    }
+    return try await shell(lines.joined(separator: "\n"))
+  }
+
+  /// Waits until status says that writes go on, and that exactly these nodes are unreachable and all others serve.
+  @discardableResult
+  func untilStatus(lacking lost: [String] = []) async throws -> JSONValue {
+    try await eventually("status lacks \(lost)", within: .seconds(90), every: .milliseconds(300)) {
+      let status = try JSONValue(parsing: Array(try await shell("quartet cluster status --json || true").utf8))
+      let isTrue = (status["nodes"]?.array ?? []).allSatisfy { node in
+        lost.contains(node["name"]?.string ?? "") ? node["reachable"] == .bool(false) : node["serving"] == .bool(true)
+      }
+      return isTrue && status["writes_possible"] == .bool(true) ? status : nil
+    }
+  }
+
+  /// A service's client on one of the machines. Its threads keep the network of the thread that starts them.
+  func client(on machine: String) async throws -> QuartetClient {
+    try await onThread {
+      typealias Enter = @convention(c) (Int32, Int32) -> Int32
+      let network = open("/run/netns/\(directory.split(separator: "/").last ?? "")-\(machine)", O_RDONLY | O_CLOEXEC)
+      defer { close(network) }
+      guard let symbol = dlsym(nil, "setns"), unsafeBitCast(symbol, to: Enter.self)(network, 0) == 0 else {
+        throw LabFailure("cannot enter the network of \(machine): errno \(errno)")
+      }
+      var options = QuartetClient.Options(name: "desk on \(machine)", preferredNode: machine)
+      options.tls = TLSFiles(certificate: "\(directory)/pki/a/dispatch/service.pem")
+      return try QuartetClient(nodes: nodes.map(\.clientAddress), options: options)
+    }
+  }
+}

@@ -1,0 +1,135 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetNetwork
+import QuartetTopology
+import Testing
+
+extension ClusterScenarios {
+  @Suite("Seven machines", .serialized, .enabled("needs network namespaces") { try Machines.arePossible() })
+  struct SevenMachines {
+    @Test("The manual's commands work under load, and cuts lose nothing", .timeLimit(.minutes(40)))
+    func operated() async throws {
+      try await Machines.with { machines in
+        try await checkPackage(machines)
+        try await machines.start()
+        try await MachineDesks.working(on: machines) { desks in
+          var replacements: [Interval] = []
+          for name in Lab.isLong ? machines.names : ["england-2"] {
+            replacements.append(try await replace(name, machines))
+          }
+          Lab.report("cluster replace", replacements)
+          try await growAndShrink(machines)
+          try await machines.manual("Renew a certificate")
+          try await machines.manual("Upgrade a node")
+          try await machines.untilStatus()
+          try await machines.manual("Finish an upgrade")
+          try await cutEach(machines, desks)
+        }
+      }
+    }
+
+    private func checkPackage(_ machines: Machines) async throws {
+      let completed = try await machines.shell(
+        """
+        . package/usr/share/bash-completion/completions/quartet
+        COMP_WORDS=(quartet --json cluster re) COMP_CWORD=3; _quartet; echo "${COMPREPLY[@]}"
+        COMP_WORDS=(quartet cluster replace wales-1 --b) COMP_CWORD=4; _quartet; echo "${COMPREPLY[@]}"
+        """)
+      #expect(completed == "replace remove\n--by\n")
+      let page = try await machines.shell("zcat package/usr/share/man/man1/quartet.1.gz")
+      #expect(page.contains("quartet cluster replace NODE") && page.contains("\\-\\-accept\\-loss\\-of"))
+    }
+
+    private func replace(_ name: String, _ machines: Machines) async throws -> Interval {
+      try await machines.shell("ssh \(name) systemctl kill quartet; rm -r \(name)")
+      try await machines.untilStatus(lacking: [name])
+      try await machines.manual("Prepare a machine", node: name)
+      try await machines.manual("Start a node", node: name)
+      let begun = Clock.now()
+      #expect(try await machines.manual("Replace a lost node", node: name).contains("Done:"))
+      let took = Clock.now() - begun
+      try await machines.untilStatus()
+      return took
+    }
+
+    private func growAndShrink(_ machines: Machines) async throws {
+      let refusals = try await machines.shell("quartet cluster remove england-1 --json 2>&1 || true")
+      #expect(refusals.contains("lossNotAccepted"))
+      try await machines.manual("Describe another node")
+      try await machines.manual("Prepare a machine", node: "northern-ireland-2")
+      try await machines.manual("Start a node", node: "northern-ireland-2")
+      let byService = try await machines.shell(
+        "quartet cluster add 10.77.0.8:7400 --json --tls-certificate pki/a/dispatch/service.pem 2>&1 || true")
+      #expect(byService.contains("unauthorised"))
+      try await machines.manual("Add it")
+      #expect(try await machines.untilStatus()["nodes"]?.array?.count == 8)
+      try await machines.manual("Remove a node")
+      #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
+    }
+
+    private func cutEach(_ machines: Machines, _ desks: MachineDesks) async throws {
+      let suppliers = ["A", "B", "C", "D"].map { name in machines.nodes.filter { $0.supplier.name == name } }
+      let nations = Nation.allCases.map { nation in machines.nodes.filter { $0.nation == nation } }
+      var times: [(outside: Interval, refused: Interval, healed: Interval)] = []
+      for inside in Lab.isLong ? suppliers + nations : [nations[0]] {
+        times.append(try await cut("cut", inside, for: .seconds(Lab.isLong ? 60 : 0), machines, desks))
+      }
+      _ = try await cut("deafen", suppliers[2], for: .zero, machines, desks)
+      Lab.report("from a cut until all keyspaces take writes outside", times.map(\.outside))
+      Lab.report("from a cut until a write inside is refused", times.map(\.refused))
+      Lab.report("from healing until all keyspaces take writes inside", times.map(\.healed))
+    }
+
+    private func cut(
+      _ verb: String, _ inside: [NodeDescription], for length: Interval, _ machines: Machines, _ desks: MachineDesks
+    ) async throws -> (outside: Interval, refused: Interval, healed: Interval) {
+      let names = inside.map(\.id.name)
+      let outside = try desks.client(try #require(machines.nodes.first { !inside.contains($0) }))
+      let home = try desks.home(of: inside[0])
+      let key = Key("before/\(names)")
+      _ = try await home.put(key, [1])
+      for name in names { _ = try await home.get(key, options: ReadOptions(node: name)) }
+      try await machines.network(verb, names)
+      let begun = Clock.now()
+      async let resumed = writeEverywhere(outside)
+      let refusal = try await eventually("a write inside is refused") { () -> QuartetError? in
+        do throws(QuartetError) {
+          _ = try await home.put(Key("inside"), [1], options: WriteOptions(timeout: .milliseconds(300)))
+          Issue.record("a minority acknowledged a write")
+          return nil
+        } catch {
+          return error.outcome == .notApplied ? error : nil
+        }
+      }
+      let refused = Clock.now() - begun
+      print("inside \(names): \(refusal)")
+      let outsideTime = try await resumed - begun
+      let status = try await machines.untilStatus(lacking: names)
+      let mayLose = (status["keyspaces"]?.array ?? []).compactMap { $0["may_lose_nodes"]?.int64 }
+      #expect(mayLose.count == 5 && mayLose.allSatisfy { $0 <= 3 - names.count })
+      try await pass(length - (Clock.now() - begun))
+      let passed = Clock.now() - begun
+      let stale = try await home.stale(maxAge: .seconds(600)).get(key)
+      #expect(stale.value != nil && stale.age >= passed)
+      try await machines.network("heal")
+      let healed = Clock.now()
+      let healedTime = try await writeEverywhere(desks.client(inside[0])) - healed
+      try await machines.untilStatus()
+      return (outsideTime, refused, healedTime)
+    }
+
+    /// Returns when the last keyspace has acknowledged a write.
+    private func writeEverywhere(_ client: QuartetClient) async throws -> Moment {
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        for keyspace in LabCluster.keyspaces {
+          group.addTask {
+            _ = try await client.keyspace(keyspace).put(Key("probe"), [1], options: WriteOptions(timeout: .seconds(60)))
+          }
+        }
+        try await group.waitForAll()
+      }
+      return Clock.now()
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import QuartetBase
+import Testing
+
+extension ClusterScenarios {
+  /// `Tests/run --long upgrade` builds the program of the last release for these.
+  @Suite("From the last release", .serialized, .enabled(if: Lab.environment("QUARTET_RELEASED") != nil))
+  struct FromRelease {
+    private let released = Lab.environment("QUARTET_RELEASED") ?? ""
+
+    @Test(
+      "Nodes are upgraded one by one under load, and go back before the upgrade is finished", .timeLimit(.minutes(10)))
+    func rolling() async throws {
+      try await LabCluster.with(LabCluster.Options(program: released)) { lab in
+        let clients = try HistoryClients(lab, native: 1, http: 1)
+        func restart(_ nodes: some Sequence<LabCluster.Node>, with program: String?) async throws {
+          lab.setProgram(program)
+          for node in nodes {
+            #expect(try await lab.stop(node.name) == 0)
+            try lab.start(node.name)
+            try await lab.untilCaughtUp(within: .seconds(60))
+          }
+        }
+        try await restart(lab.nodes.prefix(3), with: nil)
+        try await lab.refuses("cluster", "upgrade", "--finish", saying: "upgrade wales-1 and northern-ireland-1 first")
+        try await lab.refuses("cluster", "remove", "england-1", "--accept-loss-of", "supplier B", saying: "too old")
+        try await restart(lab.nodes.prefix(3), with: released)
+        try await restart(lab.nodes, with: nil)
+        try await lab.does("cluster", "upgrade", "--finish")
+        let judgement = try await HistoryJudgement.of(try await clients.stop(), through: lab.client)
+        #expect(judgement.isGood && judgement.acknowledged > 0, "\(judgement.summary)")
+        try await lab.does("cluster", "verify")
+      }
+    }
+
+    @Test(
+      "Its data moves to seven machines by the manual", .timeLimit(.minutes(10)),
+      .enabled { try Machines.arePossible() })
+    func moved() async throws {
+      try await Machines.with { machines in
+        try await machines.shell(
+          """
+          '\(released)' dev --topology '\(Lab.package)/cluster/seven-nodes.topology' --data old --encounters 40 > dev.log 2>&1 &
+          until grep -q 'Serving after' dev.log; do kill -0 $!; sleep 0.2; done
+          '\(released)' fhir export --cluster old/cluster.json --out before.ndjson
+          kill $!
+          wait
+          """)
+        for name in machines.names { try await machines.manual("Move a cluster from one machine", node: name) }
+        try await machines.start()
+        try await machines.untilStatus()
+        try await machines.shell("quartet cluster verify && quartet fhir export --out after.ndjson")
+        let (before, after) = (machines.directory + "/before.ndjson", machines.directory + "/after.ndjson")
+        let lines = Set(LabFiles.text(of: before).split(separator: "\n"))
+        #expect(lines.count > 100 && lines == Set(LabFiles.text(of: after).split(separator: "\n")))
+      }
+    }
+  }
+}
