@@ -153,6 +153,8 @@ extension Replicas {
     // A copy beside the process that it was made of lacks what that one has acknowledged since. As a later start it would take
     // that one's place.
     case .logShrank where links.hasRival(of: hello): return .doubled
+    // A blank node that is about to be admitted belongs to no other cluster.
+    case .otherCluster where hello.cluster.isZero && isRecordedMember(hello.node): return .notAMember
     default: return refusal
     }
   }

@@ -23,6 +23,9 @@ struct Administrator {
 /// Profile `members`: nodes lose their disks, are replaced, removed and added. The administrator only writes control rows,
 /// and does not wait for one change before the next. Leaders do the rest.
 extension World {
+  /// The histories of clients know nothing of the administrator's rows in `system`.
+  var clientGroups: [Genesis.Group] { administrator == nil ? genesis.groups : Array(genesis.groups.dropFirst()) }
+
   func appointAdministrator() {
     let stores = founders.map(\.store)
     administrator = Administrator(

@@ -29,7 +29,7 @@ extension World {
   func actByMachine(_ position: Int) {
     guard let client = clients[position].machine, client.calls.count < (isHealing ? 1 : client.width) else { return }
     let roams = client.isRoaming && !isHealing
-    var group = roams ? genesis.groups[random.below(genesis.groups.count)].group : clients[position].group
+    var group = roams ? clientGroups[random.below(clientGroups.count)].group : clients[position].group
     var wish: Wish
     if let asked = shift?.nextCall(position, stage) {
       guard asked.body.isRead || now >= quietUntil else {

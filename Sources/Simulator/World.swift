@@ -182,10 +182,8 @@ public final class World {
       try start(position)
     }
     if options.profile == .members { appointAdministrator() }
-    // The histories of clients know nothing of the administrator's rows in `system`.
-    let used = Array(genesis.groups.dropFirst(administrator == nil ? 0 : 1))
     for client in 0..<plan.clients {
-      let group = used[client % used.count]
+      let group = clientGroups[client % clientGroups.count]
       clients.append(
         SimulatedClient(
           position: client, group: group.group, keyspace: group.keyspace, target: client % nodes.count))

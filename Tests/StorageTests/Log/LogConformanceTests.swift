@@ -192,6 +192,17 @@ struct LogConformanceTests {
     }
   }
 
+  @Test("keeps the newest control rows through a loss of power", arguments: LogKind.allCases)
+  func control(_ kind: LogKind) throws {
+    let disk = try founded(kind)
+    #expect(try disk.reopen().control == ControlCopy())
+    for number in UInt8(1)...2 {
+      let copy = ControlCopy(revision: Revision(UInt64(number)), rows: [.init(key: "c/next", value: [number])])
+      try disk.log.perform([.control(copy)])
+      #expect(try disk.losePower().control == copy)
+    }
+  }
+
   @Test("keeps what is known of peers with the next write, without one of its own", arguments: LogKind.allCases)
   func peers(_ kind: LogKind) throws {
     let disk = try founded(kind)
