@@ -85,7 +85,7 @@ let package = Package(
     library("Identifiers", ["Base"]),
     library("SQLite", ["CQuartetSQLite", "Base"]),
     // who belongs to a cluster; pure
-    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"], cold),
+    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"], cold, hasPage: true),
     // made-up encounters for load and tests; pure
     library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
     // formats
