@@ -1,5 +1,8 @@
 # Sourced by cluster/up and Tests/run: the two system libraries that Quartet is built on, and the tools that are named.
 
+# What Tests/Machines/net needs.
+machine_tools=(ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter)
+
 install_prerequisites() {
   if ! command -v swift >/dev/null 2>&1; then
     echo "Swift 6.2 or newer is needed and 'swift' is not on the PATH: see https://www.swift.org/install/linux" >&2
