@@ -154,7 +154,7 @@ extension Replicas {
     // that one's place.
     case .logShrank where links.hasRival(of: hello): return .doubled
     // A blank node that is about to be admitted belongs to no other cluster.
-    case .otherCluster where hello.cluster.isZero && isRecordedMember(hello.node): return .notAMember
+    case .otherCluster where hello.cluster.isZero && control.rows.nodes[hello.node] != nil: return .notAMember
     default: return refusal
     }
   }
