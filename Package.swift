@@ -72,6 +72,7 @@ let package = Package(
   targets: [
     // Header shims over the system's libraries.
     .systemLibrary(name: "CQuartetOpenSSL", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(name: "CQuartetTLS", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CQuartetSQLite", providers: [.apt(["libsqlite3-dev"])]),
     .systemLibrary(name: "CQuartetLinux"),
 
@@ -96,12 +97,12 @@ let package = Package(
     library("ClientCore", ["Base", "Model", "Wire"]),
     // adapters
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
-    library("Network", ["Base", "CQuartetLinux"]),
+    library("Network", ["Base", "CQuartetLinux", "CQuartetTLS"]),
     library("HTTP", ["Base", "Network"]),
     // stores in memory, and disks that lose power and fail: for tests, drills and the simulator
     library("Rig", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite"]),
     // client
-    library("QuartetClient", ["Base", "Raft", "Model", "Wire", "ClientCore", "Network"], hasPage: true),
+    library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], hasPage: true),
     // domain
     library("Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient"], beside, hasPage: true),
     // files of FHIR into the store and out of it
@@ -170,7 +171,7 @@ let package = Package(
     tests("QuartetClientTests", ["QuartetClient", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
     tests(
       "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport"]),
-    tests("NetworkTests", ["Network", "Base"]),
+    tests("NetworkTests", ["Network", "Base", "CQuartetTLS"]),
     tests("HTTPTests", ["HTTP", "Network", "Base"]),
     tests("GatewayTests", ["Gateway", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
     tests(

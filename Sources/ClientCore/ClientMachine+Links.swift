@@ -45,6 +45,7 @@ extension ClientMachine {
     if nodes[node].state != .ready { nodes[node].turnToOtherAddress() }
     nodes[node].state = .down
     nodes[node].problem = reason
+    nodes[node].wasRefused = false
     nodes[node].isAskedForMap = false
     nodes[node].failures += 1
     if !nodes[node].isRetired {

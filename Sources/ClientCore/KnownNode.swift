@@ -39,6 +39,8 @@ struct KnownNode: Sendable {
   var avoidance = Interval.zero
   /// Why there is no connection.
   var problem = "not connected yet"
+  /// The last attempt failed because of a certificate.
+  var wasRefused = false
   /// It belongs to another cluster: it gets nothing but questions about itself.
   var isForeign = false
   /// Another entry is the same node.

@@ -1,4 +1,4 @@
-import QuartetBase
+public import QuartetBase
 public import QuartetHTTP
 import QuartetJSON
 import QuartetNetwork
@@ -7,7 +7,7 @@ public import QuartetWire
 
 /// Everything that a node serves over HTTP: keys and values in etcd's v3 JSON shape under `/keyspaces/{keyspace}/v3`,
 /// health and metrics. `GET /` names the routes. Without TLS whatever comes in on another address than loopback is refused, but
-/// for `/livez`, `/readyz` and `/metrics`.
+/// for `/livez`, `/readyz` and `/metrics`. With TLS all but `/livez` and `/readyz` needs a certificate.
 ///
 /// What differs from etcd is refused by name, never done otherwise in silence: an answer is etcd's, or an error with
 /// gRPC's code for it. Beyond etcd's fields an answer's header tells `keyspace`, `node` and `nation`, and of a stale
@@ -24,6 +24,7 @@ public final class Gateway: Sendable {
   private let probe: StatusProbe
   private let admission: Admission
   private let syncs: Admission
+  private let certificateExpiry: (@Sendable () -> WallTime)?
   private let metrics = HTTPMetrics()
 
   /// - Parameters:
@@ -46,7 +47,22 @@ public final class Gateway: Sendable {
     self.init(stores: ClientStores(client: client), node: node, limits: limits, status: status)
   }
 
-  init(stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source) {
+  /// The same for a node that may have TLS.
+  /// - Parameter certificateExpiry: when the node's certificate ends, for `/metrics`.
+  public convenience init(
+    client: QuartetClient, node: String, certificateExpiry: (@Sendable () -> WallTime)?,
+    status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
+  ) {
+    self.init(
+      stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status,
+      certificateExpiry: certificateExpiry)
+  }
+
+  init(
+    stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
+    certificateExpiry: (@Sendable () -> WallTime)? = nil
+  ) {
+    self.certificateExpiry = certificateExpiry
     self.stores = stores
     self.node = node
     self.limits = limits
@@ -65,7 +81,11 @@ public final class Gateway: Sendable {
   func handle(_ request: HTTPRequest, answer: @escaping @Sendable (HTTPResponse) -> Void) {
     let match = RouteMatch(request)
     let exchange = Exchange(match.route, request, metrics, answer: answer)
-    guard match.route.isOpen || request.local?.isLoopback ?? true else { return exchange.respond(.plaintext()) }
+    if request.isEncrypted {
+      guard match.route.isProbe || request.identity != nil else { return exchange.respond(.noCertificate()) }
+    } else {
+      guard match.route.isOpen || request.local?.isLoopback ?? true else { return exchange.respond(.plaintext()) }
+    }
     guard match.route.takes(request.method) else {
       return exchange.respond(.wrongMethod(allow: match.route.allow))
     }
@@ -182,6 +202,11 @@ public final class Gateway: Sendable {
     var text = PrometheusText()
     text.single("node_alive", .gauge, "Whether the node's reactor answers.", answer == nil ? 0 : 1)
     if let answer { text.write(answer.status, isReady: answer.isReady) }
+    if let expiry = certificateExpiry?() {
+      text.single(
+        "certificate_expiry_timestamp_seconds", .gauge, "When the node's certificate, its authority or its root expires.",
+        expiry.milliseconds / 1_000)
+    }
     let load = admission.load
     text.single("http_requests_under_way", .gauge, "HTTP requests that wait for the store.", load.requests)
     text.single("http_bytes_under_way", .gauge, "Bytes of bodies and rows that these hold.", load.bytes)

@@ -73,6 +73,12 @@ struct GatewayError: Error, Hashable, Sendable {
         + "127.0.0.1 or [::1]")
   }
 
+  static func noCertificate() -> GatewayError {
+    GatewayError(
+      .permissionDenied, reason: "noCertificate", error: EtcdText.permissionDenied,
+      "without a client certificate only /livez and /readyz are served: 'quartet cert service' makes one")
+  }
+
   static func wrongMethod(allow: String) -> GatewayError {
     GatewayError(
       .unimplemented, reason: "wrongMethod", "this path takes \(allow)", status: .methodNotAllowed,

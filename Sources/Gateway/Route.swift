@@ -53,6 +53,9 @@ enum Route: String, Hashable, Sendable, CaseIterable {
     }
   }
 
+  /// Whether it is answered over TLS without a certificate: load balancers have none.
+  var isProbe: Bool { self == .livez || self == .readyz }
+
   /// Whether `method` is answered here. HEAD is answered where GET is; the server leaves the body out.
   func takes(_ method: HTTPMethod) -> Bool {
     guard let own = self.method else { return true }

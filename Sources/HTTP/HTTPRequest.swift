@@ -19,6 +19,10 @@ public struct HTTPRequest: Sendable {
   public var peer: Address?
   /// The address of this machine that it came in on; nil for a request that came over no socket.
   public var local: Address?
+  /// Whether it came over TLS.
+  public var isEncrypted = false
+  /// Who sent it, if a certificate was shown.
+  public var identity: TLSIdentity?
 
   public init(
     method: HTTPMethod, path: String, query: String? = nil, headers: HTTPHeaders = [:], body: [UInt8] = []

@@ -4,7 +4,7 @@ import Synchronization
 
 /// An HTTP/1.1 server (RFC 9110, 9112) on a thread of its own.
 ///
-/// It speaks plaintext: whoever starts it sees to it that `address` is one on which that is allowed.
+/// Without TLS its owner sees to it that `address` is one on which that is allowed.
 /// Answers are whole; when streamed ones come, ``HTTPResponder`` is where they begin and ``Answer`` what they travel
 /// in.
 public final class HTTPServer: Sendable {
@@ -14,10 +14,23 @@ public final class HTTPServer: Sendable {
     case stopped
   }
 
+  /// How the server uses TLS. A client need not show a certificate: the handler decides what it gets without one.
+  public struct TLS: Sendable {
+    let options: TLSOptions
+    let failed: @Sendable (Address, TLSError) -> Void
+
+    /// - Parameter failed: told of each connection on which TLS fails, on the server's thread.
+    public init(_ credentials: TLSCredentials, failed: @escaping @Sendable (Address, TLSError) -> Void) {
+      options = TLSOptions(credentials, allowsAnonymous: true)
+      self.failed = failed
+    }
+  }
+
   private let address: Address
   private let limits: HTTPLimits
   private let refusing: @Sendable (HTTPRefusal) -> HTTPResponse
   private let handler: @Sendable (HTTPRequest, HTTPResponder) -> Void
+  private let tls: TLS?
   private let state = Mutex(State.new)
 
   /// - Parameters:
@@ -25,12 +38,13 @@ public final class HTTPServer: Sendable {
   ///   - handler: called on the server's thread for every request, so it must not block; it answers there and then or
   ///     keeps the responder.
   public init(
-    address: Address, limits: HTTPLimits = HTTPLimits(),
+    address: Address, limits: HTTPLimits = HTTPLimits(), tls: TLS? = nil,
     refusing: @escaping @Sendable (HTTPRefusal) -> HTTPResponse = { $0.response },
     handler: @escaping @Sendable (HTTPRequest, HTTPResponder) -> Void
   ) {
     self.address = address
     self.limits = limits
+    self.tls = tls
     self.refusing = refusing
     self.handler = handler
   }
@@ -44,9 +58,9 @@ public final class HTTPServer: Sendable {
       let reactor = try Reactor()
       let options = ConnectionOptions(
         outputBytesMax: limits.outputBytesMax, outputBytesLow: limits.outputBytesLow, keepsOpenAfterEnd: true)
-      let (listener, actual) = try reactor.listen(on: address, options: options)
+      let (listener, actual) = try reactor.listen(on: address, options: options, tls: tls?.options)
       let control = ServerControl(waking: reactor.waker)
-      let loop = ServerLoop(reactor, listener, limits, control, refusing, handler)
+      let loop = ServerLoop(reactor, listener, limits, tls, control, refusing, handler)
       let thread = try WorkerThread(name: "http") { reactor.run(loop) }
       state = .running(thread, control)
       return actual

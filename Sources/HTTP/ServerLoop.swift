@@ -25,6 +25,7 @@ final class ServerControl: Sendable {
 final class ServerLoop: ReactorHandler {
   private let reactor: Reactor
   private let limits: HTTPLimits
+  private let tls: HTTPServer.TLS?
   private let control: ServerControl
   private let refusing: @Sendable (HTTPRefusal) -> HTTPResponse
   private let handler: @Sendable (HTTPRequest, HTTPResponder) -> Void
@@ -47,13 +48,14 @@ final class ServerLoop: ReactorHandler {
     isCarriedOut: true)
 
   init(
-    _ reactor: Reactor, _ listener: ListenerID, _ limits: HTTPLimits, _ control: ServerControl,
+    _ reactor: Reactor, _ listener: ListenerID, _ limits: HTTPLimits, _ tls: HTTPServer.TLS?, _ control: ServerControl,
     _ refusing: @escaping @Sendable (HTTPRefusal) -> HTTPResponse,
     _ handler: @escaping @Sendable (HTTPRequest, HTTPResponder) -> Void
   ) {
     self.reactor = reactor
     self.listener = listener
     self.limits = limits
+    self.tls = tls
     self.control = control
     self.refusing = refusing
     self.handler = handler
@@ -93,6 +95,8 @@ final class ServerLoop: ReactorHandler {
     resumeIfPossible(connection)
     settle(connection)
   }
+
+  func failed(_ id: ConnectionID, with peer: Address, error: TLSError) { tls?.failed(peer, error) }
 
   func closed(_ id: ConnectionID, reason: CloseReason) { connections[id] = nil }
 
@@ -138,6 +142,8 @@ final class ServerLoop: ReactorHandler {
         taken = true
         request.peer = connection.peer
         request.local = connection.local
+        request.isEncrypted = tls != nil
+        request.identity = reactor.identity(of: connection.id)
         connection.takesNoMore = !request.keepsAlive
         let sequence = connection.append(
           ResponseWriter.Context(

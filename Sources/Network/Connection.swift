@@ -5,6 +5,8 @@ import Glibc
 final class Connection {
   enum State {
     case connecting
+    /// TLS is being agreed on; what the handler sends waits.
+    case handshaking
     case open
     /// Closing once the output is written; nothing more is told of it but its end.
     case flushing
@@ -21,6 +23,13 @@ final class Connection {
   var state: State
   var input = InputBuffer()
   var output = OutputBuffer()
+  var tls: TLSLink?
+  /// nil of a connection that was accepted.
+  var dialled: Address?
+  /// Bytes that wait to be written, encrypted or not yet.
+  var waiting: Int { output.count + (tls?.sealed.count ?? 0) }
+  /// Those of them that may leave in the present state.
+  var sendable: Int { state == .handshaking ? waiting - output.count : waiting }
   /// What epoll was last told.
   var registered: Poller.Interest = []
 
@@ -53,6 +62,9 @@ final class Connection {
   var interest: Poller.Interest {
     switch state {
     case .connecting: return .writable
+    case .handshaking:
+      let reading: Poller.Interest = tls?.isAway == true ? [] : .readable
+      return isBlockedOnWrite ? reading.union(.writable) : reading
     case .open:
       let reads = !isReadingPaused && !isShownFirst && !hasPeerEnded && endReason == nil
       let reading: Poller.Interest = reads ? .readable : []

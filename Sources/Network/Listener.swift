@@ -5,6 +5,8 @@ import Glibc
 struct Listener {
   let descriptor: Int32
   let options: ConnectionOptions
+  let tls: TLSOptions?
+  var handshakeCount = 0
   /// ``QuartetBase/Moment/never`` while it accepts; otherwise when it accepts again.
   var pausedUntil = Moment.never
 }
@@ -46,10 +48,12 @@ extension Reactor {
   /// - Parameters:
   ///   - backlog: connections that may wait to be accepted (the kernel bounds it by net.core.somaxconn).
   ///   - options: of every accepted connection.
+  ///   - tls: with it a connection is told as `accepted` after its handshake.
   /// - Returns: the listener and the address that it really has.
   public func listen(
-    on address: Address, backlog: Int32 = 1_024, options: ConnectionOptions
+    on address: Address, backlog: Int32 = 1_024, options: ConnectionOptions, tls: TLSOptions? = nil
   ) throws(NetworkError) -> (ListenerID, Address) {
+    if let tls { try prepareHandshakes(tls) }
     let (descriptor, actual) = try Socket.listen(on: address, backlog: backlog)
     let id = ListenerID()
     let code = poller.add(descriptor, .readable, tag: id.raw | Self.listenerTag)
@@ -57,7 +61,7 @@ extension Reactor {
       _ = Glibc.close(descriptor)
       throw .system(call: "epoll_ctl", code: code)
     }
-    listeners[id] = Listener(descriptor: descriptor, options: options)
+    listeners[id] = Listener(descriptor: descriptor, options: options, tls: tls)
     return (id, actual)
   }
 
@@ -65,17 +69,28 @@ extension Reactor {
   public func close(_ listener: ListenerID) {
     guard let gone = listeners.removeValue(forKey: listener) else { return }
     _ = Glibc.close(gone.descriptor)
+    for connection in handshaking where connection.tls?.listener == listener { tearDown(connection, .local) }
   }
 
   /// Accepts what waits; true if more may wait.
   func acceptAll(_ id: ListenerID) -> Bool {
     guard let listener = listeners[id], listener.pausedUntil == .never else { return false }
     for _ in 0..<Self.acceptsMax {
+      guard makeRoomForHandshake(on: id) else {
+        pause(id)
+        return false
+      }
       let (made, peer) = Socket.accept(listener.descriptor)
       if made >= 0 {
         Socket.setNoDelay(made)
         guard let connection = adopt(made, listener.options, state: .open) else { continue }
-        acceptedNews.append((connection, id, Address(peer)))
+        if let tls = listener.tls {
+          let link = TLSLink(tls, peer: Address(peer), listener: id)
+          connection.tls = link
+          beginHandshake(connection, link)
+        } else {
+          acceptedNews.append((connection, id, Address(peer)))
+        }
         continue
       }
       switch -made {

@@ -4,7 +4,10 @@ import Glibc
 extension Reactor {
   /// Starts connecting to `address`. Success is told as `connected`, failure as `closed`; bytes sent before wait.
   /// There is no time-out but the kernel's (about two minutes): close what takes too long.
-  public func connect(to address: Address, options: ConnectionOptions) -> ConnectionID {
+  /// - Parameter tls: with it `connected` means that the other side's certificate is accepted. Whether it accepts ours
+  ///   shows only by its first answer.
+  public func connect(to address: Address, options: ConnectionOptions, tls: TLSOptions? = nil) -> ConnectionID {
+    if let tls, (try? prepareHandshakes(tls)) == nil { return failedConnection(EAGAIN) }
     guard let target = address.socketAddress() else { return failedConnection(EAFNOSUPPORT) }
     let made = Socket.make(family: target.family)
     guard made >= 0 else { return failedConnection(-made) }
@@ -17,7 +20,9 @@ extension Reactor {
     guard let connection = adopt(made, options, state: result == 0 ? .open : .connecting) else {
       return failedConnection(ENOMEM)
     }
-    if result == 0 { connectedNews.append(connection) }
+    connection.dialled = address
+    connection.tls = tls.map { TLSLink($0, peer: address, listener: nil) }
+    if result == 0 { finishConnecting(connection) }
     return connection.id
   }
 
@@ -30,6 +35,7 @@ extension Reactor {
   func finishConnecting(_ connection: Connection) {
     let code = Socket.pendingError(connection.descriptor)
     guard code == 0 else { return tearDown(connection, .connectFailed(code: code)) }
+    if let link = connection.tls { return beginHandshake(connection, link) }
     connection.state = .open
     connectedNews.append(connection)
     updateInterest(connection)
@@ -69,8 +75,11 @@ extension Reactor {
 
   /// The connection if the handler may still use it.
   private func usable(_ id: ConnectionID) -> Connection? {
-    guard let connection = find(id), connection.state == .open || connection.state == .connecting else { return nil }
-    return connection
+    guard let connection = find(id) else { return nil }
+    switch connection.state {
+    case .open, .connecting, .handshaking: return connection
+    case .flushing, .lingering, .closed: return nil
+    }
   }
 
   /// The address of this machine that the other side reached; `0.0.0.0:0` if the connection is gone.
@@ -91,7 +100,7 @@ extension Reactor {
     let result = write(&connection.output.bytes)
     precondition(connection.output.bytes.count >= before, "output was removed: \(before) bytes before")
     bufferedOutput += connection.output.bytes.count - before
-    let waiting = connection.output.count
+    let waiting = connection.waiting
     if waiting > connection.options.outputBytesMax {
       tearDown(connection, .outputOverflow)
     } else if waiting > 0 {
@@ -102,7 +111,7 @@ extension Reactor {
   }
 
   /// Bytes that wait to be written; 0 if the connection is gone.
-  public func bufferedOutput(of id: ConnectionID) -> Int { usable(id)?.output.count ?? 0 }
+  public func bufferedOutput(of id: ConnectionID) -> Int { usable(id)?.waiting ?? 0 }
 
   /// True until the connection is closed from either side.
   public func isOpen(_ id: ConnectionID) -> Bool { usable(id) != nil }
@@ -132,9 +141,13 @@ extension Reactor {
     guard afterFlush, connection.state == .open, connection.endReason == nil else {
       return tearDown(connection, .local)
     }
+    beginFlushing(connection)
+  }
+
+  func beginFlushing(_ connection: Connection) {
     connection.state = .flushing
     awaitClosing(connection, for: Self.flushTimeout)
-    if connection.output.count == 0 { finishFlushing(connection) } else { noteWritable(connection) }
+    if connection.output.count == 0, connection.tls == nil { finishFlushing(connection) } else { noteWritable(connection) }
   }
 
   private func awaitClosing(_ connection: Connection, for interval: Interval) {
@@ -157,6 +170,8 @@ extension Reactor {
   /// Gives descriptor and slot back and remembers to tell the handler: the one place where a connection ends.
   func tearDown(_ connection: Connection, _ reason: CloseReason) {
     guard connection.state != .closed else { return }
+    if connection.state == .handshaking, let link = connection.tls { noteClosedInHandshake(connection, link, reason) }
+    let reason = connection.tls?.hasFailed == true ? .broken(code: EPROTO) : reason
     connection.state = .closed
     _ = Glibc.close(connection.descriptor)
     connection.descriptor = -1
@@ -168,13 +183,15 @@ extension Reactor {
   }
 
   func dropOutput(of connection: Connection) {
-    bufferedOutput -= connection.output.count
+    bufferedOutput -= connection.waiting
+    connection.tls?.sealed.removeAll()
     connection.output.removeAll()
   }
 
   /// Ends closings and back-offs whose time has come.
   func expire() {
     for (id, listener) in listeners where listener.pausedUntil <= now { resume(id) }
+    expireHandshakes()
     guard closingDue <= now else { return }
     for connection in closing where connection.closeDeadline <= now {
       tearDown(connection, connection.state == .flushing ? .flushTimedOut : .local)
@@ -188,7 +205,7 @@ extension Reactor {
 
   /// When ``expire()`` has something to do.
   var ownDeadline: Moment {
-    var deadline = closingDue
+    var deadline = min(closingDue, handshakeDeadline)
     for listener in listeners.values { deadline = min(deadline, listener.pausedUntil) }
     return closedNews.isEmpty ? deadline : .zero
   }

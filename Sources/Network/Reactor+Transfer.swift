@@ -24,6 +24,11 @@ extension Reactor {
   /// Reads until nothing is ready or the round's share is used up; true in the latter case.
   func read(_ connection: Connection) -> Bool {
     if connection.state == .lingering { return discard(connection) }
+    if let link = connection.tls {
+      guard connection.state == .handshaking else { return readEncrypted(connection, link) }
+      readHandshake(connection, link)
+      return false
+    }
     var left = Self.roundBytesMax
     while left > 0 {
       var result = Socket.Transfer.wouldBlock
@@ -57,7 +62,7 @@ extension Reactor {
     return true
   }
 
-  private func noteEnd(_ connection: Connection, _ reason: CloseReason) {
+  func noteEnd(_ connection: Connection, _ reason: CloseReason) {
     connection.hasPeerEnded = true
     if reason == .ended && connection.options.keepsOpenAfterEnd {
       connection.input.isEnded = true
@@ -92,24 +97,30 @@ extension Reactor {
     writable.removeAll(keepingCapacity: true)
     for connection in batch {
       connection.isInWritable = false
-      guard connection.state == .open || connection.state == .flushing else { continue }
-      if !connection.isBlockedOnWrite && connection.output.count > 0 { write(connection) }
+      guard connection.state == .open || connection.state == .flushing || connection.state == .handshaking else { continue }
+      if !connection.isBlockedOnWrite && (connection.sendable > 0 || connection.state == .flushing) { write(connection) }
       updateInterest(connection)
     }
   }
 
   private func write(_ connection: Connection) {
     let descriptor = connection.descriptor
-    switch connection.output.write(with: { Socket.send(descriptor, $0) }) {
+    let result =
+      if let link = connection.tls {
+        sendEncrypted(connection, link)
+      } else {
+        connection.output.write(with: { Socket.send(descriptor, $0) })
+      }
+    switch result {
     case .moved(let amount):
       bufferedOutput -= amount
       if connection.state == .flushing && amount > 0 { connection.closeDeadline = now + Self.flushTimeout }
-      connection.isBlockedOnWrite = connection.output.count > 0
+      connection.isBlockedOnWrite = connection.sendable > 0
     case .wouldBlock:
       connection.isBlockedOnWrite = true
     case .failed(let code):
       // What the peer sent before it went away is still shown to the handler.
-      guard connection.state == .open, connection.interest.contains(.readable) else {
+      guard connection.state == .open, connection.interest.contains(.readable), connection.tls?.hasFailed != true else {
         return tearDown(connection, .broken(code: code))
       }
       dropOutput(of: connection)
@@ -119,8 +130,8 @@ extension Reactor {
     case .ended:
       connection.isBlockedOnWrite = true
     }
-    if connection.output.count == 0 && connection.state == .flushing { return finishFlushing(connection) }
-    if connection.isAboveLowMark && connection.output.count <= connection.options.outputBytesLow {
+    if connection.waiting == 0 && connection.state == .flushing { return finishFlushing(connection) }
+    if connection.isAboveLowMark && connection.waiting <= connection.options.outputBytesLow {
       drainedNews.append(connection)
     }
   }

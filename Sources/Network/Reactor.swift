@@ -40,6 +40,13 @@ public final class Reactor {
   var readableNews: [Connection] = []
   var drainedNews: [Connection] = []
   var closedNews: [(id: ConnectionID, reason: CloseReason)] = []
+  var failureNews: [(id: ConnectionID, peer: Address, error: TLSError)] = []
+
+  /// Made when TLS is first used.
+  var handshakes: Handshakes?
+  /// Connections in their handshake, the oldest first.
+  var handshaking: [Connection] = []
+  var handshakeTimeout = Interval.seconds(5)
 
   var writable: [Connection] = []
   /// Connections that flush or linger, and when to look at them next.
@@ -76,6 +83,7 @@ public final class Reactor {
       gather(until: min(deadline, ownDeadline))
       deliver(to: handler)
       waker.noteAwake()
+      takeHandshakeNews()
       deadline = handler.turn(at: now)
       expire()
       flush()
@@ -106,7 +114,7 @@ public final class Reactor {
 
   private var hasNews: Bool {
     !closedNews.isEmpty || !connectedNews.isEmpty || !readableNews.isEmpty || !drainedNews.isEmpty
-      || !acceptedNews.isEmpty
+      || !acceptedNews.isEmpty || !failureNews.isEmpty
   }
 
   private func milliseconds(until deadline: Moment) -> Int32 {
@@ -156,7 +164,8 @@ public final class Reactor {
       connection.isAboveLowMark = false
       handler.drained(connection.id)
     }
-    while !closedNews.isEmpty {
+    while !closedNews.isEmpty || !failureNews.isEmpty {
+      for (id, peer, error) in take(&failureNews) { handler.failed(id, with: peer, error: error) }
       for (id, reason) in take(&closedNews) { handler.closed(id, reason: reason) }
     }
   }
@@ -179,6 +188,7 @@ public final class Reactor {
     }
     guard connection.state == .open else { return connection.input.removeAll() }
     if let reason = connection.endReason {
+      noteDemandForTLS(connection)
       tearDown(connection, reason)
     } else if connection.input.count > connection.options.inputBytesMax {
       tearDown(connection, .inputOverflow)

@@ -18,6 +18,10 @@ public protocol ReactorHandler: AnyObject {
   /// Output fell to the low-water mark after having been over it.
   func drained(_ connection: ConnectionID)
 
+  /// TLS failed, or one side refused the other; `closed` follows. Over TLS `accepted` and `connected` are told after
+  /// the handshake, so this may be the first that is told of a connection.
+  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError)
+
   /// The connection is gone: exactly once for every connection, also for those that never came about or were closed
   /// here. Nothing else is told of it afterwards.
   func closed(_ connection: ConnectionID, reason: CloseReason)
@@ -30,6 +34,7 @@ public protocol ReactorHandler: AnyObject {
 }
 
 extension ReactorHandler {
+  public func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) {}
   public func drained(_ connection: ConnectionID) {}
   public func connected(_ connection: ConnectionID) {}
 }

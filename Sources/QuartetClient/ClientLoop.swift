@@ -16,6 +16,9 @@ enum LoopMessage: Sendable {
 final class ClientLoop: ReactorHandler {
   private let reactor: Reactor
   private let mailbox: Mailbox<LoopMessage>
+  private let credentials: TLSCredentials?
+  /// Whether this client looks for renewed files itself.
+  private let reloads: Bool
   private var machine: ClientMachine
   private var waiters: [CallID: Waiter] = [:]
   private var links: [ConnectionID: LinkID] = [:]
@@ -23,6 +26,7 @@ final class ClientLoop: ReactorHandler {
 
   private var messages: [LoopMessage] = []
   private var events: [ClientEvent] = []
+  private var refusals: [(link: LinkID, reason: String)] = []
   private var effects: [ClientEffect] = []
   private var finished: [(Waiter, Result<ClientReply, CallFailure>)] = []
   private var scratch = ByteWriter()
@@ -30,7 +34,12 @@ final class ClientLoop: ReactorHandler {
 
   private static let options = ConnectionOptions(outputBytesMax: 256 << 20)
 
-  init(_ reactor: Reactor, _ mailbox: Mailbox<LoopMessage>, _ machine: ClientMachine) {
+  init(
+    _ reactor: Reactor, _ mailbox: Mailbox<LoopMessage>, _ machine: ClientMachine, _ credentials: TLSCredentials?,
+    reloads: Bool
+  ) {
+    self.credentials = credentials
+    self.reloads = reloads
     self.reactor = reactor
     self.mailbox = mailbox
     self.machine = machine
@@ -62,10 +71,14 @@ final class ClientLoop: ReactorHandler {
 
   func closed(_ connection: ConnectionID, reason: CloseReason) { forget(connection, "\(reason)") }
 
-  private func forget(_ connection: ConnectionID, _ reason: String) {
+  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) {
+    forget(connection, "\(error)", isRefusal: error.isRefusal)
+  }
+
+  private func forget(_ connection: ConnectionID, _ reason: String, isRefusal: Bool = false) {
     guard let link = links.removeValue(forKey: connection) else { return }
     connections[link] = nil
-    events.append(.closed(link, reason: reason))
+    if isRefusal { refusals.append((link, reason)) } else { events.append(.closed(link, reason: reason)) }
   }
 
   func turn(at now: Moment) -> Moment {
@@ -75,6 +88,8 @@ final class ClientLoop: ReactorHandler {
     }
     for event in events { machine.handle(event, at: now, into: &effects) }
     events.removeAll(keepingCapacity: true)
+    for (link, reason) in refusals { machine.refused(link, reason: reason, at: now, into: &effects) }
+    refusals.removeAll()
     // After the sockets: an answer that has come is not overtaken by a deadline or a cancellation.
     if machine.deadline <= now { machine.handle(.tick, at: now, into: &effects) }
     mailbox.takeAll(into: &messages)
@@ -119,7 +134,14 @@ final class ClientLoop: ReactorHandler {
 
   private func connect(_ link: LinkID, _ text: String) {
     do {
-      let connection = reactor.connect(to: try Address(parsing: text), options: Self.options)
+      let address = try Address(parsing: text)
+      guard credentials != nil || address.isLoopback else {
+        refusals.append((link, "without a certificate only loopback addresses are dialled"))
+        return reactor.wake()
+      }
+      // Files that are half renewed leave the old ones in force until the next attempt.
+      if reloads { _ = try? credentials?.reload() }
+      let connection = reactor.connect(to: address, options: Self.options, tls: credentials.map { TLSOptions($0) })
       links[connection] = link
       connections[link] = connection
     } catch {

@@ -1,5 +1,5 @@
 public import QuartetBase
-import QuartetNetwork
+public import QuartetNetwork
 import QuartetRaft
 public import QuartetWire
 
@@ -12,10 +12,13 @@ public struct ClusterFounder: Sendable {
   public var nodes: [ClusterMap.Node]
   /// Of the whole founding.
   public var timeout: Interval
+  /// Nodes with TLS are founded only with a certificate of kind `person`.
+  public var tls: TLSFiles?
 
-  public init(nodes: [ClusterMap.Node], timeout: Interval = .seconds(30)) {
+  public init(nodes: [ClusterMap.Node], timeout: Interval = .seconds(30), tls: TLSFiles? = .environment) {
     self.nodes = nodes.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
     self.timeout = timeout
+    self.tls = tls
   }
 
   /// The groups of a new cluster.
@@ -32,7 +35,7 @@ public struct ClusterFounder: Sendable {
   public func found() async throws(QuartetError) -> Genesis {
     guard !nodes.isEmpty else { throw .refused("a cluster needs nodes") }
     let client = try QuartetClient(
-      nodes: nodes.map(\.client), options: QuartetClient.Options(name: "cluster init", timeout: timeout))
+      nodes: nodes.map(\.client), options: QuartetClient.Options(name: "cluster init", timeout: timeout, tls: tls))
     defer { client.close() }
     var identities: [NodeIdentity] = []
     for node in nodes {

@@ -15,6 +15,7 @@
 @_exported public import struct QuartetModel.Transaction
 @_exported public import struct QuartetModel.TransactionResult
 @_exported public import struct QuartetModel.Value
+@_exported public import struct QuartetNetwork.TLSFiles
 @_exported public import struct QuartetWire.ClusterMap
 @_exported public import enum QuartetWire.FailureCode
 @_exported public import struct QuartetWire.HistoryItem

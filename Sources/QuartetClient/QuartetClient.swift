@@ -1,7 +1,7 @@
 public import QuartetBase
 import QuartetClientCore
 import QuartetModel
-import QuartetNetwork
+public import QuartetNetwork
 import Synchronization
 public import QuartetWire
 
@@ -29,10 +29,13 @@ public final class QuartetClient: Sendable {
     public var sessionTimeToLive: Interval
     /// Writes of one keyspace that may wait for a place in the session's window; one more is refused as `overloaded`.
     public var queueMax: Int
+    /// The client's certificate; by default what the environment names. The files are read again for each new connection, so
+    /// they can be renewed. nil: plaintext, to loopback addresses alone.
+    public var tls: TLSFiles?
 
     public init(
       name: String = "client", nation: Nation? = nil, preferredNode: String? = nil, timeout: Interval = .seconds(10),
-      sessionTimeToLive: Interval = .seconds(3_600), queueMax: Int = 16_384
+      sessionTimeToLive: Interval = .seconds(3_600), queueMax: Int = 16_384, tls: TLSFiles? = .environment
     ) {
       self.name = name
       self.nation = nation
@@ -40,6 +43,7 @@ public final class QuartetClient: Sendable {
       self.timeout = timeout
       self.sessionTimeToLive = sessionTimeToLive
       self.queueMax = queueMax
+      self.tls = tls
     }
   }
 
@@ -52,9 +56,20 @@ public final class QuartetClient: Sendable {
   /// Starts connecting in the background; calls may be made at once.
   ///
   /// - Parameter nodes: client addresses as `host:port`, of one or more nodes; the others are learned from them.
-  /// - Throws: `invalidArgument` for an address that cannot be read or none at all, `internal` if the system gives no
-  ///   thread or epoll instance.
-  public init(nodes: [String], options: Options = Options()) throws(QuartetError) {
+  /// - Throws: `invalidArgument` for an address that cannot be read or none at all, and for TLS files that cannot be
+  ///   used; `internal` if the system gives no thread or epoll instance.
+  public convenience init(nodes: [String], options: Options = Options()) throws(QuartetError) {
+    var credentials: TLSCredentials?
+    do {
+      if let files = options.tls { credentials = try TLSCredentials(files) }
+    } catch {
+      throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: "\(error)")
+    }
+    try self.init(nodes: nodes, options: options, credentials: credentials, reloads: true)
+  }
+
+  /// With `credentials` in place of ``Options/tls``. A node shares its own, which know what is revoked.
+  package init(nodes: [String], options: Options, credentials: TLSCredentials?, reloads: Bool = false) throws(QuartetError) {
     guard !nodes.isEmpty else {
       throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: "a client needs a node's address")
     }
@@ -64,16 +79,18 @@ public final class QuartetClient: Sendable {
         code: .invalidArgument, outcome: .notApplied,
         message: "sessionTimeToLive must lie above 0 and be at most \(Limits.keepForMax.milliseconds / 1_000) s")
     }
-    let configuration = ClientConfiguration(
+    var configuration = ClientConfiguration(
       addresses: nodes, name: options.name, nation: options.nation?.description ?? "",
       preferredNode: options.preferredNode ?? "", timeout: options.timeout,
       sessionTimeToLive: options.sessionTimeToLive, queueMax: options.queueMax)
+    // When many clients connect at once, handshakes wait at the node. Giving up early would only add more of them.
+    if credentials != nil { configuration.connectTimeout = .seconds(5) }
     var generator = SystemRandomNumberGenerator()
     let machine = ClientMachine(configuration, seed: generator.next())
     do {
       let reactor = try Reactor()
       mailbox = Mailbox(waking: reactor.waker)
-      let loop = ClientLoop(reactor, mailbox, machine)
+      let loop = ClientLoop(reactor, mailbox, machine, credentials, reloads: reloads)
       thread = try WorkerThread(name: "quartet-client") { reactor.run(loop) }
     } catch {
       throw QuartetError(code: .internal, outcome: .notApplied, message: "\(error)")

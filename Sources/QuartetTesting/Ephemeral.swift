@@ -39,9 +39,9 @@ public enum Quartet {
       ClusterMap.Node(
         name: "ephemeral", nation: nation.description, supplier: "test", client: address, peer: node.peer.description,
         http: node.http.description)
-    ])
+    ], tls: nil)
     _ = try await founder.found()
-    let client = try QuartetClient(nodes: [address], options: QuartetClient.Options(name: "ephemeral"))
+    let client = try QuartetClient(nodes: [address], options: QuartetClient.Options(name: "ephemeral", tls: nil))
     return EphemeralStore(node: node, client: client)
   }
 }

@@ -15,6 +15,7 @@ final class Script: ReactorHandler {
   private(set) var accepted: [ConnectionID] = []
   private(set) var connected: [ConnectionID] = []
   private(set) var closed: [ConnectionID: [CloseReason]] = [:]
+  private(set) var failures: [String] = []
   private(set) var turns = 0
   private(set) var timedOut = false
   private let giveUp = Clock.now() + .seconds(30)
@@ -32,6 +33,7 @@ final class Script: ReactorHandler {
   }
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) { onReceived(connection, &bytes) }
+  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) { failures.append("\(error)") }
   func drained(_ connection: ConnectionID) { onDrained(connection) }
 
   func closed(_ connection: ConnectionID, reason: CloseReason) {

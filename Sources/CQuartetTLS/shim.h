@@ -1,0 +1,11 @@
+#ifndef QUARTET_CTLS_SHIM_H
+#define QUARTET_CTLS_SHIM_H
+/* First, so that Swift takes the types of the C library for those of Glibc and not for ours. */
+#pragma clang module import SwiftGlibc
+/* If this header is not found: apt-get install libssl-dev (cluster/up does it for you). */
+#define OPENSSL_SUPPRESS_DEPRECATED 1
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#endif

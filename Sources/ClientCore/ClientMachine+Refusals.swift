@@ -1,0 +1,19 @@
+public import QuartetBase
+import QuartetWire
+
+extension ClientMachine {
+  /// In place of ``ClientEvent/closed(_:reason:)``, when client and node do not accept each other's certificates.
+  ///
+  /// Waiting does not mend that. So calls end as `unauthorised` once every node has failed, and most of them for this
+  /// reason. The client goes on connecting, because its files may be renewed.
+  public mutating func refused(_ link: LinkID, reason: String, at now: Moment, into effects: inout [ClientEffect]) {
+    guard !isClosed, let node = links[link] else { return }
+    closed(link, reason, at: now, into: &effects)
+    nodes[node].wasRefused = true
+    let known = nodes.filter { !$0.isRetired }
+    guard known.allSatisfy({ $0.failures > 0 }), known.count(where: \.wasRefused) * 2 > known.count else { return }
+    for id in calls.keys.sorted() where id.rawValue < Self.ownCalls {
+      end(id, .unauthorised, "no connection to \(nodes[node].address): \(reason)", at: now, into: &effects)
+    }
+  }
+}

@@ -1,0 +1,137 @@
+import CQuartetTLS
+import QuartetBase
+
+/// A root or an authority with its key: it signs certificates.
+package struct Issuer: Sendable {
+  package let certificate: Certificate
+  package let key: PrivateKey
+
+  /// Whose key is certified.
+  package enum Subject: Sendable {
+    case key(PrivateKey)
+    /// A signing request. Only its key and its subject are taken, never the extensions that it asks for.
+    case request(SmallFile)
+  }
+
+  typealias Extensions = [(id: Int32, value: String)]
+
+  package init(_ certificate: Certificate, key: PrivateKey) {
+    self.certificate = certificate
+    self.key = key
+  }
+
+  /// Makes the root of a cluster.
+  package init(rootOf cluster: String, _ validity: Validity) throws(TLSError) {
+    key = try PrivateKey()
+    certificate = try Self.draft("root of \(cluster)", .key(key), validity)
+    try sign(certificate, Self.signing(host: cluster, depth: 1))
+  }
+
+  /// The cluster of a root; supplier and cluster of an authority.
+  package var host: String? {
+    certificate.uris.first.flatMap { $0.hasPrefix(TLSName.scheme) ? String($0.dropFirst(TLSName.scheme.count)) : nil }
+  }
+
+  /// Certifies an authority that may issue names of `host` alone.
+  /// - Parameters:
+  ///   - permitting: further name constraints, as `DNS:example.net` or `IP:10.1.0.0/255.255.0.0`.
+  ///   - previous: a certificate whose constraints are kept if `permitting` is empty.
+  package func authority(
+    of host: String, _ subject: Subject, _ validity: Validity, permitting: [String] = [], previous: Certificate? = nil
+  ) throws(TLSError) -> Certificate {
+    let made = try Self.draft("authority of \(host)", subject, bounded(validity))
+    var extensions = Self.signing(host: host, depth: 0)
+    if permitting.isEmpty, let previous, previous.permittedHosts == [host] {
+      let kept = X509_get_ext(previous.pointer, X509_get_ext_by_NID(previous.pointer, NID_name_constraints, -1))
+      try OpenSSL.require(X509_add_ext(made.pointer, kept, -1) == 1, "the name constraints cannot be copied")
+    } else {
+      let subtrees = (["URI:\(host)"] + permitting).map { ",permitted;\($0)" }
+      extensions.append((NID_name_constraints, "critical" + subtrees.joined()))
+    }
+    try sign(made, extensions)
+    return made
+  }
+
+  /// Certifies a node, a service or a person.
+  /// - Parameter addresses: IP addresses and DNS names, which HTTP clients compare with what they dialled.
+  package func certificate(
+    of name: TLSName, _ subject: Subject, _ validity: Validity, addresses: [String] = []
+  ) throws(TLSError) -> Certificate {
+    let others = addresses.map {
+      $0 != "localhost" && (try? Address(host: $0, port: 0)) != nil ? "IP:\($0)" : "DNS:\($0)"
+    }
+    return try certificate(
+      "\(name.kind) \(name.name)", names: ["URI:\(name.uri)"] + others, serves: name.kind == .node, subject, validity)
+  }
+
+  func certificate(
+    _ title: String, names: [String], serves: Bool, _ subject: Subject, _ validity: Validity
+  ) throws(TLSError) -> Certificate {
+    let made = try Self.draft(title, subject, bounded(validity))
+    let extensions: Extensions = [
+      (NID_basic_constraints, "critical,CA:FALSE"), (NID_key_usage, "critical,digitalSignature"),
+      (NID_ext_key_usage, serves ? "serverAuth,clientAuth" : "clientAuth"),
+      (NID_subject_alt_name, names.joined(separator: ",")),
+    ]
+    try sign(made, extensions)
+    return made
+  }
+
+  /// A certificate is of no use after its issuer has expired, so it does not claim to be.
+  private func bounded(_ validity: Validity) -> Validity {
+    let end = min(validity.until.milliseconds, certificate.validity.until.milliseconds)
+    return Validity(from: validity.from, until: WallTime(milliseconds: end))
+  }
+
+  static func signing(host: String, depth: Int) -> Extensions {
+    [
+      (NID_basic_constraints, "critical,CA:TRUE,pathlen:\(depth)"), (NID_key_usage, "critical,keyCertSign,cRLSign"),
+      (NID_subject_alt_name, "URI:\(TLSName.scheme)\(host)"),
+    ]
+  }
+
+  /// - Parameter title: the common name. It has a blank, or OpenSSL would judge it as a DNS name.
+  static func draft(_ title: String, _ subject: Subject, _ validity: Validity) throws(TLSError) -> Certificate {
+    let made = Certificate(owning: OpenSSL.allocated(X509_new()))
+    let serial = BN_new()
+    defer { BN_free(serial) }
+    try OpenSSL.require(
+      X509_set_version(made.pointer, 2) == 1 && BN_rand(serial, 127, 0, 0) == 1
+        && BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(made.pointer)) != nil, "no serial number can be made")
+    let from = ASN1_TIME_set(X509_getm_notBefore(made.pointer), Int(validity.from.milliseconds / 1_000))
+    let until = ASN1_TIME_set(X509_getm_notAfter(made.pointer), Int(validity.until.milliseconds / 1_000))
+    try OpenSSL.require(from != nil && until != nil, "the dates cannot be set")
+    switch subject {
+    case .key(let key):
+      // RFC 5280 allows a common name 64 characters.
+      let named = X509_NAME_add_entry_by_txt(
+        X509_get_subject_name(made.pointer), "CN", V_ASN1_UTF8STRING, String(title.prefix(64)), -1, -1, 0)
+      try OpenSSL.require(named == 1 && X509_set_pubkey(made.pointer, key.pointer) == 1, "the key cannot be used")
+    case .request(let file):
+      let request = OpenSSL.reading(file.bytes) { PEM_read_bio_X509_REQ($0, nil, OpenSSL.noPassword, nil) }
+      defer { X509_REQ_free(request) }
+      guard let request, let key = X509_REQ_get0_pubkey(request), X509_REQ_verify(request, key) == 1 else {
+        throw TLSError("'\(file.path)' holds no signing request in PEM form with a valid signature")
+      }
+      let named = X509_set_subject_name(made.pointer, X509_REQ_get_subject_name(request))
+      try OpenSSL.require(named == 1 && X509_set_pubkey(made.pointer, key) == 1, "the request cannot be used")
+    }
+    return made
+  }
+
+  func sign(_ made: Certificate, _ extensions: Extensions) throws(TLSError) {
+    try OpenSSL.require(
+      X509_set_issuer_name(made.pointer, X509_get_subject_name(certificate.pointer)) == 1, "the issuer cannot be named")
+    var context = X509V3_CTX()
+    X509V3_set_ctx(&context, certificate.pointer, made.pointer, nil, nil, 0)
+    let identifiers: Extensions = [
+      (NID_subject_key_identifier, "hash"), (NID_authority_key_identifier, "keyid:always"),
+    ]
+    for (id, value) in extensions + identifiers {
+      let part = X509V3_EXT_conf_nid(nil, &context, id, value)
+      defer { X509_EXTENSION_free(part) }
+      try OpenSSL.require(part != nil && X509_add_ext(made.pointer, part, -1) == 1, "'\(value)' cannot be certified")
+    }
+    try OpenSSL.require(X509_sign(made.pointer, key.pointer, EVP_sha256()) > 0, "the certificate cannot be signed")
+  }
+}

@@ -1,0 +1,28 @@
+import Glibc
+
+/// The content of a small file, such as a certificate or a key.
+package struct SmallFile: Hashable, Sendable {
+  let path: String
+  package private(set) var bytes: [UInt8] = []
+
+  private static let bytesMax = 1 << 20
+
+  /// - Parameter isSecret: refuses a file to which others than its owner have access.
+  package init(_ path: String, isSecret: Bool = false) throws(TLSError) {
+    self.path = path
+    guard let file = fopen(path, "re") else { throw TLSError("cannot read '\(path)': \(errnoText(errno))") }
+    defer { fclose(file) }
+    var chunk = [UInt8](repeating: 0, count: 4_096)
+    while case let count = Int(fread(&chunk, 1, 4_096, file)), count > 0 {
+      bytes += chunk[..<count]
+      guard bytes.count <= Self.bytesMax else { throw TLSError("'\(path)' is larger than 1 MiB") }
+    }
+    var status = stat()
+    guard ferror(file) == 0, fstat(fileno(file), &status) == 0 else {
+      throw TLSError("cannot read '\(path)': \(errnoText(errno))")
+    }
+    guard !isSecret || status.st_mode & 0o077 == 0 else {
+      throw TLSError("other users have access to the key '\(path)': run 'chmod 600 \(path)'")
+    }
+  }
+}

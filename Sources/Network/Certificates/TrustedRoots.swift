@@ -1,0 +1,118 @@
+import CQuartetTLS
+import QuartetBase
+
+/// The roots of a cluster, and the rules by which a chain of certificates is judged.
+package final class TrustedRoots: @unchecked Sendable {
+  // Sendable because OpenSSL locks a store itself.
+  let store: OpaquePointer
+  package let certificates: [Certificate]
+
+  /// Why a chain is refused.
+  struct Refusal: Error {
+    /// One of OpenSSL's `X509_V_ERR` numbers. It decides which alert the other side gets.
+    let code: Int32
+    let reason: String
+  }
+
+  package convenience init(path: String) throws(TLSError) { try self.init(try SmallFile(path)) }
+
+  convenience init(_ file: SmallFile) throws(TLSError) {
+    let certificates = try Certificate.all(in: file)
+    guard certificates.allSatisfy(\.isRoot) else {
+      throw TLSError("'\(file.path)' holds a certificate that is no root")
+    }
+    self.init(certificates)
+  }
+
+  package init(_ certificates: [Certificate]) {
+    self.certificates = certificates
+    store = OpenSSL.allocated(X509_STORE_new())
+    for root in certificates { X509_STORE_add_cert(store, root.pointer) }
+  }
+
+  deinit { X509_STORE_free(store) }
+
+  /// Judges a certificate, followed by its authorities, as a handshake would.
+  /// - Returns: the chain up to and with its root.
+  @discardableResult
+  package func verify(_ chain: [Certificate], checksDates: Bool = true) throws(TLSError) -> [Certificate] {
+    let context = OpenSSL.allocated(X509_STORE_CTX_new())
+    let others = OPENSSL_sk_new_null()
+    defer {
+      X509_STORE_CTX_free(context)
+      OPENSSL_sk_free(others)
+      ERR_clear_error()
+      withExtendedLifetime(chain) {}
+    }
+    for other in chain.dropFirst() { OPENSSL_sk_push(others, UnsafeRawPointer(other.pointer)) }
+    try OpenSSL.require(X509_STORE_CTX_init(context, store, chain[0].pointer, others) == 1, "nothing can be verified")
+    if !checksDates { X509_STORE_CTX_set_flags(context, UInt(X509_V_FLAG_NO_CHECK_TIME)) }
+    do throws(Refusal) {
+      let whole = try Self.chain(verifying: context)
+      guard !chain[0].isAuthority else { return whole }
+      let isNode = try Self.identity(of: whole).name.kind == .node
+      let purposes = [X509_PURPOSE_SSL_CLIENT] + (isNode ? [X509_PURPOSE_SSL_SERVER] : [])
+      guard purposes.allSatisfy({ X509_check_purpose(chain[0].pointer, $0, 0) == 1 }) else {
+        throw Refusal(
+          code: X509_V_ERR_INVALID_PURPOSE,
+          reason: "\(chain[0].title) needs the key usage clientAuth\(isNode ? " and serverAuth" : "")")
+      }
+      return whole
+    } catch {
+      throw TLSError(error.reason, isRefusal: true)
+    }
+  }
+
+  /// OpenSSL's part: signatures, dates, purposes and name constraints.
+  static func chain(verifying context: OpaquePointer) throws(Refusal) -> [Certificate] {
+    X509_STORE_CTX_set_flags(context, UInt(X509_V_FLAG_X509_STRICT))
+    X509_STORE_CTX_set_depth(context, 3)
+    // Level 2 refuses SHA-1 and RSA keys below 2,048 bits.
+    X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(context), 2)
+    guard X509_verify_cert(context) == 1 else { throw refusal(of: context) }
+    return OpenSSL.elements(of: X509_STORE_CTX_get0_chain(context)).map { Certificate(sharing: OpaquePointer($0)) }
+  }
+
+  /// Our part: one name, under an authority that the root has limited to that name's supplier.
+  static func identity(of chain: [Certificate]) throws(Refusal) -> TLSIdentity {
+    guard let name = chain[0].name, !chain[0].isAuthority else {
+      throw Refusal(
+        code: X509_V_ERR_INVALID_PURPOSE,
+        reason: "the certificate must have exactly one URI, which names a node, a service or a person")
+    }
+    // OpenSSL enforces a constraint only where there is one. One further down would be the supplier's own word.
+    guard chain.count >= 3, chain[chain.count - 2].permittedHosts == [name.host] else {
+      throw Refusal(
+        code: X509_V_ERR_PERMITTED_VIOLATION,
+        reason: "\(chain[0].title) is not from an authority that the root has limited to \(name.host)")
+    }
+    return TLSIdentity(
+      name: name, keyHash: chain[0].keyHash, authorityHashes: chain.dropFirst().dropLast().map(\.keyHash),
+      expires: WallTime(milliseconds: chain.map(\.validity.until.milliseconds).min() ?? 0))
+  }
+
+  private static func refusal(of context: OpaquePointer) -> Refusal {
+    let code = X509_STORE_CTX_get_error(context)
+    let own = Certificate(sharing: X509_STORE_CTX_get0_cert(context))
+    switch code {
+    case X509_V_ERR_CERT_HAS_EXPIRED, X509_V_ERR_CERT_NOT_YET_VALID:
+      let faulty = X509_STORE_CTX_get_current_cert(context).map { Certificate(sharing: $0) } ?? own
+      let title = X509_STORE_CTX_get_error_depth(context) == 0 ? own.title : "\(faulty.title) above \(own.title)"
+      let problem = faulty.validity.problem(at: Clock.wall()) ?? "is not valid now"
+      // The alert certificate_expired stands for both (RFC 8446 §6.2).
+      return Refusal(code: X509_V_ERR_CERT_HAS_EXPIRED, reason: "\(title) \(problem), by the clock of this machine")
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
+      X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN,
+      X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+      return Refusal(
+        code: code,
+        reason: "\(own.title) does not lead to a root that is trusted here: it is of another cluster, or its file "
+          + "lacks the authority")
+    case X509_V_ERR_PERMITTED_VIOLATION, X509_V_ERR_EXCLUDED_VIOLATION:
+      return Refusal(code: code, reason: "\(own.title) has a name or an address that its authority may not issue")
+    default:
+      let words = String(cString: X509_verify_cert_error_string(Int(code)))
+      return Refusal(code: code, reason: "\(own.title) is not valid: \(words)")
+    }
+  }
+}

@@ -1,0 +1,47 @@
+import Glibc
+package import QuartetBase
+
+/// The time in which a certificate is valid.
+package struct Validity: Hashable, Sendable {
+  package var from: WallTime
+  package var until: WallTime
+
+  private static let dayMilliseconds: Int64 = 86_400_000
+  private static let warningDays: Int64 = 30
+
+  init(from: WallTime, until: WallTime) {
+    self.from = from
+    self.until = until
+  }
+
+  /// Counted in days from now. The default begins yesterday, for machines whose clock is behind.
+  package init(fromDay first: Int = -1, days: Int) {
+    let now = Clock.wall().milliseconds
+    from = WallTime(milliseconds: now + Int64(first) * Self.dayMilliseconds)
+    until = WallTime(milliseconds: now + Int64(days) * Self.dayMilliseconds)
+  }
+
+  /// Why it is not valid at `now`, to follow the certificate's title.
+  package func problem(at now: WallTime) -> String? {
+    if now.milliseconds < from.milliseconds { return "is not valid before \(Self.text(from))" }
+    return now.milliseconds >= until.milliseconds ? "expired at \(Self.text(until))" : nil
+  }
+
+  /// The same, and also that it ends within 30 days.
+  package func warning(at now: WallTime) -> String? {
+    if let problem = problem(at: now) { return problem }
+    let days = (until.milliseconds - now.milliseconds) / Self.dayMilliseconds
+    guard days < Self.warningDays else { return nil }
+    let left = days == 0 ? "less than a day" : days == 1 ? "1 day" : "\(days) days"
+    return "expires in \(left), at \(Self.text(until))"
+  }
+
+  package static func text(_ time: WallTime) -> String {
+    var seconds = time_t(time.milliseconds / 1_000)
+    var parts = tm()
+    gmtime_r(&seconds, &parts)
+    var text = [CChar](repeating: 0, count: 32)
+    let length = strftime(&text, text.count, "%Y-%m-%dT%H:%M:%SZ", &parts)
+    return String(decoding: text.prefix(length).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+  }
+}

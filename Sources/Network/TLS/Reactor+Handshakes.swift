@@ -1,0 +1,149 @@
+import Glibc
+import QuartetBase
+import Synchronization
+
+/// From a socket to a connection whose other side is known.
+extension Reactor {
+  /// Handshakes of one listener at a time. Further connections wait in the kernel's backlog.
+  static let handshakesMax = 256
+  /// At that limit, a connection that has sent no whole first message for so long makes room.
+  private static let silenceMax = Interval.seconds(1)
+
+  /// Who is at the other side. nil in plaintext, without a certificate, and when the connection is gone.
+  public func identity(of id: ConnectionID) -> TLSIdentity? { find(id)?.tls?.identity }
+
+  func prepareHandshakes(_ options: TLSOptions) throws(NetworkError) {
+    let thread = if let handshakes { handshakes } else { try Handshakes(waking: waker) }
+    handshakes = thread
+    options.credentials.tellRevocations(to: thread.news)
+  }
+
+  func beginHandshake(_ connection: Connection, _ link: TLSLink) {
+    connection.state = .handshaking
+    link.handshakeBegun = Clock.now()
+    handshaking.append(connection)
+    if let listener = link.listener {
+      listeners[listener]?.handshakeCount += 1
+    } else {
+      handshakes?.compute(connection.id, link, received: [])
+    }
+    updateInterest(connection)
+  }
+
+  /// To be called when a connection leaves the state `handshaking`.
+  func endHandshake(_ connection: Connection) {
+    if let place = handshaking.firstIndex(where: { $0 === connection }) { handshaking.remove(at: place) }
+    if let listener = connection.tls?.listener { listeners[listener]?.handshakeCount -= 1 }
+  }
+
+  func makeRoomForHandshake(on listener: ListenerID) -> Bool {
+    guard listeners[listener]?.handshakeCount ?? 0 >= Self.handshakesMax else { return true }
+    let before = Clock.now() - Self.silenceMax
+    for connection in handshaking {
+      guard let link = connection.tls, link.handshakeBegun <= before else { break }
+      guard link.listener == listener, !link.hasSent, !link.isAway else { continue }
+      cutOff(connection, TLSError("the other side does not begin its handshake, and others wait"))
+      return true
+    }
+    return false
+  }
+
+  func readHandshake(_ connection: Connection, _ link: TLSLink) {
+    withUnsafeTemporaryAllocation(byteCount: 16 << 10, alignment: 16) { memory in
+      switch Socket.receive(connection.descriptor, into: memory) {
+      case .moved(let amount):
+        link.hasReceived = true
+        handshakes?.compute(connection.id, link, received: Array(memory[..<amount]))
+        updateInterest(connection)
+      case .wouldBlock: break
+      case .ended: tearDown(connection, .ended)
+      case .failed(let code): tearDown(connection, .broken(code: code))
+      }
+    }
+  }
+
+  func noteClosedInHandshake(_ connection: Connection, _ link: TLSLink, _ reason: CloseReason) {
+    endHandshake(connection)
+    link.isGone.store(true, ordering: .relaxed)
+    // A probe that only connects is no failure.
+    guard reason != .local, reason != .stopped, link.hasReceived || link.listener == nil else { return }
+    let hint = link.hasReceived ? "" : "; it may run without TLS"
+    noteFailure(connection, TLSError("the other side broke off the handshake\(hint)"))
+  }
+
+  /// Takes what the thread of handshakes has computed, and applies revocations.
+  func takeHandshakeNews() {
+    guard let handshakes else { return }
+    for news in handshakes.news.takeAll() {
+      switch news {
+      case .stepped(let id, let result):
+        if let connection = find(id), let link = connection.tls { stepped(connection, link, result) }
+      case .revoked: for case let connection? in slots { closeIfRevoked(connection) }
+      }
+    }
+  }
+
+  private func stepped(_ connection: Connection, _ link: TLSLink, _ result: Result<Bool, TLSError>) {
+    link.isAway = false
+    takeOutput(of: link)
+    if link.sealed.count > 0 { link.hasSent = true }
+    noteWritable(connection)
+    switch result {
+    case .success(false): break
+    case .success(true):
+      endHandshake(connection)
+      connection.state = .open
+      link.identity = link.session.identity
+      // It may have been revoked since its certificate was judged.
+      closeIfRevoked(connection)
+      guard connection.state == .open else { return }
+      if let listener = link.listener {
+        acceptedNews.append((connection, listener, link.peer))
+      } else {
+        connectedNews.append(connection)
+      }
+      // Data may have come together with the last message of the handshake.
+      decrypt(connection, link)
+    case .failure(let error):
+      endHandshake(connection)
+      noteFailure(connection, error)
+      // The alert must arrive: it tells the other side why.
+      beginFlushing(connection)
+    }
+  }
+
+  private func closeIfRevoked(_ connection: Connection) {
+    guard let link = connection.tls, let reason = link.identity?.revocation(among: link.options.credentials.revoked)
+    else { return }
+    cutOff(connection, TLSError(reason, isRefusal: true))
+  }
+
+  var handshakeDeadline: Moment { handshaking.first?.tls.map { $0.handshakeBegun + handshakeTimeout } ?? .never }
+
+  func expireHandshakes() {
+    while handshakeDeadline <= now {
+      cutOff(handshaking[0], TLSError("the handshake was not complete within \(handshakeTimeout)"))
+    }
+  }
+
+  /// Of a plaintext connection that has ended: tells the handler if the other side asked for TLS.
+  func noteDemandForTLS(_ connection: Connection) {
+    let alert = TLSAlert.notTLS
+    guard connection.tls == nil, let peer = connection.dialled, connection.input.count == alert.count,
+      connection.input.take(alert.count) == alert
+    else { return }
+    let error = TLSError("the other side demands TLS, and no certificate is set here", isRefusal: true)
+    failureNews.append((connection.id, peer, error))
+  }
+
+  func noteFailure(_ connection: Connection, _ error: TLSError) {
+    guard let link = connection.tls, !link.hasFailed else { return }
+    link.hasFailed = true
+    failureNews.append((connection.id, link.peer, error))
+  }
+
+  func cutOff(_ connection: Connection, _ error: TLSError) {
+    noteFailure(connection, error)
+    tearDown(connection, .broken(code: EPROTO))
+  }
+}

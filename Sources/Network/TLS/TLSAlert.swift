@@ -1,0 +1,28 @@
+import CQuartetTLS
+
+/// Alerts (RFC 8446 §6) are all that one side learns of why the other refuses it.
+enum TLSAlert {
+  /// The fatal alert protocol_version: the answer to a client that speaks plaintext.
+  static let notTLS: [UInt8] = [21, 3, 3, 0, 2, 2, 70]
+
+  /// What an alert of the other side means for the holder of `chain`.
+  static func error(_ alert: Int32, own chain: [Certificate]) -> TLSError {
+    let why: String
+    switch alert {
+    case SSL3_AD_CERTIFICATE_EXPIRED:
+      let now = Clock.wall()
+      let problems = chain.compactMap { one in
+        one.validity.problem(at: now).map { "\(one === chain[0] ? "it" : one.title) \($0)" }
+      }
+      why = problems.first ?? "it is not valid at the time of the other side; compare the clocks"
+    case SSL3_AD_CERTIFICATE_REVOKED: why = "it or its authority is revoked"
+    case TLS1_AD_UNKNOWN_CA: why = "it is of another cluster, or its file lacks the authority"
+    case SSL3_AD_UNSUPPORTED_CERTIFICATE: why = "another kind, name, nation or supplier is expected there"
+    case SSL3_AD_CERTIFICATE_UNKNOWN: why = "it has a name or a form that its authority may not issue"
+    case SSL3_AD_BAD_CERTIFICATE, TLS1_AD_DECRYPT_ERROR, TLS13_AD_CERTIFICATE_REQUIRED:
+      why = "it cannot be verified there"
+    default: return TLSError("the other side ended TLS: \(String(cString: SSL_alert_desc_string_long(alert)))")
+    }
+    return TLSError("the other side refuses \(chain[0].title): \(why)", isRefusal: true)
+  }
+}

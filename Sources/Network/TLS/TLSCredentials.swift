@@ -1,0 +1,103 @@
+public import QuartetBase
+import Synchronization
+
+/// The certificate, key and roots that are in force, and the keys that are revoked. Threads and reactors share it.
+public final class TLSCredentials: Sendable {
+  /// Whom the own certificate names. A renewal cannot change it.
+  public let name: TLSName
+  private let files: TLSFiles?
+  private let state: Mutex<State>
+
+  private struct State {
+    var context: TLSContext
+    var contents: Contents?
+    var revoked: Set<Digest> = []
+    var watchers: [Watcher] = []
+  }
+
+  private struct Watcher {
+    weak var mailbox: Mailbox<Handshakes.News>?
+  }
+
+  private struct Contents: Equatable {
+    let root: SmallFile
+    let certificate: SmallFile
+    let key: SmallFile
+
+    init(_ files: TLSFiles) throws(TLSError) {
+      certificate = try SmallFile(files.certificate)
+      key = try SmallFile(files.key, isSecret: true)
+      root = try SmallFile(files.root)
+    }
+
+    func load() throws(TLSError) -> (context: TLSContext, name: TLSName) {
+      let chain = try Certificate.all(in: certificate)
+      guard let name = chain[0].name else {
+        throw TLSError("the first certificate in '\(certificate.path)' does not name one node, service or person")
+      }
+      let own = try PrivateKey(key)
+      guard own.belongs(to: chain[0]) else {
+        throw TLSError("the key '\(key.path)' does not belong to the certificate '\(certificate.path)'")
+      }
+      return (try TLSContext(roots: try TrustedRoots(root), chain: chain, key: own), name)
+    }
+  }
+
+  /// Reads the files. Whether the certificate is valid is left to the other side, whose clock and roots decide.
+  public init(_ files: TLSFiles) throws(TLSError) {
+    let contents = try Contents(files)
+    let loaded = try contents.load()
+    self.files = files
+    name = loaded.name
+    state = Mutex(State(context: loaded.context, contents: contents))
+  }
+
+  /// Without files, so without renewal.
+  package init(_ context: TLSContext, name: TLSName) {
+    files = nil
+    self.name = name
+    state = Mutex(State(context: context))
+  }
+
+  package var context: TLSContext { state.withLock { $0.context } }
+
+  /// Reads the files again. If they have changed, new handshakes use them.
+  /// - Returns: whether they have changed.
+  /// - Throws: why the new files are not valid now. The old ones stay in force.
+  @discardableResult
+  public func reload() throws(TLSError) -> Bool {
+    guard let files else { return false }
+    let contents = try Contents(files)
+    guard contents != state.withLock({ $0.contents }) else { return false }
+    let loaded = try contents.load()
+    guard loaded.name == name else {
+      throw TLSError("'\(files.certificate)' names \(loaded.name.uri), not \(name.uri)")
+    }
+    let chain = try loaded.context.roots.verify(loaded.context.chain)
+    if let reason = try? TrustedRoots.identity(of: chain).revocation(among: revoked) { throw TLSError(reason) }
+    state.withLock {
+      $0.context = loaded.context
+      $0.contents = contents
+    }
+    return true
+  }
+
+  /// Hashes of the keys that are refused. After a change each reactor closes their connections in its next turn.
+  public var revoked: Set<Digest> {
+    get { state.withLock { $0.revoked } }
+    set {
+      state.withLock { state in
+        guard state.revoked != newValue else { return }
+        state.revoked = newValue
+        for watcher in state.watchers { watcher.mailbox?.put(.revoked) }
+      }
+    }
+  }
+
+  func tellRevocations(to mailbox: Mailbox<Handshakes.News>) {
+    state.withLock { state in
+      state.watchers.removeAll { $0.mailbox == nil || $0.mailbox === mailbox }
+      state.watchers.append(Watcher(mailbox: mailbox))
+    }
+  }
+}

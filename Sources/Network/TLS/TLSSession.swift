@@ -1,0 +1,177 @@
+import CQuartetTLS
+
+/// One end of a TLS connection, without a socket: bytes go in and come out through memory. OpenSSL's own socket code
+/// would raise SIGPIPE in the program that uses the client library.
+///
+/// One thread at a time may use it.
+final class TLSSession {
+  let pointer: OpaquePointer
+  private let incoming: OpaquePointer
+  private let outgoing: OpaquePointer
+  private let context: TLSContext
+  private let options: TLSOptions
+  private let isServer: Bool
+
+  /// The other side, once its certificate was accepted. It has proved that it has the key only when ``handshake()``
+  /// has returned true.
+  private(set) var identity: TLSIdentity?
+  private var refusal: String?
+  private var alert: Int32?
+  private var firstByte: UInt8?
+  private var keyUpdates = 0
+  private var plainBytes = 0
+
+  /// New keys are computed on the reactor. The other side may ask for this many, and one more for each MiB of data.
+  private static let keyUpdatesMax = 64
+
+  init(_ options: TLSOptions, isServer: Bool) {
+    self.options = options
+    self.isServer = isServer
+    context = options.credentials.context
+    pointer = OpenSSL.allocated(SSL_new(context.pointer))
+    incoming = OpenSSL.allocated(BIO_new(BIO_s_mem()))
+    outgoing = OpenSSL.allocated(BIO_new(BIO_s_mem()))
+    SSL_set_bio(pointer, incoming, outgoing)
+    SSL_set_ex_data(pointer, 0, Unmanaged.passUnretained(self).toOpaque())
+    SSL_set_verify(pointer, SSL_VERIFY_PEER | (options.allowsAnonymous ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT), nil)
+    if isServer { SSL_set_accept_state(pointer) } else { SSL_set_connect_state(pointer) }
+  }
+
+  deinit { SSL_free(pointer) }
+
+  // MARK: The wire
+
+  func receive(_ bytes: UnsafeRawBufferPointer) {
+    guard !bytes.isEmpty else { return }
+    if firstByte == nil { firstByte = bytes[0] }
+    let taken = BIO_write(incoming, bytes.baseAddress, Int32(bytes.count))
+    precondition(taken == bytes.count, "OpenSSL has no memory")
+  }
+
+  /// Appends what is to be sent. Every other call may leave something, also one that fails.
+  func takeOutput(into bytes: inout [UInt8]) {
+    let count = BIO_ctrl_pending(outgoing)
+    guard count > 0 else { return }
+    let end = bytes.count
+    bytes.append(contentsOf: [UInt8](repeating: 0, count: count))
+    bytes.withUnsafeMutableBytes { _ = BIO_read(outgoing, $0.baseAddress?.advanced(by: end), Int32(count)) }
+  }
+
+  // MARK: Steps
+
+  /// Goes on as far as the received bytes allow, and returns whether the handshake is complete. A client's is
+  /// complete before the server has judged the client's certificate.
+  func handshake() throws(TLSError) -> Bool {
+    if let firstByte, firstByte != SSL3_RT_HANDSHAKE, firstByte != SSL3_RT_ALERT {
+      BIO_write(outgoing, TLSAlert.notTLS, Int32(TLSAlert.notTLS.count))
+      throw TLSError("the other side does not speak TLS", isRefusal: true)
+    }
+    ERR_clear_error()
+    let result = SSL_do_handshake(pointer)
+    guard result == 1 || SSL_get_error(pointer, result) == SSL_ERROR_WANT_READ else { throw failure() }
+    return result == 1
+  }
+
+  /// Decrypts all that was received: epoll does not report bytes that OpenSSL holds.
+  /// - Returns: whether the other side has ended.
+  func decrypt(into input: inout InputBuffer) throws(TLSError) -> Bool {
+    ERR_clear_error()
+    while BIO_ctrl_pending(incoming) > 0 || SSL_has_pending(pointer) == 1 {
+      let count = input.fill(minimum: 2_048) { Int(SSL_read(pointer, $0.baseAddress, Int32(clamping: $0.count))) }
+      plainBytes += max(count, 0)
+      guard keyUpdates <= Self.keyUpdatesMax + plainBytes >> 20 else {
+        throw TLSError("the other side asks for new keys too often")
+      }
+      if count > 0 { continue }
+      switch SSL_get_error(pointer, Int32(count)) {
+      case SSL_ERROR_WANT_READ: return false
+      case SSL_ERROR_ZERO_RETURN: return true
+      default: throw failure()
+      }
+    }
+    return false
+  }
+
+  /// Encrypts `bytes` and appends the result to `output`.
+  func encrypt(_ bytes: UnsafeRawBufferPointer, into output: inout [UInt8]) throws(TLSError) {
+    ERR_clear_error()
+    // Record by record, because a BIO never gives memory back.
+    let record = Int(SSL3_RT_MAX_PLAIN_LENGTH)
+    for start in stride(from: 0, to: bytes.count, by: record) {
+      let count = Int32(min(record, bytes.count - start))
+      guard SSL_write(pointer, bytes.baseAddress?.advanced(by: start), count) == count else { throw failure() }
+      takeOutput(into: &output)
+    }
+    plainBytes += bytes.count
+  }
+
+  /// Says that nothing more is sent (close_notify).
+  func end() {
+    SSL_shutdown(pointer)
+    ERR_clear_error()
+  }
+
+  private func failure() -> TLSError {
+    let code = ERR_GET_REASON(ERR_peek_error())
+    let words = OpenSSL.takeError()
+    if let refusal { return TLSError(refusal, isRefusal: true) }
+    if let alert { return TLSAlert.error(alert, own: context.chain) }
+    switch code {
+    case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
+      return TLSError("the other side shows no certificate", isRefusal: true)
+    case SSL_R_UNSUPPORTED_PROTOCOL: return TLSError("the other side does not speak TLS 1.3", isRefusal: true)
+    default: return TLSError("the other side sent what is not valid TLS: \(words)")
+    }
+  }
+
+  // MARK: Calls from OpenSSL
+
+  static func installCallbacks(in context: OpaquePointer) {
+    SSL_CTX_set_cert_verify_callback(
+      context,
+      { chain, _ in
+        guard let chain else { return 0 }
+        let owner = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx())
+        return TLSSession.owner(of: OpaquePointer(owner)).accepts(chain) ? 1 : 0
+      }, nil)
+    SSL_CTX_set_msg_callback(context) { isSent, _, type, bytes, count, owner, _ in
+      guard isSent == 0, count >= 2, type == SSL3_RT_ALERT || type == SSL3_RT_HANDSHAKE else { return }
+      let message = UnsafeRawBufferPointer(start: bytes, count: count)
+      if type == SSL3_RT_ALERT {
+        TLSSession.owner(of: owner).alert = Int32(message[1])
+      } else if message[0] == SSL3_MT_KEY_UPDATE || message[0] == SSL3_MT_NEWSESSION_TICKET {
+        TLSSession.owner(of: owner).keyUpdates += 1
+      }
+    }
+  }
+
+  private static func owner(of pointer: OpaquePointer?) -> TLSSession {
+    Unmanaged<TLSSession>.fromOpaque(SSL_get_ex_data(pointer, 0)).takeUnretainedValue()
+  }
+
+  /// All checks run within the handshake, so that the other side gets an alert that tells the reason.
+  private func accepts(_ chain: OpaquePointer) -> Bool {
+    do throws(TrustedRoots.Refusal) {
+      let other = try TrustedRoots.identity(of: try TrustedRoots.chain(verifying: chain))
+      let name = other.name
+      guard name.cluster == options.credentials.name.cluster else {
+        throw .init(
+          code: X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
+          reason: "the certificate of \(name) is of another cluster, \(name.cluster)")
+      }
+      if let reason = other.revocation(among: options.credentials.revoked) {
+        throw .init(code: X509_V_ERR_CERT_REVOKED, reason: reason)
+      }
+      guard isServer || name.kind == .node else {
+        throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: "the certificate is of \(name), not of a node")
+      }
+      if let reason = options.objection(name) { throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: reason) }
+      identity = other
+      return true
+    } catch {
+      refusal = error.reason
+      X509_STORE_CTX_set_error(chain, error.code)
+      return false
+    }
+  }
+}
