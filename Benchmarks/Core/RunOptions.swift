@@ -37,6 +37,8 @@ public enum Standbys: String, Hashable, Sendable, CaseIterable {
 public struct RunOptions: Hashable, Sendable {
   public var target = TargetKind.quartet
   public var transport = Transport.native
+  /// Whether a Quartet cluster of its own uses TLS, between nodes and to clients.
+  public var usesTLS = false
   public var nodes = 5
   public var workload = "put"
   public var clients = 64
@@ -91,6 +93,7 @@ public struct RunOptions: Hashable, Sendable {
       "--protocol", "native|http",
       "Quartet: the client library, or HTTP on connections spread over all nodes (default native)"
     ),
+    ("--tls", nil, "run and failover: Quartet with mutual TLS between nodes and to clients"),
     ("--nodes", "3|5|7", "nodes of a cluster of its own (default 5; PostgreSQL always has a primary and two standbys)"),
     ("--workload", "NAME", (Workload.names + ["winter-weekend"]).joined(separator: ", ")),
     ("--clients", "N", "operations that may be under way at once (default 64)"),
@@ -143,6 +146,7 @@ public struct RunOptions: Hashable, Sendable {
         switch word {
         case "--json": isJSON = true
         case "--syncs": countsSyncs = true
+        case "--tls": usesTLS = true
         case "--hot": hasHotSpots = true
         default: keepsThresholds = true
         }
@@ -243,6 +247,7 @@ public struct RunOptions: Hashable, Sendable {
         "'strain' drives a cluster of its own through the client library and does by itself what goes wrong: "
           + "no --target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
     }
+    guard !usesTLS else { throw UsageError("'strain' runs in plaintext: no --tls") }
     return strain
   }
 
@@ -260,6 +265,9 @@ public struct RunOptions: Hashable, Sendable {
     }
     if cluster != nil, target != .quartet { throw UsageError("--cluster is a running Quartet's") }
     if workload == "winter-weekend", target != .quartet { throw UsageError("winter-weekend runs on Quartet alone") }
+    if usesTLS, target != .quartet || transport != .native {
+      throw UsageError("--tls measures Quartet through the client library: no --target or --protocol http")
+    }
     if transport == .http {
       if workload == "winter-weekend" {
         throw UsageError("winter-weekend runs through the client library alone: no --protocol http")

@@ -21,7 +21,7 @@ final class QuartetSubject: FailoverSubject {
     let root = try Run.dataRoot(options)
     fileSystem = root.fileSystem
     self.options = options
-    let cluster = try await QuartetCluster.start(nodes: options.nodes, under: root.path)
+    let cluster = try await QuartetCluster.start(nodes: options.nodes, usesTLS: options.usesTLS, under: root.path)
     self.cluster = Mutex(cluster)
     do {
       driver = try QuartetDriver(options, workload, cluster)

@@ -20,6 +20,8 @@ struct QuartetCluster {
   }
 
   var nodes: [Node]
+  /// What clients show; nil of a cluster in plaintext.
+  let tls: TLSFiles?
   /// `quartet dev`, when this run started it.
   private var dev: Int32?
   let directory: String
@@ -29,7 +31,7 @@ struct QuartetCluster {
   static let keyspaces = ["england", "scotland", "wales", "northern-ireland"]
 
   /// Starts a cluster with nothing in it, its data under `root`.
-  static func start(nodes count: Int, under root: String) async throws -> QuartetCluster {
+  static func start(nodes count: Int, usesTLS: Bool = false, under root: String) async throws -> QuartetCluster {
     let directory = "\(root)/quartet-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
     try System.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
@@ -37,7 +39,7 @@ struct QuartetCluster {
     guard access(executable, X_OK) == 0 else {
       throw Problem("\(executable) is missing: build it with 'swift build -c release --product quartet'")
     }
-    var words = [executable, "dev", "--data", directory, "--encounters", "0"]
+    var words = [executable, "dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls"] : [])
     if count == 3 {
       let topology = "\(directory)/three.topology"
       try System.write(threeNodes(directory), to: topology)
@@ -90,6 +92,7 @@ struct QuartetCluster {
   private init(file path: String, directory: String, isOwn: Bool) throws {
     guard let text = System.text(path) else { throw Problem("cannot read \(path); is 'quartet dev' running?") }
     let document = try JSONValue(parsing: Array(text.utf8))
+    tls = try TLSFiles(inClusterFile: document)?.relative(toFile: path)
     nodes = []
     for node in document["nodes"]?.array ?? [] {
       guard let name = node["name"]?.string, let nation = node["nation"]?.string,

@@ -77,10 +77,10 @@ struct QuartetDriver: QuartetLoad {
     let connections = options.connectionCount(of: .quartet)
     switch options.transport {
     case .native:
-      clients = try Self.connect(connections, cluster.addresses, options)
+      clients = try Self.connect(connections, cluster, options)
       pool = nil
     case .http:
-      clients = try Self.connect(1, cluster.addresses, options)
+      clients = try Self.connect(1, cluster, options)
       pool = try HTTPPool(nodes: try cluster.httpAddresses, connections: connections)
     }
   }
@@ -92,11 +92,12 @@ struct QuartetDriver: QuartetLoad {
     for client in clients { client.close() }
   }
 
-  static func connect(_ count: Int, _ addresses: [String], _ options: RunOptions) throws -> [QuartetClient] {
+  static func connect(_ count: Int, _ cluster: QuartetCluster, _ options: RunOptions) throws -> [QuartetClient] {
     let timeout = Interval.milliseconds(Int64(options.timeout))
     return try (0..<count).map { number in
       try QuartetClient(
-        nodes: addresses, options: QuartetClient.Options(name: "quartet-bench-\(number)", timeout: timeout))
+        nodes: cluster.addresses,
+        options: QuartetClient.Options(name: "quartet-bench-\(number)", timeout: timeout, tls: cluster.tls))
     }
   }
 

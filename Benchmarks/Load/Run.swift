@@ -29,18 +29,21 @@ enum Run {
     let fileSystem: String
     if let file = options.cluster {
       cluster = try QuartetCluster(file: file)
+      guard options.usesTLS == (cluster.tls != nil) else {
+        throw Problem(options.usesTLS ? "\(file) names no certificate: leave --tls out" : "\(file) uses TLS: add --tls")
+      }
       fileSystem = try System.durableFileSystem(of: cluster.directory)
     } else {
       let root = try dataRoot(options)
       fileSystem = root.fileSystem
-      cluster = try await QuartetCluster.start(nodes: options.nodes, under: root.path)
+      cluster = try await QuartetCluster.start(nodes: options.nodes, usesTLS: options.usesTLS, under: root.path)
     }
     defer { cluster.stop() }
     let driver: any QuartetLoad
     if let workload = Workload(options.workload) {
       driver = try QuartetDriver(options, workload, cluster)
     } else {
-      driver = try WinterDriver(options, addresses: cluster.addresses)
+      driver = try WinterDriver(options, cluster)
     }
     defer { driver.close() }
     try await cluster.waitUntilSettled(driver.clients[0], keyspaces: driver.keyspaceNames)

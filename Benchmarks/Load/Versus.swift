@@ -17,6 +17,7 @@ struct Versus {
     guard Workload(options.workload) != nil else {
       throw UsageError("'versus' takes the workloads that peers have: \(Workload.names.joined(separator: ", "))")
     }
+    guard !options.usesTLS else { throw UsageError("'versus' compares in plaintext: no --tls") }
     self.options = options
     self.peer = peer
   }

@@ -13,10 +13,10 @@ struct WinterDriver: QuartetLoad {
   let prefix: String
   let model: WinterWeekend
 
-  init(_ options: RunOptions, addresses: [String]) throws {
+  init(_ options: RunOptions, _ cluster: QuartetCluster) throws {
     self.options = options
     prefix = "bench/\(options.seed)-\(Clock.now().nanoseconds)/"
-    clients = try QuartetDriver.connect(options.connectionCount(of: .quartet), addresses, options)
+    clients = try QuartetDriver.connect(options.connectionCount(of: .quartet), cluster, options)
     model = WinterWeekend(hour: options.hour, scale: options.scale, open: options.keys, seed: options.seed)
   }
 

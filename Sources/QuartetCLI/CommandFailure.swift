@@ -32,6 +32,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     case let error as QuartetError: self.init(error)
     case let error as EncounterError: self.init(error)
     case let error as ImportError: self.init(error)
+    case let error as TLSError: self = .badData(error.description)
     case let problem as FileProblem where problem.what == "read": self = .badData(problem.description)
     case let problem as FileProblem: self.init(.internal, "io", problem.description)
     case let error as UsageError:

@@ -98,9 +98,7 @@ public struct Invocation: Sendable {
     _ body: (QuartetClient, ClusterFile) async throws -> Result
   ) async throws -> Result {
     let found = try findCluster()
-    let client = try QuartetClient(
-      nodes: found.cluster.nodes.map(\.client),
-      options: QuartetClient.Options(name: "quartet \(command.path.first ?? "")", timeout: try timeout()))
+    let client = try client(of: found, timeout: try timeout())
     defer { client.close() }
     do {
       return try await body(client, found.cluster)

@@ -4,7 +4,7 @@ extension NodeConfiguration {
   /// Every knob of a node. The example file, which `schema.example()` prints, is its documentation.
   public static let schema = SettingsSchema(
     title: "Settings of one Quartet node. Lines that begin with # and no blank show the default.",
-    [own, listen, nodes, raft, log, storage, service, diagnostics])
+    [own, listen, tls, nodes, raft, log, storage, service, diagnostics])
 
   private static let own = SettingsSchema.Table(
     "", doc: "Who this node is and where its data lies.",
@@ -25,13 +25,29 @@ extension NodeConfiguration {
     "Further failure domains of the node, such as its building or certificate authority, that survival goals may name.")
 
   private static let listen = SettingsSchema.Table(
-    "listen", doc: "The addresses at which this node listens.",
+    "listen", doc: "The addresses at which this node listens. Without [tls], client and peer must be on loopback.",
     [
       Knob("client", .address(listening: true), .means(.text("127.0.0.1:7400")), "For native clients."),
       Knob("peer", .address(listening: true), .means(.text("127.0.0.1:7401")), "For other nodes."),
       Knob(
         "http", .address(listening: true), .means(.text("127.0.0.1:7402")),
-        "For plain keys, health and metrics, in plaintext: on any address but loopback /livez, /readyz and /metrics alone are served."),
+        "For plain keys, health and metrics. Without [tls], on any address but loopback /livez, /readyz and /metrics alone are served."),
+    ])
+
+  private static let tls = SettingsSchema.Table(
+    "tls",
+    doc: """
+      With these three files every connection uses TLS; 'quartet cert node' makes them. Set all or none. Renewed files \
+      are taken up within seconds, without a restart.
+      """,
+    [
+      Knob("root", .text, .off(example: .text("/etc/quartet/tls/root.pem")), "The cluster's root certificate."),
+      Knob(
+        "certificate", .text, .off(example: .text("/etc/quartet/tls/node.pem")),
+        "The node's certificate, followed by its authority's. It must have this node's name, nation and supplier."),
+      Knob(
+        "key", .text, .off(example: .text("/etc/quartet/tls/node.key")),
+        "The node's private key. Only its owner may have access to the file."),
     ])
 
   private static let nodes = SettingsSchema.Table(

@@ -46,6 +46,13 @@ public struct NodeConfiguration: Hashable, Sendable {
     public var httpRequestMax: Interval
   }
 
+  /// Paths of PEM files.
+  public struct TLS: Hashable, Sendable {
+    public var root: String
+    public var certificate: String
+    public var key: String
+  }
+
   public enum LogLevel: String, Hashable, Sendable, CaseIterable {
     case debug, info, warning, error
   }
@@ -55,6 +62,8 @@ public struct NodeConfiguration: Hashable, Sendable {
   public var dataDirectory: String
   /// The other nodes, with the addresses they are reached at.
   public var peers: [NodeDescription]
+  /// nil: plaintext, on loopback alone.
+  public var tls: TLS?
   public var raft: Raft
   public var log: Log
   public var storage: Storage
@@ -83,6 +92,8 @@ public struct NodeConfiguration: Hashable, Sendable {
       httpAddress: listen.text("http"))
     dataDirectory = own.text("data")
     peers = settings.all("node").map(NodeDescription.init).filter { [node] in $0.id != node.id }
+    let files = Self.tlsKeys.compactMap(settings["tls"].optionalText)
+    tls = files.count == 3 ? TLS(root: files[0], certificate: files[1], key: files[2]) : nil
     let raft = settings["raft"]
     self.raft = Raft(
       heartbeat: raft.duration("heartbeat"), electionMin: raft.duration("election-min"),
@@ -145,8 +156,14 @@ public struct NodeConfiguration: Hashable, Sendable {
     require(
       service.httpIdle <= service.httpRequestMax, "service", "http-idle",
       "http-idle is longer than a whole request may take", "write at most \(shown(service.httpRequestMax))")
+    let lacking = Self.tlsKeys.filter { settings["tls"].optionalText($0) == nil }
+    require(
+      lacking.isEmpty || lacking == Self.tlsKeys, "tls", lacking.first ?? "", "[tls] needs root, certificate and key",
+      "add \(lacking.joined(separator: " and "))")
     return problems
   }
+
+  private static let tlsKeys = ["root", "certificate", "key"]
 
   /// SQLite's page size, for the relation of checkpoints and WAL.
   private static let pageBytes = 4_096

@@ -50,8 +50,8 @@ public struct CommandSpec: Sendable {
     OptionSpec("--help", "Print this page."),
   ]
 
-  /// Own options and the common ones.
-  var allOptions: [OptionSpec] { options + Self.common }
+  /// Own options and the common ones. A command that connects to a cluster also takes a certificate.
+  var allOptions: [OptionSpec] { options + (options.contains(CommandTree.clusterOption) ? OptionSpec.tls : []) + Self.common }
 
   func child(_ name: String) -> CommandSpec? { children.first { $0.name == name } }
 

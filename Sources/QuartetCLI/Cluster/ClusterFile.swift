@@ -1,5 +1,7 @@
 import QuartetBase
+import QuartetClient
 import QuartetJSON
+import QuartetNetwork
 import QuartetTopology
 
 /// Where the nodes of a cluster are: what `quartet dev` writes and every other command reads.
@@ -29,8 +31,13 @@ struct ClusterFile: Hashable, Sendable {
   }
 
   var nodes: [Node]
+  /// What commands show unless they are told otherwise. Relative paths count from the file's directory.
+  var tls: TLSFiles?
 
-  init(nodes: [Node]) { self.nodes = nodes }
+  init(nodes: [Node], tls: TLSFiles? = nil) {
+    self.nodes = nodes
+    self.tls = tls
+  }
 
   /// Of a topology file: no process is known.
   init(_ cluster: ClusterDescription) {
@@ -72,11 +79,17 @@ struct ClusterFile: Hashable, Sendable {
           pid: node["pid"]?.int64.flatMap { Int32(exactly: $0) } ?? 0, client: try text("client"),
           peer: try text("peer"), http: try text("http")))
     }
-    self.init(nodes: nodes)
+    let tls: TLSFiles?
+    do {
+      tls = try TLSFiles(inClusterFile: value)
+    } catch {
+      throw .badData("\(error)")
+    }
+    self.init(nodes: nodes, tls: tls)
   }
 
   var json: JSONValue {
-    [
+    var document: JSONValue = [
       "nodes": .array(
         nodes.map {
           [
@@ -85,6 +98,8 @@ struct ClusterFile: Hashable, Sendable {
           ]
         })
     ]
+    if let tls { document.setMember("tls", to: tls.json) }
+    return document
   }
 
   /// The file's content.

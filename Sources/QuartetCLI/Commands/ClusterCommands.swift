@@ -64,14 +64,14 @@ enum ClusterCommands {
     discussion: """
       Collects the nodes' names and stores into a record that each keeps for ever. Safe to repeat. With --nodes, peer and \
       HTTP ports are taken to be the two above the client port, as topology files with base-port have them; otherwise \
-      use --topology.
+      use --topology. Nodes with TLS need a person's certificate; --write notes its files for other commands.
       """,
     options: [
       OptionSpec("--topology", "FILE", "A topology file that describes the nodes."),
       OptionSpec("--nodes", "ADDRESSES", "The nodes' client addresses, host:port, with commas between."),
       OptionSpec("--write", "FILE", "Also write a cluster.json for other commands."),
       OptionSpec("--timeout", "TIME", "How long it may take. Default 30s.", .duration),
-    ],
+    ] + OptionSpec.tls,
     examples: [
       .init("quartet cluster init --topology cluster/five-nodes.topology --write .quartet/cluster.json", "Found it."),
       .init("quartet cluster init --nodes 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420", "By addresses."),
@@ -83,9 +83,7 @@ enum ClusterCommands {
   private static func showStatus(_ invocation: Invocation) async throws -> ExitCode {
     let console = invocation.console
     let file = try invocation.findCluster()
-    let client = try QuartetClient(
-      nodes: file.cluster.nodes.map(\.client),
-      options: QuartetClient.Options(name: "quartet cluster status", timeout: .seconds(1)))
+    let client = try invocation.client(of: file, timeout: .seconds(1))
     defer { client.close() }
     while true {
       // Read again each time: a node that was started again may have another address.
@@ -188,8 +186,12 @@ enum ClusterCommands {
 
   private static func found(_ invocation: Invocation) async throws -> ExitCode {
     let timeout = try invocation.interval("--timeout") ?? .seconds(30)
-    let cluster = try await founders(invocation, timeout)
-    let founder = ClusterFounder(nodes: cluster.nodes.map(\.mapNode), timeout: timeout)
+    var cluster = try await founders(invocation, timeout)
+    let given = invocation.text("--topology").map { ClusterDiscovery.Found(path: $0, cluster: cluster) }
+    cluster.tls = try invocation.tlsFiles(for: given)?.relative(toFile: LocalFiles.workingDirectory() + "/")
+    // Files that cannot be used end with the same exit code as in other commands.
+    _ = try cluster.tls.map { try TLSCredentials($0) }
+    let founder = ClusterFounder(nodes: cluster.nodes.map(\.mapNode), timeout: timeout, tls: cluster.tls)
     let genesis = try await founder.found()
     if let path = invocation.text("--write") { try cluster.write(to: path) }
     if invocation.isJSON {
@@ -215,8 +217,7 @@ enum ClusterCommands {
       }
     case (nil, let list?):
       let addresses = list.split(separator: ",").map(String.init)
-      let client = try QuartetClient(
-        nodes: addresses, options: QuartetClient.Options(name: "quartet cluster init", timeout: timeout))
+      let client = try invocation.client(nodes: addresses, tls: try invocation.tlsFiles(for: nil), timeout: timeout)
       defer { client.close() }
       var nodes: [ClusterFile.Node] = []
       for text in addresses {

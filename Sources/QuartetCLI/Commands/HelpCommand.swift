@@ -52,7 +52,7 @@ enum HelpCommand {
 
   static let topics: [(name: String, text: String)] = [
     ("exit-codes", exitCodes), ("json", json), ("transactions", transactions), ("cluster-file", clusterFile),
-    ("index-keys", indexKeys),
+    ("index-keys", indexKeys), ("tls", CertCommands.topic),
   ]
 
   private static let exitCodes: String = {
@@ -146,7 +146,7 @@ enum HelpCommand {
 
     'quartet dev' writes it and keeps it true while nodes die and are started again; pid 0 is a node that
     does not run. It is replaced in one step, so a reader always sees a whole file. A topology file (see
-    cluster/five-nodes.topology) can be given in its place.
+    cluster/five-nodes.topology) can be given in its place. For the member "tls" see 'quartet help tls'.
 
     """
 

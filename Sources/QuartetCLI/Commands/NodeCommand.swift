@@ -59,6 +59,8 @@ enum NodeCommand {
     let node: RunningNode
     do {
       node = try invocation.engine.startNode(configuration)
+    } catch let error as TLSError {
+      throw CommandFailure.badData("node \(configuration.node.id) cannot start: \(error)")
     } catch {
       throw CommandFailure(.storage, "cannotStart", "node \(configuration.node.id) cannot start: \(error)")
     }

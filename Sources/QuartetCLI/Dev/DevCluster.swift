@@ -58,7 +58,7 @@ final class DevCluster {
     children = ClusterFile(plan.topology.cluster).nodes.map { Child(node: $0) }
   }
 
-  private var file: ClusterFile { ClusterFile(nodes: children.map(\.node)) }
+  private var file: ClusterFile { ClusterFile(nodes: children.map(\.node), tls: plan.certificates?.person) }
 
   /// Starts every node and serves until all have stopped.
   func run() throws -> ExitCode {

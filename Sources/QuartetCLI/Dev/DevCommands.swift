@@ -31,6 +31,7 @@ enum DevCommands {
       OptionSpec(
         "--power-loss-vfs", nil, "Nodes keep what is not synced in memory only, so that kill -9 is a power loss."),
       OptionSpec("--topology", "FILE", "The nodes of this file instead."),
+      OptionSpec("--tls", nil, "Use TLS, with certificates that are made in DIR/tls. --fresh keeps their keys."),
       IndexKeyFile.option,
       OptionSpec("--cluster", "FILE", "With restart and stop: the cluster.json of the one that is meant."),
     ],
@@ -114,17 +115,19 @@ enum DevCommands {
       try checkSame(previous, plan)
     }
     try checkPorts(plan.topology.cluster)
+    try plan.certificates?.issue(for: plan.topology.cluster.nodes)
     for node in plan.topology.cluster.nodes {
-      guard let settings = plan.topology.nodeSettings(of: node.id) else {
+      guard var settings = plan.topology.nodeSettings(of: node.id) else {
         preconditionFailure("a topology without its own node \(node.id)")
       }
+      settings += plan.certificates?.settings(of: node) ?? ""
       try LocalFiles.replace(layout.settings(node.id.name), with: Array(settings.utf8))
     }
   }
 
   /// A founded cluster keeps its nodes' names and addresses for ever.
   private static func checkSame(_ previous: ClusterFile, _ plan: DevPlan) throws(CommandFailure) {
-    var before = previous
+    var before = ClusterFile(nodes: previous.nodes)
     for position in before.nodes.indices { before.nodes[position].pid = 0 }
     guard before != ClusterFile(plan.topology.cluster) else { return }
     let ports = previous.nodes.first?.client ?? ""
@@ -188,19 +191,20 @@ enum DevCommands {
     let name = invokedName
     let words = clusterWords(layout)
     let http: String = file.nodes.first { $0.pid != 0 }?.http ?? ""
+    let curl = file.tls.map { "curl -s --cacert \($0.root) --cert \($0.certificate) --key \($0.key) https" } ?? "curl -s http"
     guard summary.encounters > 0 else {
       let value = Base64.encode(Array("hello".utf8))
       let key = Base64.encode(Array("greeting".utf8))
       return [
         "\(name) kv put greeting hello --keyspace england\(words)", "\(name) cluster status\(words)",
-        #"curl -s http://\#(http)/keyspaces/england/v3/kv/put -d '{"key":"\#(key)","value":"\#(value)"}'"#,
+        #"\#(curl)://\#(http)/keyspaces/england/v3/kv/put -d '{"key":"\#(key)","value":"\#(value)"}'"#,
       ]
     }
     let sample = EncounterLoader.sample()
     return [
       "\(name) kv get \(ByteText.oneLine(sample.key.bytes)) --keyspace \(sample.nation)\(words)",
       "\(name) cluster status\(words)",
-      #"curl -s http://\#(http)/keyspaces/\#(sample.nation)/v3/kv/range -d '{"key":"\#(Base64.encode(sample.key.bytes))"}'"#,
+      #"\#(curl)://\#(http)/keyspaces/\#(sample.nation)/v3/kv/range -d '{"key":"\#(Base64.encode(sample.key.bytes))"}'"#,
     ]
   }
 }

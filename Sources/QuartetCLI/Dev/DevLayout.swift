@@ -51,6 +51,8 @@ struct DevPlan: Sendable {
   var encounters: Int
   var isFresh: Bool
   var usesPowerLoss: Bool
+  /// nil: plaintext.
+  var certificates: DevCertificates?
   /// For the encounters that are loaded.
   var indexKeys: IndexKeys
 
@@ -89,6 +91,7 @@ struct DevPlan: Sendable {
       directory = try data ?? LocalFiles.absolute(".quartet")
     }
     layout = DevLayout(directory: directory)
+    certificates = invocation.has("--tls") ? DevCertificates(layout) : nil
     let text = Self.text(
       description, data: directory, basePort: invocation.has("--topology") ? basePort : basePort ?? 7_400)
     do {

@@ -37,7 +37,8 @@ struct DevStartup: Sendable {
     let begun = Clock.now()
     try await waitUntilListening()
     let client = try QuartetClient(
-      nodes: nodes.map(\.client), options: QuartetClient.Options(name: "quartet dev", timeout: .seconds(10)))
+      nodes: nodes.map(\.client),
+      options: QuartetClient.Options(name: "quartet dev", timeout: .seconds(10), tls: plan.certificates?.person))
     defer { client.close() }
     try await found(client)
     let keyspaces = try await waitForLeaders(client)
@@ -81,7 +82,7 @@ struct DevStartup: Sendable {
         throw CommandFailure(
           .unavailable, "nodeMissing", "the cluster cannot be founded without \(missing.name), which ended; see its log")
       }
-      let genesis = try await ClusterFounder(nodes: nodes.map(\.mapNode)).found()
+      let genesis = try await ClusterFounder(nodes: nodes.map(\.mapNode), tls: plan.certificates?.person).found()
       console.progress("cluster \(genesis.cluster) is founded", isMilestone: true)
     } catch {
       // A founding that was interrupted is completed above. A node that has lost its data since takes no part, and that is

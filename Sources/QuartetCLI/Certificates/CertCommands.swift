@@ -1,0 +1,35 @@
+/// `quartet cert …`
+enum CertCommands {
+  static let spec = CommandSpec(
+    "cert", "Make, renew, inspect and revoke certificates",
+    discussion: """
+      A cluster has one root. The root certifies one authority for each supplier. An authority certifies nodes, \
+      services and persons, of its own supplier alone. 'quartet help tls' tells how commands find their certificate.
+      """,
+    examples: [
+      .init("quartet cert root --cluster encounters.example --out pki", "Once for the cluster."),
+      .init("quartet cert authority a --root pki", "Once for each supplier."),
+      .init("quartet cert node england-1 --nation england --authority pki/a", "For each node; again to renew."),
+    ],
+    children: IssueCommands.all + [ShowCertificate.spec, CheckCertificate.spec])
+
+  static let topic = """
+    TLS. A command takes its certificate from the first of these that names one:
+
+      --tls-certificate FILE        with --tls-key and --tls-root
+      $QUARTET_TLS_CERTIFICATE      with $QUARTET_TLS_KEY and $QUARTET_TLS_ROOT
+      the cluster's file            "tls": {"certificate": "…", "key": "…", "root": "…"}
+
+    Key and root may be left out if they lie beside the certificate, as 'quartet cert' writes them: person.pem,
+    person.key, root.pem. Paths in the cluster's file count from its directory. Without a certificate a command
+    speaks plaintext, to loopback addresses alone.
+
+    With --json a certificate is {"kind", "uri", "addresses", "key_sha256", "valid_from", "valid_until"}.
+      cert root, authority, node, service, person    that, with "files", "new_key", "replaced"
+      cert show      {"valid", "problems", "warnings", "certificates": […]}
+      cert check     {"accepted", "problem", "node": {"uri", "key_sha256", "authorities_sha256", "valid_until"}}
+      cert revoke    {"key_sha256", "revoked", "changed", "nodes_out": […]}
+      cert revoked   {"revoked": [{"key_sha256", "by", "at", "reason"}…]}
+
+    """
+}

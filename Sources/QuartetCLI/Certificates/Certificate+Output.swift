@@ -1,0 +1,23 @@
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+
+extension Certificate {
+  private var kind: String { isRoot ? "root" : isAuthority ? "authority" : name?.kind.rawValue ?? "unknown" }
+
+  var json: JSONValue {
+    [
+      "kind": .string(kind), "uri": uris.first.map { .string($0) } ?? .null,
+      "addresses": .array(addresses.map { .string($0) }), "key_sha256": .string("\(keyHash)"),
+      "valid_from": .string(Validity.text(validity.from)), "valid_until": .string(Validity.text(validity.until)),
+    ]
+  }
+
+  var text: String {
+    var lines = [([kind] + uris).joined(separator: " ")]
+    if !addresses.isEmpty { lines.append("  addresses    \(addresses.joined(separator: ", "))") }
+    lines.append("  valid        \(Validity.text(validity.from)) to \(Validity.text(validity.until))")
+    lines.append("  key SHA-256  \(keyHash)")
+    return lines.joined(separator: "\n") + "\n"
+  }
+}

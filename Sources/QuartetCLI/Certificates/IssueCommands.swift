@@ -1,0 +1,162 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetNetwork
+
+/// `quartet cert root`, `authority`, `node`, `service` and `person`.
+enum IssueCommands {
+  static let all = [
+    root, authority,
+    holder(.node, "Make or renew a node's certificate", "england-1 --nation england --address 10.1.3.2"),
+    holder(.service, "Make or renew the certificate of a program that uses the store", "booking"),
+    holder(.person, "Make or renew an administrator's certificate", "j.jones"),
+  ]
+
+  private static let newKey = OptionSpec(
+    "--new-key", nil, "Make a new key. The old key and its certificate are kept under other names.")
+
+  private static func days(_ standard: Int) -> OptionSpec {
+    OptionSpec("--days", "N", "How long it is valid. Default \(standard).", .wholeNumber)
+  }
+
+  private static let root = CommandSpec(
+    "root", "Make the root of a cluster",
+    discussion: "Writes root.pem and root.key. Keep the key offline: it is needed only to make and renew authorities.",
+    options: [
+      OptionSpec("--cluster", "NAME", "The cluster's name, in the form of a DNS name. It need not be in the DNS."),
+      OptionSpec("--out", "DIR", "Where to write."), days(3_650),
+    ],
+    examples: [.init("quartet cert root --cluster encounters.example --out pki", "Once for the cluster.")],
+    action: .blocking { invocation in
+      let cluster = try need("--cluster", invocation)
+      return try issue(into: try need("--out", invocation), "root", invocation) { try $0.root(of: cluster) }
+    })
+
+  private static let authority = CommandSpec(
+    "authority", "Make or renew a supplier's authority",
+    discussion: """
+      Writes authority.pem, authority.key and root.pem. The authority can issue names of this supplier alone. Run the \
+      command again to renew: the key is kept, and so are the limits unless --dns or --ip is given. Then renew the \
+      certificates below it, because their files hold a copy of it.
+      """,
+    arguments: [ArgumentSpec("SUPPLIER", "As in the settings of its nodes; letter case makes no difference.")],
+    options: [
+      OptionSpec("--root", "DIR", "The directory of root.pem and root.key."),
+      OptionSpec("--out", "DIR", "Where to write. Default: SUPPLIER in lower case, in the root's directory."),
+      OptionSpec("--request", "FILE", "Certify the key of this signing request. No key is made."),
+      OptionSpec("--dns", "DOMAINS", "Limit the DNS names that it may issue; commas between."),
+      OptionSpec("--ip", "NETWORKS", "Limit the addresses that it may issue, as 10.1.0.0/16; commas between."),
+      days(730), newKey,
+    ],
+    examples: [
+      .init("quartet cert authority a --root pki --ip 10.1.0.0/16", "Writes to pki/a."),
+      .init("quartet cert authority b --root pki --request theirs.csr", "The supplier keeps its key."),
+    ],
+    action: .blocking { invocation in
+      let supplier = invocation.required(0)
+      let root = CertificateFolder(try need("--root", invocation), stem: "root")
+      let request = invocation.text("--request")
+      if request != nil, invocation.has("--new-key") {
+        throw CommandFailure.usage("--request and --new-key exclude each other")
+      }
+      let limits =
+        try list("--dns", "DNS names", invocation) { TLSName.isHost($0) ? "DNS:\($0)" : nil }
+        + list("--ip", "networks such as 10.1.0.0/16", invocation, network)
+      let directory = "\(root.directory)/\(TLSName.label(ofSupplier: supplier))"
+      return try issue(into: directory, "authority", invocation) {
+        try $0.authority(of: supplier, permitting: limits, request: request, by: root)
+      }
+    })
+
+  private static func holder(_ kind: TLSName.Kind, _ summary: String, _ example: String) -> CommandSpec {
+    let ofNodes = [
+      OptionSpec("--nation", "NATION", "Where the node stands.", .nation),
+      OptionSpec(
+        "--address", "HOSTS",
+        "Addresses or DNS names at which HTTP clients reach it; commas between. A renewal keeps them."),
+    ]
+    return CommandSpec(
+      kind.rawValue, summary,
+      discussion: """
+        Writes \(kind).pem, \(kind).key and root.pem. Run the command again to renew: the key is kept, and only \
+        \(kind).pem changes. A certificate ends with its authority at the latest.
+        """,
+      arguments: [ArgumentSpec("NAME", "The \(kind)'s name.")],
+      options: (kind == .node ? ofNodes : []) + [
+        OptionSpec("--authority", "DIR", "The directory of the supplier's authority."),
+        OptionSpec("--out", "DIR", "Where to write. Default: NAME in the authority's directory."), days(90), newKey,
+      ],
+      examples: [.init("quartet cert \(kind) \(example) --authority pki/a", "Make it, or renew it.")],
+      action: .blocking { invocation in
+        let name = invocation.required(0)
+        let authority = CertificateFolder(try need("--authority", invocation), stem: "authority")
+        let nation = kind == .node ? Nation(try need("--nation", invocation)) : nil
+        let addresses = try list("--address", "IP addresses or DNS names, without ports", invocation) {
+          TLSName.isHost($0) || (try? Address(host: $0, port: 0)) != nil ? $0 : nil
+        }
+        return try issue(into: "\(authority.directory)/\(name)", kind.rawValue, invocation) {
+          try $0.holder(kind, name, nation: nation, addresses: addresses, by: authority)
+        }
+      })
+  }
+
+  private static func issue(
+    into directory: String, _ stem: String, _ invocation: Invocation, _ make: (Issuing) throws -> Issuing.Issued
+  ) throws -> ExitCode {
+    let directory = invocation.has("--out") ? try need("--out", invocation) : directory
+    var issuing = Issuing(into: CertificateFolder(directory, stem: stem))
+    issuing.days = try invocation.integer("--days", in: 1...36_500)
+    issuing.wantsNewKey = invocation.has("--new-key")
+    let issued = try make(issuing)
+    let files = issuing.folder.files
+    let hasKey = !invocation.has("--request")
+    if invocation.isJSON {
+      var document = issued.certificate.json
+      var paths = files.json
+      if !hasKey { paths.setMember("key", to: .null) }
+      document.setMember("files", to: paths)
+      document.setMember("new_key", to: .bool(issued.hasNewKey))
+      document.setMember("replaced", to: issued.replaced.map { .string($0) } ?? .null)
+      invocation.console.json(document)
+      return .ok
+    }
+    invocation.console.write(issued.certificate.text)
+    invocation.console.line("  certificate  \(files.certificate)")
+    if hasKey { invocation.console.line("  key          \(files.key) (\(issued.hasNewKey ? "new" : "kept"))") }
+    if let replaced = issued.replaced {
+      invocation.console.line("The old key stays valid. To end that: quartet cert revoke \(replaced) --reason TEXT")
+    }
+    return .ok
+  }
+
+  private static func need(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> String {
+    guard let text = invocation.text(option), !text.isEmpty else {
+      let spec = invocation.command.spec.options.first { $0.name == option }
+      throw .usage("\(spec?.usage ?? option) is needed. \(spec?.doc ?? "")")
+    }
+    return text
+  }
+
+  private static func list(
+    _ option: String, _ takes: String, _ invocation: Invocation, _ read: (String) -> String?
+  ) throws -> [String] {
+    try (invocation.text(option)?.split(separator: ",", omittingEmptySubsequences: false) ?? []).map {
+      guard let item = read($0.lowercased().trimmed) else { throw CommandFailure.usage("\(option) takes \(takes)") }
+      return item
+    }
+  }
+
+  /// OpenSSL wants a mask in place of the prefix length.
+  private static func network(_ text: String) -> String? {
+    let parts = text.split(separator: "/").map(String.init)
+    let (groups, width, radix, separator) = text.contains(":") ? (8, 16, 16, ":") : (4, 8, 10, ".")
+    guard parts.count == 2, (try? Address(host: parts[0], port: 0)) != nil, let length = Int(parts[1]),
+      (0...groups * width).contains(length)
+    else { return nil }
+    let mask = (0..<groups).map { group in
+      let free = width - min(width, max(0, length - group * width))
+      return String((1 << width) - (1 << free), radix: radix)
+    }
+    return "IP:\(parts[0])/\(mask.joined(separator: separator))"
+  }
+}

@@ -1,0 +1,54 @@
+import QuartetJSON
+import QuartetNetwork
+
+/// `quartet cert show`
+enum ShowCertificate {
+  static let spec = CommandSpec(
+    "show", "Show a certificate file, and say what is wrong with it",
+    discussion: """
+      Checks name, dates and chain as a node would, and the key if it is there. It asks no cluster, so it does not \
+      know what is revoked. Exit code 0 if the certificate is valid, 1 if not.
+      """,
+    arguments: [ArgumentSpec("FILE", "A certificate in PEM form, followed by its authority's.")],
+    options: Array(OptionSpec.tls.dropFirst()),
+    examples: [.init("quartet cert show /etc/quartet/tls/node.pem", "Before a node is started with it.")],
+    action: .blocking { try run($0) })
+
+  private static func run(_ invocation: Invocation) throws -> ExitCode {
+    let files = TLSFiles(
+      root: invocation.text("--tls-root"), certificate: invocation.required(0), key: invocation.text("--tls-key"))
+    var chain = try Certificate.all(in: files.certificate)
+    var problems: [String] = []
+    if invocation.has("--tls-key") || LocalFiles.exists(files.key) {
+      do {
+        if try !PrivateKey(path: files.key).belongs(to: chain[0]) {
+          problems.append("the key '\(files.key)' does not belong to it")
+        }
+      } catch {
+        problems.append("\(error)")
+      }
+    }
+    do {
+      let verified = try TrustedRoots(path: files.root).verify(chain)
+      if !chain[0].isRoot { chain = verified }
+    } catch {
+      problems.append("\(error)")
+    }
+    let now = Clock.wall()
+    let warnings = chain.filter { $0.validity.problem(at: now) == nil }.compactMap { one in
+      one.validity.warning(at: now).map { "\(one.title) \($0)" }
+    }
+    if invocation.isJSON {
+      invocation.console.json([
+        "valid": .bool(problems.isEmpty), "problems": .array(problems.map { .string($0) }),
+        "warnings": .array(warnings.map { .string($0) }), "certificates": .array(chain.map(\.json)),
+      ])
+    } else {
+      for certificate in chain { invocation.console.write(certificate.text) }
+      for warning in warnings { invocation.console.line("Warning: \(warning)") }
+      for problem in problems { invocation.console.line("Problem: \(problem)") }
+      if problems.isEmpty { invocation.console.line("It is valid.") }
+    }
+    return problems.isEmpty ? .ok : .no
+  }
+}

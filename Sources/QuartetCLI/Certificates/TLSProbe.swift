@@ -1,0 +1,66 @@
+import QuartetBase
+import QuartetNetwork
+
+/// Finds out which certificates nodes show, by one handshake with each.
+final class TLSProbe: ReactorHandler {
+  enum Answer: Sendable {
+    case node(TLSIdentity)
+    case failed(TLSError)
+    case unreachable(String)
+  }
+
+  private let reactor: Reactor
+  private let deadline: Moment
+  private var answers: [ConnectionID: Answer] = [:]
+
+  private init(within timeout: Interval) throws {
+    reactor = try Reactor()
+    deadline = Clock.now() + timeout
+  }
+
+  /// One answer for each address, in their order.
+  static func ask(_ addresses: [Address], as credentials: TLSCredentials, within timeout: Interval) async throws
+    -> [Answer]
+  {
+    try await withCheckedThrowingContinuation { waiter in
+      do {
+        _ = try WorkerThread(name: "probe") {
+          waiter.resume(with: Result { try TLSProbe(within: timeout).run(addresses, credentials) })
+        }
+      } catch {
+        waiter.resume(throwing: error)
+      }
+    }
+  }
+
+  private func run(_ addresses: [Address], _ credentials: TLSCredentials) -> [Answer] {
+    let options = ConnectionOptions(outputBytesMax: 1 << 20)
+    let connections = addresses.map { reactor.connect(to: $0, options: options, tls: TLSOptions(credentials)) }
+    reactor.run(self)
+    return connections.map { answers[$0] ?? .unreachable("no answer in time") }
+  }
+
+  func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
+    preconditionFailure("a probe listens nowhere")
+  }
+
+  func connected(_ connection: ConnectionID) {
+    answers[connection] = reactor.identity(of: connection).map { .node($0) }
+    reactor.close(connection, afterFlush: true)
+  }
+
+  func received(_ connection: ConnectionID, bytes: inout InputBuffer) { bytes.removeAll() }
+
+  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) {
+    if answers[connection] == nil { answers[connection] = .failed(error) }
+  }
+
+  func closed(_ connection: ConnectionID, reason: CloseReason) {
+    if answers[connection] == nil, reason != .stopped { answers[connection] = .unreachable("\(reason)") }
+  }
+
+  func turn(at now: Moment) -> Moment {
+    if reactor.connectionCount == 0 || now >= deadline { reactor.stop() }
+    return deadline
+  }
+}

@@ -1,0 +1,46 @@
+import QuartetBase
+import QuartetNetwork
+import QuartetTopology
+
+/// The certificates of `quartet dev --tls`, laid out as `quartet cert` does.
+struct DevCertificates {
+  let directory: String
+
+  private static let cluster = "dev.quartet.test"
+  private static let administrators = "administrators"
+
+  init(_ layout: DevLayout) { directory = "\(layout.directory)/tls" }
+
+  /// What commands use.
+  var person: TLSFiles { folder(Self.administrators, "developer", .person).files }
+
+  private func folder(_ supplier: String, _ name: String, _ kind: TLSName.Kind) -> CertificateFolder {
+    CertificateFolder("\(directory)/\(TLSName.label(ofSupplier: supplier))/\(name)", stem: kind.rawValue)
+  }
+
+  /// The table for a node's settings file.
+  func settings(of node: NodeDescription) -> String {
+    let files = folder(node.supplier.name, node.id.name, .node).files
+    let lines = [("root", files.root), ("certificate", files.certificate), ("key", files.key)]
+    return "\n[tls]\n" + lines.map { "\($0) = \(SettingsValue.text($1))\n" }.joined()
+  }
+
+  /// Makes what is missing and renews the rest. Keys are kept, so revocations stay in force.
+  func issue(for nodes: [NodeDescription]) throws {
+    let root = CertificateFolder(directory, stem: "root")
+    if !LocalFiles.exists(root.files.certificate) { try Issuing(into: root).root(of: Self.cluster) }
+    func authority(_ supplier: String) -> CertificateFolder {
+      CertificateFolder("\(directory)/\(TLSName.label(ofSupplier: supplier))", stem: "authority")
+    }
+    for supplier in Set(nodes.map(\.supplier.name) + [Self.administrators]) {
+      try Issuing(into: authority(supplier)).authority(of: supplier, by: root)
+    }
+    for node in nodes {
+      try Issuing(into: folder(node.supplier.name, node.id.name, .node)).holder(
+        .node, node.id.name, nation: node.nation, addresses: [try Address(parsing: node.httpAddress).host],
+        by: authority(node.supplier.name))
+    }
+    try Issuing(into: folder(Self.administrators, "developer", .person))
+      .holder(.person, "developer", by: authority(Self.administrators))
+  }
+}

@@ -1,0 +1,38 @@
+import QuartetBase
+import QuartetClient
+import QuartetNetwork
+
+extension OptionSpec {
+  /// Of every command that connects to a cluster.
+  static let tls = [
+    OptionSpec("--tls-certificate", "FILE", "Your certificate; see 'quartet help tls'."),
+    OptionSpec("--tls-key", "FILE", "Its key, if it is not beside it."),
+    OptionSpec("--tls-root", "FILE", "The cluster's root, if it is not beside it."),
+  ]
+}
+
+extension Invocation {
+  /// The files of the first that names a certificate: options, environment, cluster file. nil means plaintext.
+  func tlsFiles(for found: ClusterDiscovery.Found?) throws(CommandFailure) -> TLSFiles? {
+    let given = text("--tls-certificate").map { TLSFiles(certificate: $0) }
+    guard var files = given ?? TLSFiles.environment ?? found.flatMap({ $0.cluster.tls?.relative(toFile: $0.path) })
+    else {
+      guard has("--tls-key") || has("--tls-root") else { return nil }
+      throw .usage("--tls-key and --tls-root go with --tls-certificate")
+    }
+    files.key = text("--tls-key") ?? files.key
+    files.root = text("--tls-root") ?? files.root
+    return files
+  }
+
+  /// A client that shows the caller's certificate, if there is one.
+  func client(nodes: [String], tls: TLSFiles?, timeout: Interval) throws -> QuartetClient {
+    let options = QuartetClient.Options(name: "quartet \(command.path.first ?? "")", timeout: timeout)
+    return try QuartetClient(
+      nodes: nodes, options: options, credentials: try tls.map { try TLSCredentials($0) }, reloads: true)
+  }
+
+  func client(of found: ClusterDiscovery.Found, timeout: Interval) throws -> QuartetClient {
+    try client(nodes: found.cluster.nodes.map(\.client), tls: try tlsFiles(for: found), timeout: timeout)
+  }
+}

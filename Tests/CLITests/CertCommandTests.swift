@@ -1,0 +1,143 @@
+import Glibc
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+import QuartetTestSupport
+import Testing
+
+@testable import QuartetCLI
+
+@Suite struct CertCommandTests {
+  private let directory: TemporaryDirectory
+  private var pki: String { directory.path }
+  private var node: TLSFiles { TLSFiles(certificate: "\(pki)/a/wales-1/node.pem") }
+  private static let makeNode = "node wales-1 --nation wales --authority @/a"
+
+  init() async throws {
+    directory = try TemporaryDirectory()
+    try await cert("root --cluster encounters.example --out @")
+    try await cert("authority A --root @ --ip 10.1.0.0/17,fd00::/8 --dns a.example")
+    try await cert(Self.makeNode + " --address 10.1.3.2,fd00::1,one.a.example")
+  }
+
+  /// `@` stands for the directory.
+  private func words(_ line: String) -> [String] {
+    line.replacing("@", with: pki).split(separator: " ").map(String.init)
+  }
+
+  @discardableResult
+  private func cert(_ line: String, ends exit: ExitCode = .ok, sourceLocation: SourceLocation = #_sourceLocation)
+    async throws -> String
+  {
+    let result = try await run(words: ["cert"] + words(line))
+    #expect(result.exit == exit, "\(line): \(result.output)\(result.errors)", sourceLocation: sourceLocation)
+    return result.output + result.errors
+  }
+
+  private func openssl(_ line: String) throws -> Bool {
+    let pid = try ChildProcess.spawn("/usr/bin/openssl", words(line), log: "\(pki)/openssl.log", isDetached: false)
+    var status: Int32 = -1
+    while waitpid(pid, &status, 0) < 0, errno == EINTR {}
+    return status == 0
+  }
+
+  @Test("openssl accepts what is made, computes the same hash, and its signing request is certified")
+  func withOpenSSL() async throws {
+    guard LocalFiles.exists("/usr/bin/openssl") else {
+      return try Missing("openssl", remedy: "apt-get install openssl").skip()
+    }
+    try await cert("person j.jones --authority @/a")
+    let verify = "verify -x509_strict -CAfile @/root.pem -untrusted @/a/authority.pem"
+    #expect(try openssl("\(verify) -purpose sslserver -verify_ip 10.1.3.2 \(node.certificate)"))
+    #expect(try openssl("\(verify) -purpose sslclient @/a/j.jones/person.pem"))
+    #expect(try !openssl("\(verify) -purpose sslserver @/a/j.jones/person.pem"))
+    #expect(try openssl("pkey -in \(node.key) -pubout -outform der -out @/key.der"))
+    let hash = Digest(of: try LocalFiles.contents(of: "\(pki)/key.der"))
+    #expect(try await cert("show \(node.certificate)").contains("\(hash)"))
+
+    #expect(try openssl("req -newkey ec -pkeyopt group:P-384 -nodes -subj /O=B -keyout @/b.key -out @/b.csr"))
+    try await cert("authority b --root @ --request @/b.csr")
+    try LocalFiles.moveKeeping("\(pki)/b.key", to: "\(pki)/b/authority.key")
+    try await cert("service booking --authority @/b")
+    #expect(try openssl("verify -x509_strict -CAfile @/root.pem -untrusted @/b/authority.pem @/b/booking/service.pem"))
+  }
+
+  @Test("A renewal keeps key and addresses; a new key leaves the old one in a file")
+  func renewal() async throws {
+    let key = try LocalFiles.contents(of: node.key)
+    let renewed = try JSONValue(parsing: Array(await cert(Self.makeNode + " --days 9999 --json").utf8))
+    #expect(renewed["new_key"] == false)
+    #expect(renewed["addresses"] == ["10.1.3.2", "fd00::1", "one.a.example"])
+    #expect(try LocalFiles.contents(of: node.key) == key)
+    let chain = try Certificate.all(in: node.certificate)
+    #expect(chain[0].validity.until == chain[1].validity.until)
+
+    let changed = try JSONValue(parsing: Array(await cert(Self.makeNode + " --new-key --json").utf8))
+    let old = TLSFiles(certificate: try #require(changed["replaced"]?.string))
+    #expect(try LocalFiles.contents(of: old.key) == key)
+    #expect(changed["key_sha256"] != renewed["key_sha256"])
+    for path in [node.key, old.key, "\(pki)/root.key", "\(pki)/a/authority.key"] {
+      var status = stat()
+      #expect(stat(path, &status) == 0)
+      #expect(status.st_mode & 0o777 == 0o600)
+    }
+  }
+
+  @Test("What would replace another certificate or break its authority's limits is refused, and nothing is written")
+  func refusals() async throws {
+    try await cert("authority a --root @")
+    let paths = [node.certificate, node.key, "\(pki)/root.key"]
+    let before = try paths.map { try LocalFiles.contents(of: $0) }
+    try await cert("root --cluster other.example --out @", ends: .notApplied)
+    try await cert("node wales-1 --nation england --authority @/a", ends: .notApplied)
+    #expect(try await cert(Self.makeNode + " --address 10.1.128.1", ends: .notApplied).contains("may not issue"))
+    try await cert(Self.makeNode + " --address b.example --new-key", ends: .notApplied)
+    try await cert(Self.makeNode + " --address URI:x", ends: .usage)
+    try await cert("person ../x --authority @/a", ends: .usage)
+    try await cert("node wales-2 --authority @/a", ends: .usage)
+    try await cert("authority c --root @ --ip 10.0.0.0/33", ends: .usage)
+    try await cert("authority c --root @ --request @/root.pem", ends: .badData)
+    try await cert("service x --authority @/none", ends: .badData)
+    #expect(try paths.map { try LocalFiles.contents(of: $0) } == before)
+  }
+
+  @Test("'show' says in words what is wrong")
+  func show() async throws {
+    let show = "show \(node.certificate)"
+    try await cert("show @/root.pem")
+    try await cert("show @/a/authority.pem")
+    #expect(try await !cert(show).contains("Warning"))
+    try await cert(Self.makeNode + " --days 30")
+    #expect(try await cert(show).contains("expires in 29 days"))
+    try await cert("root --cluster other.example --out @/other")
+    #expect(try await cert("\(show) --tls-root @/other/root.pem", ends: .no).contains("another cluster"))
+    #expect(try await cert("\(show) --tls-key @/root.key", ends: .no).contains("does not belong"))
+    chmod(node.key, 0o640)
+    #expect(try await cert(show, ends: .no).contains("chmod 600"))
+    #expect(try await cert("show \(node.key)", ends: .badData).contains("no certificate"))
+  }
+
+  @Test("Renewed files are taken up; files that are cut off or of another name leave the old ones in force")
+  func reload() async throws {
+    let credentials = try TLSCredentials(node)
+    #expect(try !credentials.reload())
+    try await cert(Self.makeNode + " --new-key")
+    #expect(try credentials.reload())
+    let hash = try Certificate.all(in: node.certificate)[0].keyHash
+    try LocalFiles.replace(node.certificate, with: try LocalFiles.contents(of: node.certificate).dropLast(100))
+    #expect(#expect(throws: TLSError.self) { try credentials.reload() }?.description.contains("cut off") == true)
+    try LocalFiles.remove("\(pki)/a/wales-1")
+    try await cert("node wales-2 --nation wales --authority @/a --out @/a/wales-1")
+    #expect(#expect(throws: TLSError.self) { try credentials.reload() }?.description.contains("wales-2") == true)
+    #expect(credentials.context.chain[0].keyHash == hash)
+  }
+
+  @Test("A node does not start with a part of [tls]")
+  func partialSettings() async throws {
+    let text = "name = \"wales-1\"\nnation = \"wales\"\nsupplier = \"A\"\ndata = \"d\"\n[tls]\nkey = \"k\"\n"
+    try LocalFiles.replace("\(pki)/node.conf", with: Array(text.utf8))
+    let result = try await run("node", "--config", "\(pki)/node.conf")
+    #expect(result.exit == .badData)
+    #expect(result.errors.contains("add root and certificate"))
+  }
+}
