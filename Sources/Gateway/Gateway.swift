@@ -1,4 +1,4 @@
-public import QuartetBase
+import QuartetBase
 public import QuartetHTTP
 import QuartetJSON
 import QuartetNetwork
@@ -24,7 +24,7 @@ public final class Gateway: Sendable {
   private let probe: StatusProbe
   private let admission: Admission
   private let syncs: Admission
-  private let certificateExpiry: (@Sendable () -> WallTime)?
+  private let tls: (@Sendable () -> TLSState)?
   private let metrics = HTTPMetrics()
 
   /// - Parameters:
@@ -48,21 +48,19 @@ public final class Gateway: Sendable {
   }
 
   /// The same for a node that may have TLS.
-  /// - Parameter certificateExpiry: when the node's certificate ends, for `/metrics`.
   public convenience init(
-    client: QuartetClient, node: String, certificateExpiry: (@Sendable () -> WallTime)?,
+    client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
     status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
   ) {
     self.init(
-      stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status,
-      certificateExpiry: certificateExpiry)
+      stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls)
   }
 
   init(
     stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
-    certificateExpiry: (@Sendable () -> WallTime)? = nil
+    tls: (@Sendable () -> TLSState)? = nil
   ) {
-    self.certificateExpiry = certificateExpiry
+    self.tls = tls
     self.stores = stores
     self.node = node
     self.limits = limits
@@ -107,6 +105,10 @@ public final class Gateway: Sendable {
   // MARK: The store
 
   private func answerFromStore(_ match: RouteMatch, _ exchange: Exchange) {
+    guard tls?().knowsRevocations ?? true else {
+      return exchange.respond(
+        GatewayError(.unavailable, reason: "unavailable", "this node does not know yet which certificates are revoked"))
+    }
     guard let ticket = admission.enter(match.keyspace, bytes: exchange.request.body.count) else {
       return exchange.respond(.overloaded("too many requests are under way; try again later"))
     }
@@ -202,7 +204,7 @@ public final class Gateway: Sendable {
     var text = PrometheusText()
     text.single("node_alive", .gauge, "Whether the node's reactor answers.", answer == nil ? 0 : 1)
     if let answer { text.write(answer.status, isReady: answer.isReady) }
-    if let expiry = certificateExpiry?() {
+    if let expiry = tls?().expires {
       text.single(
         "certificate_expiry_timestamp_seconds", .gauge, "When the node's certificate, its authority or its root expires.",
         expiry.milliseconds / 1_000)

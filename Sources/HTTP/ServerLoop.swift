@@ -96,7 +96,7 @@ final class ServerLoop: ReactorHandler {
     settle(connection)
   }
 
-  func failed(_ id: ConnectionID, with peer: Address, error: TLSError) { tls?.failed(peer, error) }
+  func failed(_ id: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) { tls?.failed(peer, error) }
 
   func closed(_ id: ConnectionID, reason: CloseReason) { connections[id] = nil }
 

@@ -63,7 +63,9 @@ final class Connection {
     switch state {
     case .connecting: return .writable
     case .handshaking:
-      let reading: Poller.Interest = tls?.isAway == true ? [] : .readable
+      // A client that gives up while its first step waits must cost nothing more.
+      let away: Poller.Interest = tls?.hasSent == true ? [] : .peerEnded
+      let reading = tls?.isAway == true ? away : .readable
       return isBlockedOnWrite ? reading.union(.writable) : reading
     case .open:
       let reads = !isReadingPaused && !isShownFirst && !hasPeerEnded && endReason == nil

@@ -8,6 +8,7 @@ final class Poller {
     let rawValue: UInt32
     static let readable = Interest(rawValue: EPOLLIN.rawValue)
     static let writable = Interest(rawValue: EPOLLOUT.rawValue)
+    static let peerEnded = Interest(rawValue: EPOLLRDHUP.rawValue)
     /// Always reported, whether asked for or not.
     static let error = Interest(rawValue: EPOLLERR.rawValue)
     static let hangUp = Interest(rawValue: EPOLLHUP.rawValue)

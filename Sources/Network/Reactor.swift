@@ -40,7 +40,7 @@ public final class Reactor {
   var readableNews: [Connection] = []
   var drainedNews: [Connection] = []
   var closedNews: [(id: ConnectionID, reason: CloseReason)] = []
-  var failureNews: [(id: ConnectionID, peer: Address, error: TLSError)] = []
+  var failureNews: [(id: ConnectionID, peer: Address, listener: ListenerID?, error: TLSError)] = []
 
   /// Made when TLS is first used.
   var handshakes: Handshakes?
@@ -81,8 +81,11 @@ public final class Reactor {
     var deadline = Clock.now()
     while !waker.isStopping {
       gather(until: min(deadline, ownDeadline))
+      // Before bytes are shown, as their sender may be revoked by now.
+      takeHandshakeNews()
       deliver(to: handler)
       waker.noteAwake()
+      // Again, as what came meanwhile brings no further turn.
       takeHandshakeNews()
       deadline = handler.turn(at: now)
       expire()
@@ -144,7 +147,7 @@ public final class Reactor {
     // An end is found when more is read.
     if connection.isShownFirst { return false }
     if connection.interest.contains(.readable) { return read(connection) && mayReadOn }
-    if !interest.isDisjoint(with: [.error, .hangUp]) {
+    if !interest.isDisjoint(with: [.error, .hangUp, .peerEnded]) {
       tearDown(connection, .broken(code: Socket.pendingError(connection.descriptor)))
     }
     return false
@@ -165,7 +168,7 @@ public final class Reactor {
       handler.drained(connection.id)
     }
     while !closedNews.isEmpty || !failureNews.isEmpty {
-      for (id, peer, error) in take(&failureNews) { handler.failed(id, with: peer, error: error) }
+      for (id, peer, listener, error) in take(&failureNews) { handler.failed(id, with: peer, on: listener, error: error) }
       for (id, reason) in take(&closedNews) { handler.closed(id, reason: reason) }
     }
   }

@@ -20,7 +20,8 @@ public protocol ReactorHandler: AnyObject {
 
   /// TLS failed, or one side refused the other; `closed` follows. Over TLS `accepted` and `connected` are told after
   /// the handshake, so this may be the first that is told of a connection.
-  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError)
+  /// - Parameter listener: nil of a connection that was dialled.
+  func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError)
 
   /// The connection is gone: exactly once for every connection, also for those that never came about or were closed
   /// here. Nothing else is told of it afterwards.
@@ -34,7 +35,7 @@ public protocol ReactorHandler: AnyObject {
 }
 
 extension ReactorHandler {
-  public func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) {}
+  public func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {}
   public func drained(_ connection: ConnectionID) {}
   public func connected(_ connection: ConnectionID) {}
 }

@@ -22,6 +22,9 @@ struct NodeContext {
   let snapshotQueue: BlockingQueue<SnapshotThread.Request>
   let readers: ReaderPool
   let seed: UInt64
+  /// nil: plaintext.
+  let tls: NodeTLS?
+  let peerCertificates: PeerCertificates
 
   var processID: UInt32 { UInt32(getpid()) }
   var sqliteVersion: String { Library.versionText }
@@ -35,7 +38,7 @@ struct NodeContext {
     _ record: NodeRecord, _ headers: [StateHeader], _ damage: [StorageError?] = [], at now: Moment
   ) -> Replicas {
     let node = configuration.node
-    let nodes = ([node] + configuration.peers).sorted { $0.id < $1.id }.map(\.mapNode)
+    let nodes = ([configuration.advertised] + configuration.peers).sorted { $0.id < $1.id }.map(\.mapNode)
     let timing = Timing(
       heartbeat: configuration.raft.heartbeat, electionMin: configuration.raft.electionMin,
       electionMax: configuration.raft.electionMax, drift: configuration.raft.maxDrift,

@@ -10,6 +10,7 @@ extension NodeLoop {
       (node: peer.node, addresses: peer.addresses.compactMap { dialable($0, of: peer.node) })
     }
     peers.follow(wanted, reactor)
+    expectCertificates()
     guard view.isReplaced else { return }
     context.log.error(ControlView.replacedText)
     for connection in clients.all(but: []) { reactor.close(connection, afterFlush: true) }
@@ -17,7 +18,10 @@ extension NodeLoop {
 
   private func dialable(_ text: String, of node: NodeID) -> (text: String, address: Address)? {
     do {
-      return (text, try Address(parsing: text))
+      let address = try Address(parsing: text)
+      if address.isLoopback || context.tls != nil { return (text, address) }
+      context.log.warning("\(node) is not dialled at '\(text)': without [tls] a node dials loopback addresses alone")
+      return nil
     } catch {
       context.log.warning("\(node) cannot be dialled at '\(text)': \(error)")
       return nil

@@ -115,6 +115,9 @@ extension NodeLoop {
     let details = replicas.groupDetails(at: now)
     var peers = replicas.peerStatus(at: now)
     for place in peers.indices { peers[place].roundTrip = roundTrips.to(peers[place].node, at: now) }
+    for place in peers.indices where !peers[place].isConnected {
+      if let problem = self.peers.tlsProblem(with: peers[place].node) { peers[place].refusal = problem }
+    }
     var detail = NodeStatus.Detail(warnings: warnings(groups, details), groups: details)
     detail.controlRevision = replicas.controlRevision
     detail.members = replicas.recordedNodes
@@ -131,7 +134,7 @@ extension NodeLoop {
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     let http = try? Address(parsing: context.configuration.node.httpAddress)
-    var warnings = [http.flatMap(NodeWarnings.plaintext)].compactMap { $0 }
+    var warnings = context.tls?.warnings ?? [http.flatMap(NodeWarnings.plaintext)].compactMap { $0 }
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }
     for (group, detail) in zip(groups, details) {

@@ -27,7 +27,7 @@ final class NodeLoop: ReactorHandler {
   /// Since when clients together have left more unread than they may.
   private var unreadSince = Moment.never
 
-  private var inbox: [(LinkID, PeerFrame)] = []
+  private var inbox: [(LinkID, PeerFrame, TLSName?)] = []
   private var requests: [(ClientToken, ClientRequest.Body)] = []
   var events: [ReplicaEvent] = []
   private var effects: [ReplicaEffect] = []
@@ -36,6 +36,10 @@ final class NodeLoop: ReactorHandler {
   private var lastDisk: Moment
   private var stopBy: Moment?
   var scratch = ByteWriter()
+  /// nil in plaintext, and once the wait is over.
+  var revocationWait: RevocationWait?
+  /// The revision of the control rows that handshakes are checked against.
+  var certificatesAsOf = Revision.zero
   var isFounding = false
   var waitingForGenesis: [ClientToken] = []
   /// Set when the store failed: the reason, for the supervisor.
@@ -67,6 +71,7 @@ final class NodeLoop: ReactorHandler {
     self.peers = peers
     lastTurn = Clock.now()
     lastDisk = lastTurn
+    revocationWait = context.tls == nil ? nil : RevocationWait()
     follow(replicas.controlView)
   }
 
@@ -120,8 +125,9 @@ final class NodeLoop: ReactorHandler {
       guard try takePreamble(&bytes, .peer) else { return }
       peers.passedPreamble(connection)
     }
+    let sender = reactor.identity(of: connection)?.name
     while let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
-      inbox.append((peers.link(connection), try PeerFrame(decoding: payload)))
+      inbox.append((peers.link(connection), try PeerFrame(decoding: payload), sender))
     }
   }
 
@@ -131,18 +137,23 @@ final class NodeLoop: ReactorHandler {
       clients.passedPreamble(connection)
     }
     let number = clients.number(connection)
-    while requests.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
+    while requests.count + refusals.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
       requestBytes += payload.count
       do {
         let request = try ClientRequest(decoding: payload)
-        requests.append((ClientToken(connection: number, number: request.number), request.body))
+        let token = ClientToken(connection: number, number: request.number)
+        if let (code, message) = refusal(of: request.body, from: connection) {
+          refusals.append((token, code, message))
+        } else {
+          requests.append((token, request.body))
+        }
       } catch {
         // All callers of a gateway share its connection: one who asks for nonsense must not end it for the others.
         guard let request = ClientRequest.number(in: payload) else { throw error }
         refusals.append((ClientToken(connection: number, number: request), .invalidArgument, "\(error)"))
       }
     }
-    guard requests.count >= Self.requestsMax || requestBytes >= Self.requestBytesMax else { return }
+    guard requests.count + refusals.count >= Self.requestsMax || requestBytes >= Self.requestBytesMax else { return }
     reactor.pauseReading(connection)
     crowded.append(connection)
   }
@@ -195,7 +206,10 @@ final class NodeLoop: ReactorHandler {
     reportDisk(at: now)
     replicas.endTurn(at: now, into: &effects)
     carryOut(at: now)
-    peers.dial(reactor, options: Self.peerOptions, at: now)
+    tendCertificates(at: now)
+    peers.dial(reactor, options: Self.peerOptions, at: now) { callee in
+      context.tls.map { context.peerCertificates.options($0.credentials, callee: callee) }
+    }
     stopIfDone(at: now)
     relieve(at: now)
     // The first of them had its turn, and the others may have had none.
@@ -228,7 +242,8 @@ final class NodeLoop: ReactorHandler {
   }
 
   private func handlePeerFrames(at now: Moment) {
-    for (link, frame) in inbox {
+    for (link, frame, sender) in inbox {
+      if let sender, !accepts(frame, from: sender, on: link, at: now) { continue }
       switch frame {
       case .hello(let hello): replicas.handle(.greeted(link, hello), at: now, into: &effects)
       case .welcome(let hello):
@@ -266,7 +281,7 @@ final class NodeLoop: ReactorHandler {
         replicas.handle(.logDamaged(group, load), at: now, into: &effects)
       case .founded(let founding): founded(founding, at: now)
       case .foundingFailed(let error): fail("the cluster's genesis could not be stored: \(error)")
-      case .status(let question): question.answer(status(at: now), replicas.servesReads(at: now))
+      case .status(let question): question.answer(status(at: now), revocationWait == nil && replicas.servesReads(at: now))
       case .stop:
         stopBy = now + Self.stopPatience
         replicas.handle(.stopping, at: now, into: &effects)
@@ -342,6 +357,7 @@ final class NodeLoop: ReactorHandler {
   }
 
   func reply(_ token: ClientToken, _ reply: ClientReply) {
+    guard token != RevocationWait.token else { return revocationsRead(reply.body) }
     guard let connection = clients.connection(token.connection) else { return }
     let reply = clients.version(token.connection) < 2 ? reply.forProtocol1 : reply
     scratch.removeAll()

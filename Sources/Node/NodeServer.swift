@@ -69,6 +69,7 @@ public final class NodeServer: Sendable {
     clock: @escaping @Sendable () -> WallTime = { Clock.wall() }
   ) throws -> NodeServer {
     let log = NodeLog(node: configuration.node.id.name, level: configuration.logLevel)
+    let tls = try configuration.tls.map { try NodeTLS($0, of: configuration.node, log: log) }
     var random = SystemRandomNumberGenerator()
     let (record, stores) = try storage.open(configuration) { log.warning($0) }
     if !record.damage.isEmpty { log.error("neither votes nor campaigns until caught up: \(record.damage)") }
@@ -78,7 +79,7 @@ public final class NodeServer: Sendable {
       log.warning("at most \(clientsMax) clients are served: the system allows the process no more open files (ulimit -n)")
     }
     configuration.service.maxConnections = min(configuration.service.maxConnections, clientsMax)
-    var assembly = try Assembly(configuration, log, record, stores, clock, seed: random.next())
+    var assembly = try Assembly(configuration, log, tls, record, stores, clock, seed: random.next())
     return try assembly.start()
   }
 
@@ -95,7 +96,7 @@ public final class NodeServer: Sendable {
     let states: [(group: GroupID, file: String, store: any StateStore)]
 
     init(
-      _ configuration: NodeConfiguration, _ log: NodeLog, _ record: NodeRecord, _ stores: any NodeStore,
+      _ configuration: NodeConfiguration, _ log: NodeLog, _ tls: NodeTLS?, _ record: NodeRecord, _ stores: any NodeStore,
       _ clock: @escaping @Sendable () -> WallTime, seed: UInt64
     ) throws {
       reactor = try Reactor()
@@ -103,9 +104,12 @@ public final class NodeServer: Sendable {
       self.stores = stores
       states = try stores.openStates(of: record.groups)
       self.record = record
-      (_, clientAddress) = try Self.listen(reactor, configuration.node.clientAddress, NodeLoop.clientOptions, "client")
+      let peerCertificates = PeerCertificates()
+      (_, clientAddress) = try Self.listen(
+        reactor, configuration.node.clientAddress, NodeLoop.clientOptions, tls.map { TLSOptions($0.credentials) }, "client")
       (peerListener, peerAddress) = try Self.listen(
-        reactor, configuration.node.peerAddress, NodeLoop.peerOptions, "peer")
+        reactor, configuration.node.peerAddress, NodeLoop.peerOptions, tls.map { peerCertificates.options($0.credentials) },
+        "peer")
       // Ports given as 0 are known now; clients and peers are told the real ones.
       var configuration = configuration
       configuration.node.clientAddress = clientAddress.description
@@ -113,19 +117,20 @@ public final class NodeServer: Sendable {
       context = NodeContext(
         configuration: configuration, log: log, clock: clock, started: Clock.now(), gauge: DiskGauge(), usage: UsageGauge(),
         logQueue: BlockingQueue(), stateQueue: BlockingQueue(), snapshotQueue: BlockingQueue(),
-        readers: ReaderPool(threadCount: configuration.storage.readerThreads, mailbox: mailbox), seed: seed)
+        readers: ReaderPool(threadCount: configuration.storage.readerThreads, mailbox: mailbox), seed: seed,
+        tls: tls, peerCertificates: peerCertificates)
     }
 
     private static func listen(
-      _ reactor: Reactor, _ text: String, _ options: ConnectionOptions, _ what: String
+      _ reactor: Reactor, _ text: String, _ options: ConnectionOptions, _ tls: TLSOptions?, _ what: String
     ) throws -> (ListenerID, Address) {
       let address = try Address(parsing: text)
-      guard address.isLoopback else {
+      guard address.isLoopback || tls != nil else {
         throw NodeStartError(
           "the \(what) address \(text) is not on loopback: without TLS a node listens at 127.0.0.1 or [::1] only")
       }
       do {
-        return try reactor.listen(on: address, options: options)
+        return try reactor.listen(on: address, options: options, tls: tls)
       } catch {
         throw NodeStartError("cannot listen at \(text) for the \(what) address: \(error); is another node running there?")
       }
@@ -133,7 +138,7 @@ public final class NodeServer: Sendable {
 
     mutating func start() throws -> NodeServer {
       let gateway = try startGateway()
-      if let warning = NodeWarnings.plaintext(gateway.address) { context.log.warning(warning) }
+      if context.tls == nil, let warning = NodeWarnings.plaintext(gateway.address) { context.log.warning(warning) }
       context.configuration.node.httpAddress = gateway.address.description
       for peer in context.configuration.peers { _ = try Address(parsing: peer.peerAddress) }
       for (group, file, store) in states {
@@ -165,7 +170,7 @@ public final class NodeServer: Sendable {
       }
       context.log.info(
         "version \(Versions.program) started, boot \(record.bootCount), store \(record.store), client \(clientAddress), "
-          + "peer \(peerAddress), http \(gateway.address)")
+          + "peer \(peerAddress), http \(gateway.address)\(context.tls == nil ? "" : ", with TLS")")
       return NodeServer(
         client: clientAddress, peer: peerAddress, http: gateway.address, mailbox: mailbox, thread: thread, ending: ending)
     }
@@ -202,6 +207,7 @@ public final class NodeServer: Sendable {
       let logQueue = context.logQueue
       let stores = Handover(value: stores)
       let waker = reactor.waker
+      let tls = context.tls
       // The start may have found no room.
       logQueue.put(.takeReserve)
       return try WorkerThread(name: "usage") {
@@ -215,6 +221,7 @@ public final class NodeServer: Sendable {
           usage.store(latest)
           // Where nothing is written the log's thread would not look for room.
           if gauge.lacksReserve, !gauge.isFull { logQueue.put(.takeReserve) }
+          tls?.tend()
           Pause.untilStopping(waker, for: .seconds(1))
         }
       }
@@ -225,9 +232,11 @@ public final class NodeServer: Sendable {
       let client = try QuartetClient(
         nodes: [clientAddress.description] + configuration.peers.map(\.clientAddress),
         options: QuartetClient.Options(
-          name: "gateway of \(configuration.node.id)", preferredNode: configuration.node.id.name))
+          name: "gateway of \(configuration.node.id)", preferredNode: configuration.node.id.name),
+        credentials: context.tls?.credentials)
       let mailbox = mailbox
-      let gateway = Gateway(client: client, node: configuration.node.id.name) { answer in
+      let state = context.tls.map { tls -> @Sendable () -> Gateway.TLSState in { tls.gatewayState } }
+      let gateway = Gateway(client: client, node: configuration.node.id.name, tls: state) { answer in
         mailbox.put(.status(StatusQuestion(answer: answer)))
       }
       var limits = HTTPLimits()
@@ -237,8 +246,11 @@ public final class NodeServer: Sendable {
       limits.requestTimeout = configuration.service.httpRequestMax
       limits.connectionsMax = min(limits.connectionsMax, configuration.service.maxConnections)
       let text = configuration.node.httpAddress
+      let tls = context.tls.map { [log = context.log] tls in
+        HTTPServer.TLS(tls.credentials) { log.failure("an HTTP connection from", $0, $1) }
+      }
       let server = HTTPServer(
-        address: try Address(parsing: text), limits: limits, refusing: Gateway.response(to:)
+        address: try Address(parsing: text), limits: limits, tls: tls, refusing: Gateway.response(to:)
       ) { request, responder in
         gateway.handle(request, responder)
       }

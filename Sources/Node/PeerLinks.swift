@@ -12,6 +12,8 @@ struct PeerLinks {
     var backoff = PeerLinks.backoffMin
     /// When this node greeted it last.
     var greeted = Moment.zero
+    /// Why TLS failed on the last link.
+    var tlsFailure: (connection: ConnectionID, reason: String)?
 
     enum State {
       case idle(until: Moment)
@@ -87,10 +89,10 @@ struct PeerLinks {
     return earliest
   }
 
-  mutating func dial(_ reactor: Reactor, options: ConnectionOptions, at now: Moment) {
+  mutating func dial(_ reactor: Reactor, options: ConnectionOptions, at now: Moment, tls: (NodeID) -> TLSOptions?) {
     for slot in peers.indices {
       guard case .idle(let until) = peers[slot].state, until <= now else { continue }
-      let connection = reactor.connect(to: peers[slot].addresses[0].address, options: options)
+      let connection = reactor.connect(to: peers[slot].addresses[0].address, options: options, tls: tls(peers[slot].node))
       name(connection)
       peers[slot].state = .dialling(connection)
     }
@@ -123,6 +125,16 @@ struct PeerLinks {
     return peers[slot].node
   }
 
+  /// - Returns: the node that was dialled.
+  mutating func failed(_ connection: ConnectionID, _ error: TLSError) -> NodeID? {
+    guard let slot = slot(connection) else { return nil }
+    peers[slot].tlsFailure = (connection, "\(error)")
+    if error.isRefusal { peers[slot].backoff = Self.backoffMax }
+    return peers[slot].node
+  }
+
+  func tlsProblem(with node: String) -> String? { peers.first { $0.node.name == node }?.tlsFailure?.reason }
+
   func outbound(to node: NodeID) -> ConnectionID? {
     for peer in peers where peer.node == node { if case .up(let connection) = peer.state { return connection } }
     return nil
@@ -132,6 +144,7 @@ struct PeerLinks {
     if let link = links.removeValue(forKey: connection) { connections[link] = nil }
     inbound[connection] = nil
     guard let slot = slot(connection) else { return nil }
+    if peers[slot].tlsFailure?.connection != connection { peers[slot].tlsFailure = nil }
     peers[slot].addresses.append(peers[slot].addresses.removeFirst())
     peers[slot].state = .idle(until: now + peers[slot].backoff)
     peers[slot].backoff = min(peers[slot].backoff * 2, Self.backoffMax)

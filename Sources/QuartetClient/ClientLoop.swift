@@ -71,7 +71,7 @@ final class ClientLoop: ReactorHandler {
 
   func closed(_ connection: ConnectionID, reason: CloseReason) { forget(connection, "\(reason)") }
 
-  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) {
+  func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
     forget(connection, "\(error)", isRefusal: error.isRefusal)
   }
 

@@ -59,6 +59,8 @@ public struct NodeConfiguration: Hashable, Sendable {
 
   /// This node, with the addresses it listens at.
   public var node: NodeDescription
+  /// Its own `[[node]]`, if the file has one.
+  private var listed: NodeDescription?
   public var dataDirectory: String
   /// The other nodes, with the addresses they are reached at.
   public var peers: [NodeDescription]
@@ -69,6 +71,16 @@ public struct NodeConfiguration: Hashable, Sendable {
   public var storage: Storage
   public var service: Service
   public var logLevel: LogLevel
+
+  /// This node as clients are told it. Where it listens on all addresses of its machine, its own `[[node]]` names one.
+  public var advertised: NodeDescription {
+    var told = node
+    for port in [\NodeDescription.clientAddress, \.peerAddress, \.httpAddress] {
+      guard let listed, ["0.0.0.0:", "[::]:"].contains(where: node[keyPath: port].hasPrefix) else { continue }
+      told[keyPath: port] = listed[keyPath: port]
+    }
+    return told
+  }
 
   /// Reads a settings file; the error lists all that is wrong with it.
   public init(parsing text: String) throws(SettingsError) {
@@ -92,6 +104,7 @@ public struct NodeConfiguration: Hashable, Sendable {
       httpAddress: listen.text("http"))
     dataDirectory = own.text("data")
     peers = settings.all("node").map(NodeDescription.init).filter { [node] in $0.id != node.id }
+    listed = settings.all("node").map(NodeDescription.init).first { [node] in $0.id == node.id }
     let files = Self.tlsKeys.compactMap(settings["tls"].optionalText)
     tls = files.count == 3 ? TLS(root: files[0], certificate: files[1], key: files[2]) : nil
     let raft = settings["raft"]

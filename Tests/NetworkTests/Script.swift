@@ -33,7 +33,7 @@ final class Script: ReactorHandler {
   }
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) { onReceived(connection, &bytes) }
-  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) { failures.append("\(error)") }
+  func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) { failures.append("\(error)") }
   func drained(_ connection: ConnectionID) { onDrained(connection) }
 
   func closed(_ connection: ConnectionID, reason: CloseReason) {

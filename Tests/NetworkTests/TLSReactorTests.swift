@@ -109,6 +109,16 @@ import Testing
     #expect(most == Reactor.handshakesMax)
   }
 
+  @Test("Peers go first, then handshakes that are begun, then the newest; closed ones cost nothing")
+  func order() {
+    var queue = HandshakeQueue<String>()
+    for step in ["old", "begun 1", "peer", "new", "begun 2", "gone"] {
+      queue.add(step, isUrgent: step == "peer", isBegun: step.hasPrefix("begun"))
+    }
+    let taken = (0..<6).map { _ in queue.next { $0 == "gone" } }
+    #expect(taken == ["peer", "begun 1", "begun 2", "new", "old", nil])
+  }
+
   @Test("A revocation closes that key's connections and no others")
   func revocation() throws {
     let revoked = reactor.connect(to: address, options: .roomy, tls: client)

@@ -20,6 +20,14 @@ private let identity = """
   """
 
 @Suite struct NodeConfigurationTests {
+  @Test("Clients are told the node's own [[node]] where it listens on all addresses")
+  func advertised() throws {
+    let listen = "[listen]\nclient = \"0.0.0.0:1\"\npeer = \"[::]:2\"\nhttp = \"127.0.0.1:3\"\n[[node]]\n"
+    let own = identity.replacing("data = \"d\"", with: "client = \"10.0.0.1:1\"\npeer = \"10.0.0.1:2\"\nhttp = \"10.0.0.1:3\"")
+    let told = try NodeConfiguration(parsing: identity + listen + own).advertised
+    #expect([told.clientAddress, told.peerAddress, told.httpAddress] == ["10.0.0.1:1", "10.0.0.1:2", "127.0.0.1:3"])
+  }
+
   @Test("Four lines make a node, and the rest has the published defaults")
   func defaults() throws {
     let node = try NodeConfiguration(parsing: identity)

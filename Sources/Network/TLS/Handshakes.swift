@@ -16,15 +16,28 @@ final class Handshakes {
     let received: [UInt8]
   }
 
+  private final class Waiting: Sendable {
+    /// A connection has one step here at most.
+    let steps = Mutex(HandshakeQueue<Step>())
+    /// Wakes the thread.
+    let signal = BlockingQueue<Void>(capacity: 1)
+
+    /// Blocks until there is a step; nil when the reactor is gone.
+    func next() -> Step? {
+      repeat {
+        if let step = steps.withLock({ $0.next { $0.link.isGone.load(ordering: .relaxed) } }) { return step }
+      } while signal.takeFirst() != nil
+      return nil
+    }
+  }
+
   let news: Mailbox<News>
-  /// A connection has one step here at most.
-  private let steps = BlockingQueue<Step>()
+  private let waiting = Waiting()
 
   init(waking waker: Waker) throws(NetworkError) {
     news = Mailbox(waking: waker)
-    _ = try WorkerThread(name: "tls") { [steps, news] in
-      while let step = steps.takeFirst() {
-        guard !step.link.isGone.load(ordering: .relaxed) else { continue }
+    _ = try WorkerThread(name: "tls") { [waiting, news] in
+      while let step = waiting.next() {
         let session = step.link.session
         step.received.withUnsafeBytes { session.receive($0) }
         news.put(.stepped(step.connection, Result { () throws(TLSError) in try session.handshake() }))
@@ -32,11 +45,13 @@ final class Handshakes {
     }
   }
 
-  deinit { steps.close() }
+  deinit { waiting.signal.close() }
 
   func compute(_ connection: ConnectionID, _ link: TLSLink, received: [UInt8]) {
     precondition(!link.isAway, "\(connection) has a step under way")
     link.isAway = true
-    steps.put(Step(connection: connection, link: link, received: received), isUrgent: link.options.isUrgent)
+    let step = Step(connection: connection, link: link, received: received)
+    waiting.steps.withLock { $0.add(step, isUrgent: link.options.isUrgent, isBegun: link.hasSent) }
+    waiting.signal.put(())
   }
 }

@@ -133,13 +133,13 @@ extension Reactor {
       connection.input.take(alert.count) == alert
     else { return }
     let error = TLSError("the other side demands TLS, and no certificate is set here", isRefusal: true)
-    failureNews.append((connection.id, peer, error))
+    failureNews.append((connection.id, peer, nil, error))
   }
 
   func noteFailure(_ connection: Connection, _ error: TLSError) {
     guard let link = connection.tls, !link.hasFailed else { return }
     link.hasFailed = true
-    failureNews.append((connection.id, link.peer, error))
+    failureNews.append((connection.id, link.peer, link.listener, error))
   }
 
   func cutOff(_ connection: Connection, _ error: TLSError) {

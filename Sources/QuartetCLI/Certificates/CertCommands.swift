@@ -11,7 +11,9 @@ enum CertCommands {
       .init("quartet cert authority a --root pki", "Once for each supplier."),
       .init("quartet cert node england-1 --nation england --authority pki/a", "For each node; again to renew."),
     ],
-    children: IssueCommands.all + [ShowCertificate.spec, CheckCertificate.spec])
+    children: IssueCommands.all + [
+      ShowCertificate.spec, CheckCertificate.spec, RevokeCommands.revoke, RevokeCommands.revoked,
+    ])
 
   static let topic = """
     TLS. A command takes its certificate from the first of these that names one:
@@ -29,7 +31,7 @@ enum CertCommands {
       cert show      {"valid", "problems", "warnings", "certificates": […]}
       cert check     {"accepted", "problem", "node": {"uri", "key_sha256", "authorities_sha256", "valid_until"}}
       cert revoke    {"key_sha256", "revoked", "changed", "nodes_out": […]}
-      cert revoked   {"revoked": [{"key_sha256", "by", "at", "reason"}…]}
+      cert revoked   {"revoked": [{"key_sha256", "name", "by", "at", "reason"}…]}
 
     """
 }

@@ -51,7 +51,7 @@ final class TLSProbe: ReactorHandler {
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) { bytes.removeAll() }
 
-  func failed(_ connection: ConnectionID, with peer: Address, error: TLSError) {
+  func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
     if answers[connection] == nil { answers[connection] = .failed(error) }
   }
 

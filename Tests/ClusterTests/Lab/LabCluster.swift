@@ -21,6 +21,8 @@ final class LabCluster: Sendable {
     /// Data directories elsewhere than under the cluster's own, by node.
     var data: [String: String] = [:]
     var environment: [String: String] = [:]
+    /// Nodes, commands and ``LabCluster/client`` use the files of ``LabCluster/certificates``.
+    var usesTLS = false
 
     /// Logs are checkpointed and cut all the time, and who is away for long needs a snapshot.
     static let smallLogs = Options(
@@ -64,6 +66,7 @@ final class LabCluster: Sendable {
   let directory: String
   let nodes: [Node]
   let client: QuartetClient
+  let certificates: LabCertificates?
   private let binary: String
   private let options: Mutex<Options>
   private let processes = Mutex<[String: LabProcess]>([:])
@@ -82,7 +85,8 @@ final class LabCluster: Sendable {
     let lab = try LabCluster(options)
     do {
       try lab.startAll()
-      _ = try await ClusterFounder(nodes: lab.nodes.map(\.mapNode), timeout: .seconds(5)).foundWhenListening()
+      _ = try await ClusterFounder(nodes: lab.nodes.map(\.mapNode), timeout: .seconds(5), tls: lab.certificates?.person)
+        .foundWhenListening()
       try await lab.untilServing()
       return lab
     } catch {
@@ -119,6 +123,7 @@ final class LabCluster: Sendable {
     guard let binary = Lab.binary else { throw LabFailure("no binary") }
     self.binary = binary
     directory = try LabFiles.temporaryDirectory()
+    certificates = options.usesTLS ? try LabCertificates(in: "\(directory)/tls") : nil
     var lines = ["data = \"\(directory)\"", "base-port = \(try Self.freeBasePort(nodes: Self.table.count))"]
     for (name, nation, supplier) in Self.table {
       lines += ["[[node]]", "name = \"\(name)\"", "nation = \"\(nation)\"", "supplier = \"\(supplier)\""]
@@ -129,6 +134,9 @@ final class LabCluster: Sendable {
       if let data = options.data[node.id.name] {
         text = text.replacing("data = \"\(directory)/\(node.id)\"", with: "data = \"\(data)\"")
       }
+      if let files = try certificates?.issue(node.supplier.name, "node/\(node.nation)/\(node.id)") {
+        text += LabCertificates.settings(files)
+      }
       try LabFiles.write(text + options.tables, to: "\(directory)/\(node.id).conf")
     }
     nodes = topology.cluster.nodes.map {
@@ -136,7 +144,7 @@ final class LabCluster: Sendable {
         name: $0.id.name, nation: $0.nation.description, supplier: $0.supplier.name, client: $0.clientAddress,
         peer: $0.peerAddress, http: $0.httpAddress)
     }
-    client = try QuartetClient(nodes: nodes.map(\.client), options: QuartetClient.Options(name: "lab"))
+    client = try QuartetClient(nodes: nodes.map(\.client), options: QuartetClient.Options(name: "lab", tls: certificates?.person))
     self.options = Mutex(options)
   }
 
@@ -277,7 +285,8 @@ final class LabCluster: Sendable {
         "peer": .string(node.peer), "http": .string(node.http),
       ]
     }
-    let document: JSONValue = ["nodes": .array(list)]
+    var document: JSONValue = ["nodes": .array(list)]
+    if certificates != nil { document.setMember("tls", to: ["certificate": "tls/operator.pem"]) }
     try LabFiles.write(document.serialized(.pretty), to: clusterFile)
   }
 

@@ -1,0 +1,16 @@
+public import QuartetBase
+
+extension Gateway {
+  /// What the gateway needs to know of its node's TLS.
+  public struct TLSState: Hashable, Sendable {
+    /// When the node's certificate, its authority or its root expires.
+    public var expires: WallTime
+    /// Until the node knows what is revoked, nothing is passed on: other nodes see only this node's certificate.
+    public var knowsRevocations: Bool
+
+    public init(expires: WallTime, knowsRevocations: Bool) {
+      self.expires = expires
+      self.knowsRevocations = knowsRevocations
+    }
+  }
+}

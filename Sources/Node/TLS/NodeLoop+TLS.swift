@@ -1,0 +1,92 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetNetwork
+import QuartetReplica
+import QuartetTopology
+import QuartetWire
+
+/// What certificates decide on a node's connections. In plaintext nothing here refuses anything.
+extension NodeLoop {
+  func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
+    if let listener {
+      context.log.failure("a \(listener == peers.listener ? "peer" : "client") connection from", peer, error)
+    } else if let node = peers.failed(connection, error) {
+      context.log.failure("the link to \(node) at", peer, error)
+    }
+  }
+
+  // MARK: Peers
+
+  /// Whether the holder of a certificate may send this frame. If it greets under a false name, its link is closed.
+  func accepts(_ frame: PeerFrame, from name: TLSName, on link: LinkID, at now: Moment) -> Bool {
+    switch frame {
+    case .hello(let hello), .welcome(let hello), .timedWelcome(let hello, _):
+      let objection =
+        name.name == hello.node.name
+        ? PeerCertificates.objection(to: name, member: replicas.standing(of: hello.node))
+        : "the certificate is of \(name), but it greets as \(hello.node)"
+      guard let objection else { return true }
+      context.log.warning("a peer connection is closed: \(objection)")
+      if let connection = peers.connection(link) { reactor.close(connection) }
+      return false
+    case .admission:
+      // A node that hears the leader of `system` needs no control rows from a node that it does not know as a member.
+      if replicas.controlView.peers.contains(where: { $0.node.name == name.name }) { return true }
+      return !replicas.groupStatus(at: now).contains {
+        $0.keyspace == ControlKey.keyspace && !$0.leader.isEmpty
+          && $0.lastContact <= context.configuration.raft.electionMax
+      }
+    // The replicas take all other frames only after a hello, or from the node that was dialled.
+    default: return true
+    }
+  }
+
+  /// Brings the checks of handshakes in line with the control rows.
+  func expectCertificates() {
+    guard let tls = context.tls else { return }
+    certificatesAsOf = replicas.controlRevision
+    tls.credentials.revoked = Set(replicas.controlView.revoked.keys)
+    var standings: [String: PeerCertificates.Standing] = [:]
+    for peer in replicas.controlView.peers { standings[peer.node.name] = replicas.standing(of: peer.node) }
+    context.peerCertificates.expect(standings)
+  }
+
+  // MARK: Clients
+
+  func refusal(of request: ClientRequest.Body, from connection: ConnectionID) -> (code: FailureCode, message: String)? {
+    guard context.tls != nil else { return nil }
+    if revocationWait != nil, record.genesis != nil, RevocationWait.holdsBack(request) {
+      return (.unavailable, "this node does not know yet which certificates are revoked")
+    }
+    guard let act = ClientRights.reservedAct(request) else { return nil }
+    let name = reactor.identity(of: connection)?.name
+    guard name?.kind != .person else { return nil }
+    let message =
+      "only a person's certificate may \(act), and not over HTTP; this came from \(name?.description ?? "nobody")"
+    context.log.warning("a request is refused: \(message)")
+    return (.unauthorised, message)
+  }
+
+  // MARK: Each turn
+
+  func tendCertificates(at now: Moment) {
+    guard context.tls != nil, record.genesis != nil else { return }
+    // A member's supplier can change while the view stays the same.
+    if certificatesAsOf != replicas.controlRevision { expectCertificates() }
+    if revocationWait?.isOverdue(at: now) == true {
+      context.log.warning("cannot read the newest revocations from 'system'; it goes by those that it knows")
+      endRevocationWait()
+    }
+    if let question = revocationWait?.question(at: now) { events.append(.client(RevocationWait.token, question)) }
+  }
+
+  func revocationsRead(_ answer: ClientReply.Body) {
+    let enforced = context.tls?.credentials.revoked ?? []
+    if revocationWait?.answered(answer, enforced: enforced, at: reactor.now) == true { endRevocationWait() }
+  }
+
+  private func endRevocationWait() {
+    revocationWait = nil
+    context.tls?.noteRevocationsKnown()
+  }
+}

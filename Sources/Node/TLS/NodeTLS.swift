@@ -1,0 +1,89 @@
+import QuartetBase
+import QuartetGateway
+import QuartetNetwork
+import QuartetTopology
+import Synchronization
+
+/// A node's own certificate: its check at the start, its renewal, and what an administrator is told of it.
+final class NodeTLS: Sendable {
+  let credentials: TLSCredentials
+  private let log: NodeLog
+  private let state: Mutex<State>
+
+  private struct State {
+    /// Up to and with the root.
+    var chain: [Part]
+    /// Why the files on disk are not in force.
+    var fault: String?
+    var knowsRevocations = false
+  }
+
+  private struct Part {
+    let title: String
+    let validity: Validity
+    let keyHash: Digest
+  }
+
+  init(_ files: NodeConfiguration.TLS, of node: NodeDescription, log: NodeLog) throws(TLSError) {
+    self.log = log
+    credentials = try TLSCredentials(TLSFiles(root: files.root, certificate: files.certificate, key: files.key))
+    if let reason = credentials.name.mismatch(
+      node: node.id.name, nation: "\(node.nation)", supplier: node.supplier.name)
+    {
+      throw TLSError("'\(files.certificate)' does not fit the settings: \(reason)")
+    }
+    state = Mutex(State(chain: try Self.chain(of: credentials.context)))
+  }
+
+  /// Dates do not keep a node from starting: its clock may not be set yet, and a renewal needs no restart.
+  private static func chain(of context: TLSContext) throws(TLSError) -> [Part] {
+    try context.roots.verify(context.chain, checksDates: false).map {
+      Part(title: $0.title, validity: $0.validity, keyHash: $0.keyHash)
+    }
+  }
+
+  /// Takes up renewed files and logs the warnings. It reads the disk, so it must not run on the reactor.
+  func tend() {
+    do {
+      if try credentials.reload() {
+        let chain = try Self.chain(of: credentials.context)
+        state.withLock { $0.chain = chain }
+        log.info("uses renewed TLS files, valid until \(Validity.text(gatewayState.expires))")
+      }
+      state.withLock { $0.fault = nil }
+    } catch {
+      state.withLock { $0.fault = "the changed TLS files are not used, and the old ones stay in force: \(error)" }
+    }
+    for warning in warnings { log.warning(warning) }
+  }
+
+  var warnings: [String] {
+    let (now, revoked, state) = (Clock.wall(), credentials.revoked, state.withLock { $0 })
+    let ofChain = state.chain.compactMap { part in
+      revoked.contains(part.keyHash)
+        ? "\(part.title) is revoked: other nodes refuse this one"
+        : part.validity.warning(at: now).map { "\(part.title) \($0): see 'quartet cert --help'" }
+    }
+    return ofChain + (state.fault.map { [$0] } ?? [])
+  }
+
+  func noteRevocationsKnown() { state.withLock { $0.knowsRevocations = true } }
+
+  var gatewayState: Gateway.TLSState {
+    state.withLock { state in
+      Gateway.TLSState(
+        expires: WallTime(milliseconds: state.chain.lazy.map(\.validity.until.milliseconds).min() ?? 0),
+        knowsRevocations: state.knowsRevocations)
+    }
+  }
+}
+
+extension NodeLog {
+  /// - Parameter what: the kind of connection, to be followed by the address.
+  func failure(_ what: String, _ peer: Address, _ error: TLSError) {
+    // Without the port, so that repeats are recognised.
+    let text = "\(what) \(peer.host) is closed: \(error)"
+    // Commands break off handshakes whenever they end before all nodes have answered.
+    if error.isRefusal { warning(text) } else { info(text) }
+  }
+}

@@ -1,0 +1,65 @@
+import QuartetBase
+import QuartetClient
+import QuartetNetwork
+import QuartetWire
+
+/// Refuses a revocation that could not be taken back: that needs a person who is accepted, and a majority of nodes.
+struct RevocationCheck {
+  let hash: Digest
+  /// nil of an authority, and of a key that was given by its hash.
+  let kind: TLSName.Kind?
+  let caller: TLSCredentials
+
+  func sparesCaller() throws(CommandFailure) {
+    if caller.context.roots.certificates.contains(where: { $0.keyHash == hash }) {
+      throw CommandFailure(.notApplied, "root", "a root cannot be revoked: take it out of the nodes' root files")
+    }
+    if caller.context.chain.contains(where: { $0.keyHash == hash }) {
+      throw CommandFailure(
+        .notApplied, "ownCertificate",
+        "this would lock you out: it is your own certificate or its authority. Use a certificate that stays valid")
+    }
+  }
+
+  /// The nodes that show this key or a certificate below it.
+  func nodesTakenOut(of cluster: ClusterFile, revoked: Set<Digest>, _ client: QuartetClient) async throws -> [String] {
+    let isOfClient = kind == .service || kind == .person
+    let texts = Set(try await client.cluster().nodes.map(\.client) + cluster.nodes.map(\.client))
+    let addresses = texts.compactMap { try? Address(parsing: $0) }
+    // A machine that is down must not delay the revocation of a stolen key for long.
+    let answers = try await TLSProbe.ask(addresses, as: caller, within: .seconds(isOfClient ? 1 : 5))
+    var out: Set<String> = []
+    var staying: [String: Address] = [:]
+    for case (let address, .node(let node)) in zip(addresses, answers) where node.revocation(among: revoked) == nil {
+      if node.revocation(among: [hash]) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
+    }
+    // A node that does not answer here may still be part of a majority, and may have this key.
+    if out.isEmpty, isOfClient { return [] }
+    var statuses: [NodeStatus] = []
+    for address in staying.values {
+      if let status = try? await client.status(at: "\(address)") { statuses.append(status) }
+    }
+    if let loss = Self.lostMajority(among: statuses) {
+      let taken = out.isEmpty ? "" : "it takes out \(out.sorted().joined(separator: ", ")), and "
+      throw CommandFailure(
+        .notApplied, "noMajority",
+        "nothing was revoked: \(taken)\(loss). First give nodes new certificates, or bring back those that are down")
+    }
+    return out.sorted()
+  }
+
+  private static func lostMajority(among staying: [NodeStatus]) -> String? {
+    let groups = staying.flatMap(\.groups)
+    guard !groups.isEmpty else { return "no node that answers would be left" }
+    for group in groups {
+      let serving = staying.filter { node in
+        node.groups.contains { $0.group == group.group && $0.quarantine.isEmpty && $0.role != "suspended" }
+      }
+      for voters in [group.voters, group.outgoing] where !voters.isEmpty {
+        let left = serving.count { voters.contains($0.node) }
+        if left * 2 <= voters.count { return "'\(group.keyspace)' would have \(left) of \(voters.count) voters" }
+      }
+    }
+    return nil
+  }
+}

@@ -1,0 +1,53 @@
+import Glibc
+import QuartetBase
+import QuartetNetwork
+
+/// A root with an authority for each of the suppliers a, b, c and health. It also issues what `quartet cert` refuses.
+struct LabCertificates: Sendable {
+  let directory: String
+  private var authorities: [String: Issuer] = [:]
+
+  init(in directory: String) throws {
+    self.directory = directory
+    try LabFiles.run("mkdir", "-p", directory)
+    let root = try Issuer(rootOf: "lab.test", Validity(days: 400))
+    try LabFiles.write(root.certificate.pem, to: "\(directory)/root.pem")
+    for supplier in ["a", "b", "c", "health"] {
+      let key = try PrivateKey()
+      let certificate = try root.authority(of: "\(supplier).lab.test", .key(key), Validity(days: 300))
+      authorities[supplier] = Issuer(certificate, key: key)
+      try LabFiles.write(certificate.pem, to: files(supplier).certificate)
+    }
+    try issue("health", "person/operator")
+  }
+
+  func files(_ name: String) -> TLSFiles { TLSFiles(certificate: "\(directory)/\(name).pem") }
+  var person: TLSFiles { files("operator") }
+
+  /// Writes a certificate with a new key.
+  /// - Parameters:
+  ///   - path: as in the URI, such as `service/booking`.
+  ///   - signer: another supplier than the one that is named.
+  ///   - file: by default the last part of `path`.
+  @discardableResult
+  func issue(
+    _ supplier: String, _ path: String, _ validity: Validity = Validity(days: 90), signer: String? = nil,
+    file: String? = nil
+  ) throws -> TLSFiles {
+    guard let name = TLSName(uri: "spiffe://\(supplier.lowercased()).lab.test/\(path)"),
+      let issuer = authorities[signer ?? supplier.lowercased()]
+    else { throw LabFailure("no certificate for \(path) of \(supplier)") }
+    let key = try PrivateKey()
+    let certificate = try issuer.certificate(of: name, .key(key), validity, addresses: ["127.0.0.1"])
+    let files = files(file ?? name.name)
+    try LabFiles.write(key.pem, to: files.key)
+    chmod(files.key, 0o600)
+    try LabFiles.write(certificate.pem + issuer.certificate.pem, to: files.certificate)
+    return files
+  }
+
+  /// The table for a node's settings file.
+  static func settings(_ files: TLSFiles) -> String {
+    "\n[tls]\nroot = \"\(files.root)\"\ncertificate = \"\(files.certificate)\"\nkey = \"\(files.key)\"\n"
+  }
+}

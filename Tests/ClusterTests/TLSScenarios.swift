@@ -1,0 +1,315 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+import QuartetNetwork
+import QuartetTestSupport
+import QuartetWire
+import Synchronization
+import Testing
+
+extension ClusterScenarios {
+  @Suite("Mutual TLS", .serialized, .timeLimit(.minutes(4)))
+  struct MutualTLS {
+    private func withCluster(_ body: (LabCluster, LabCertificates) async throws -> Void) async throws {
+      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+        try await lab.untilCaughtUp()
+        try await body(lab, try #require(lab.certificates))
+      }
+    }
+
+    // Steps share a cluster, because its start takes longer than they do. The last of each leaves it damaged.
+
+    @Test("Clients with wrong or revoked certificates are refused, and only persons steer the cluster")
+    func clients() async throws {
+      try await withCluster { lab, pki in
+        try await refusals(lab, pki)
+        try await controlRows(lab, pki)
+        try await revokedCertificate(lab, pki)
+      }
+    }
+
+    @Test("Writes go on through 250 reconnections, a revoked supplier, renewals and a false peer")
+    func nodes() async throws {
+      try await withCluster { lab, pki in
+        try await crowd(lab, pki)
+        try await lab.untilCaughtUp()
+        try await revokedAuthority(lab, pki)
+        try await renewal(lab, pki)
+        try await peers(lab, pki)
+      }
+    }
+
+    /// A client that may not connect gets no answer, both ends say why, and writes go on.
+    private func refusals(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let node = lab.node("wales-1")
+      var foreign = try LabCertificates(in: lab.directory + "/foreign").issue("a", "service/foreign")
+      foreign.root = pki.person.root
+      let cases = [
+        (try pki.issue("a", "service/late", Validity(fromDay: -9, days: -1)), "service late", "expired at"),
+        (try pki.issue("a", "service/early", Validity(fromDay: 2, days: 9)), "service early", "not valid before"),
+        (try pki.issue("a", "service/forged", signer: "b"), "service forged", "may not issue"),
+        (foreign, "service foreign", "another cluster"),
+      ]
+      try await lab.whileWriting {
+        for (files, who, why) in cases {
+          #expect(try await lab.refusal(of: files, at: node.name).contains(why))
+          for (port, address) in [("peer", node.peer), ("HTTP", node.http)] {
+            let end = try await RawConnection.http(address, "/livez", as: files)
+            #expect(end.received.isEmpty && end.failure.contains(why), "\(port): \(end)")
+          }
+          for port in ["client", "peer", "HTTP"] { try await lab.logs(node.name, port, who, why) }
+        }
+        #expect(try await lab.refusal(of: nil, at: node.name).contains("demands TLS"))
+        try await lab.logs(node.name, "does not speak TLS")
+        for (port, address) in [("client", node.client), ("peer", node.peer), ("HTTP", node.http)] {
+          _ = try await RawConnection(to: address, as: nil, sending: [22, 3, 1, 1, 0, 1], hangsUp: true).end()
+          try await lab.logs(node.name, port, "broke off the handshake")
+        }
+        let checked = try await lab.quartet("cert", "check", node.client, "--tls-certificate", cases[0].0.certificate)
+        #expect(checked.code == 1 && checked.text.contains("expired at"), "\(checked.text)\(checked.errors)")
+        #expect(try await lab.quartet("cert", "check", node.client).code == 0)
+      }
+    }
+
+    /// A peer must show the certificate of that member, in both directions.
+    private func peers(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let node = lab.node("england-1")
+      #expect(try await RawConnection(to: node.peer, as: pki.person).end().failure.contains("another kind"))
+      try await lab.logs(node.name, "person operator", "not of a node")
+
+      let status = try #require(await lab.status("wales-1"))
+      let hello = PeerHello(
+        versions: Versions.protocolRange, featureLevel: Versions.featureLevel, cluster: status.cluster, epoch: 1,
+        node: try #require(NodeID("wales-1")), store: status.store, bootCount: 9, nonce: .random(),
+        electionMin: .milliseconds(300), callee: try #require(NodeID(node.name)), logs: [])
+      var writer = ByteWriter()
+      writer.raw(ConnectionPreamble(role: .peer).encoded)
+      QuartetWire.Frame.append(PeerFrame.hello(hello), to: &writer)
+      let end = try await RawConnection(to: node.peer, as: pki.files("scotland-1"), sending: writer.bytes).end()
+      #expect(end.received.isEmpty)
+      try await lab.logs(node.name, "node scotland-1", "greets as wales-1")
+
+      // Supplier C runs the node of supplier B, with its data and a valid certificate of C's own.
+      try await lab.stop("wales-1")
+      try pki.issue("c", "node/wales/wales-1")
+      try lab.start("wales-1")
+      #expect(try await lab.end(of: "wales-1") == 65)
+      let own = "name = \"wales-1\"\nnation = \"wales\"\nsupplier = "
+      let settings = LabFiles.text(of: lab.settings("wales-1")).replacing(own + "\"B\"", with: own + "\"C\"")
+      try LabFiles.write(settings, to: lab.settings("wales-1"))
+      try lab.start("wales-1")
+      try await lab.whileWriting {
+        for direction in ["connection from", "link to"] {
+          try await lab.logs(node.name, direction, "(wales, supplier c), not of node wales-1 (wales, supplier b)")
+          try await lab.logs("wales-1", direction, "another kind, name, nation or supplier")
+        }
+      }
+      let peer = try await eventually("the status") {
+        await lab.status(node.name)?.peers.first { $0.node == "wales-1" }
+      }
+      #expect(!peer.isConnected && peer.refusal.contains("supplier c"), "\(peer)")
+    }
+
+    /// Only a person writes control rows or founds a cluster.
+    private func controlRows(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let put = Operation.put(key: "c/note", value: "x", wantsPrevious: false)
+      let writes = [
+        Transaction(success: [put]), Transaction(success: [], failure: [put]),
+        Transaction(success: [.delete(.all, wantsPrevious: false)]),
+        Transaction(success: [.delete(KeyRange(start: "b", end: "c/z"), wantsPrevious: false)]),
+      ]
+      let revision = try await lab.client.keyspace("system").put("c/note", "kept").revision
+      let genesis = try Genesis(decoding: try await lab.client.identity(at: lab.nodes[0].client).genesis)
+      for files in [try pki.issue("a", "service/booking"), pki.files("wales-1")] {
+        let client = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
+        defer { client.close() }
+        let system = client.keyspace("system")
+        for write in writes {
+          let error = await #expect(throws: QuartetError.self) { try await system.transaction(write) }
+          #expect(error?.code == .unauthorised && error?.outcome == .notApplied)
+        }
+        let compaction = await #expect(throws: QuartetError.self) { try await system.compact(revision) }
+        let founding = await #expect(throws: QuartetError.self) {
+          try await client.send(genesis, to: lab.nodes[0].client)
+        }
+        #expect(compaction?.code == .unauthorised && founding?.code == .unauthorised)
+        let body = #"{"key":"\#(Base64.encode(Array("c/note".utf8)))"}"#
+        let answer = try await RawConnection.http(
+          lab.nodes[1].http, "/keyspaces/system/v3/kv/put", body: body, as: files)
+        #expect(answer.text.hasPrefix("HTTP/1.1 403") && answer.text.contains("person"), "\(answer.text)")
+
+        _ = try await system.put("c0", "beside")
+        _ = try await system.delete(KeyRange(start: "b", end: "c/"))
+        _ = try await client.keyspace("wales").put("c/note", "elsewhere")
+        #expect(try await system.get("c/note").value?.value == "kept")
+      }
+    }
+
+    /// A revoked certificate loses its connections and is refused everywhere, also after a restart.
+    private func revokedCertificate(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let stolen = try pki.issue("a", "service/stolen")
+      try await lab.kill("wales-1")
+      let running = lab.nodes.filter { $0.name != "wales-1" }
+      let open = try running.flatMap { [$0.client, $0.http] }.map { try RawConnection(to: $0, as: stolen) }
+      for node in running {
+        #expect(try await RawConnection.http(node.http, "/version", as: stolen).text.hasPrefix("HTTP/1.1 200"))
+      }
+      #expect(open.allSatisfy { !$0.record.isClosed })
+      let revoked = try await lab.quartet("cert", "revoke", stolen.certificate, "--reason", "a laptop was lost")
+      try #require(revoked.code == 0, "\(revoked.errors)")
+      let begun = Clock.now()
+      for connection in open { _ = try await connection.end() }
+      Lab.report("from a revocation until all its connections are closed", [Clock.now() - begun])
+      for node in running {
+        #expect(try await lab.refusal(of: stolen, at: node.name).contains("revoked"))
+        try await lab.logs(node.name, "service stolen", "is revoked")
+      }
+      #expect(try await lab.quartet("cert", "revoked").text.contains("a laptop was lost"))
+
+      // This node was down at the time. It must serve no data before it has heard of it.
+      try lab.start("wales-1")
+      _ = try await eventually("wales-1 refuses it", every: .milliseconds(1)) { () -> Bool? in
+        let end = try await RawConnection.http(
+          lab.node("wales-1").http, "/keyspaces/england/v3/kv/range", body: #"{"key":"eA=="}"#, as: stolen)
+        #expect(!end.text.hasPrefix("HTTP/1.1 200"))
+        return end.failure.contains("revoked") ? true : nil
+      }
+
+      // This one starts alone, so no other node can tell it.
+      try await lab.stop("england-1")
+      try await lab.kill(lab.nodes.dropFirst().map(\.name))
+      try lab.start("england-1")
+      #expect(try await lab.refusal(of: stolen, at: "england-1").contains("revoked"))
+    }
+
+    /// A supplier's authority is revoked and taken back; the own one and a majority's are not.
+    private func revokedAuthority(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      func revoke(_ name: String, _ more: String...) async throws -> LabCluster.CommandResult {
+        try await lab.quartet(words: ["cert", "revoke", pki.files(name).certificate, "--reason", "a drill"] + more)
+      }
+      try await lab.whileWriting {
+        let done = try await revoke("b", "--json")
+        try #require(done.code == 0, "\(done.errors)")
+        #expect(try JSONValue(parsing: done.output)["nodes_out"] == ["scotland-1", "wales-1"])
+        for name in ["england-1", "england-2", "northern-ireland-1"] {
+          _ = try await eventually("\(name) has no link to supplier B") {
+            await lab.status(name)?.peers.filter { !$0.isConnected }.map(\.node).sorted() == [
+              "scotland-1", "wales-1",
+            ]
+              ? true : nil
+          }
+          try await lab.logs(name, "the authority of node wales-1", "is revoked")
+        }
+        try await lab.logs("wales-1", "the other side refuses", "revoked")
+        #expect(try await lab.refusal(of: pki.issue("b", "person/new"), at: "england-1").contains("revoked"))
+      }
+      for (name, code) in [("operator", "ownCertificate"), ("health", "ownCertificate"), ("c", "noMajority")] {
+        let refused = try await revoke(name)
+        #expect(refused.code == 2 && refused.errors.contains(code), "\(name): \(refused.errors)")
+      }
+      #expect(try await lab.quartet("cert", "revoke", pki.files("b").certificate, "--undo").code == 0)
+      try await lab.untilCaughtUp()
+    }
+
+    /// Certificates are renewed under load; a faulty one is not taken; the end of one is announced.
+    private func renewal(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      func warns(_ words: String) async throws {
+        _ = try await eventually("a warning with '\(words)'") {
+          await lab.status("wales-1")?.detail?.warnings.first { $0.contains(words) }
+        }
+      }
+      try await lab.whileWriting {
+        let validity = Validity(days: 20)
+        for node in lab.nodes { try pki.issue(node.supplier, "node/\(node.nation)/\(node.name)", validity) }
+        for node in lab.nodes {
+          let hash = try Certificate.all(in: pki.files(node.name).certificate)[0].keyHash
+          for address in [node.client, node.peer, node.http] {
+            _ = try await eventually("\(address) shows the new key", every: .milliseconds(100)) {
+              try await RawConnection(to: address, as: pki.person, hangsUp: true).end().node?.keyHash == hash
+                ? true : nil
+            }
+          }
+        }
+        try await warns("expires in 19 days")
+        try pki.issue("b", "node/wales/wales-1", Validity(fromDay: -9, days: -1))
+        try await warns("expired at")
+        let metrics = try await RawConnection.http(lab.node("wales-1").http, "/metrics", as: pki.person).text
+        #expect(metrics.contains("certificate_expiry_timestamp_seconds \(validity.until.milliseconds / 1_000)\n"))
+      }
+    }
+
+    /// 250 clients reconnect to a node at once; all are served, and writes go on.
+    private func crowd(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let node = lab.node("england-1")
+      let credentials = try TLSCredentials(try pki.issue("a", "service/desk"))
+      try await lab.whileWriting {
+        try await lab.kill(node.name)
+        try lab.start(node.name)
+        #expect(try await onThread { try GreetingCrowd(of: 250, at: node.client, as: credentials).run() } == 250)
+      }
+    }
+
+    @Test("'quartet dev --tls' serves commands, the library and curl; without a certificate only probes")
+    func dev() async throws {
+      let dev = try await DevProcess.start("--tls", "--encounters", "0")
+      defer { dev.destroy() }
+      #expect(try await dev.run("kv", "put", "greeting", "hello", "--keyspace", "wales").code == 0)
+      let client = try QuartetClient(clusterFile: dev.clusterFile)
+      defer { client.close() }
+      #expect(try await client.keyspace("wales").get("greeting").value?.value == "hello")
+
+      guard (try? LabFiles.run("curl", "--version")) != nil else {
+        return try Missing("curl", remedy: "apt-get install curl").skip()
+      }
+      func shell(_ line: String) async throws -> String {
+        let output = "\(dev.directory)/\(Identifier.random()).out"
+        _ = try await LabProcess(["sh", "-c", line], output: output, errors: output).end()
+        return LabFiles.text(of: output)
+      }
+      let printed = try #require(dev.output.split(separator: "\n").first { $0.contains("curl") })
+      #expect(try await shell("\(printed) --retry 9").contains("revision"))
+      let anonymous =
+        "curl -s --retry 9 -w %{http_code} --cacert \(dev.directory)/data/tls/root.pem https://\(dev.nodes[0].http)"
+      for (path, status) in [("/livez", "200"), ("/readyz", "200"), ("/metrics", "403"), ("/keyspaces", "403")] {
+        #expect(try await shell(anonymous + path).hasSuffix(status), "\(path)")
+      }
+    }
+  }
+}
+
+extension LabCluster {
+  /// Waits for a line of a node's log that has all of `parts`.
+  fileprivate func logs(_ name: String, _ parts: String...) async throws {
+    _ = try await eventually("\(name) logs \(parts)") {
+      log(name).split(separator: "\n").first { line in parts.allSatisfy { line.contains($0) } }
+    }
+  }
+
+  /// What the client library says when a node refuses it.
+  fileprivate func refusal(of files: TLSFiles?, at name: String) async throws -> String {
+    let client = try QuartetClient(nodes: [node(name).client], options: .init(timeout: .seconds(30), tls: files))
+    defer { client.close() }
+    let error = await #expect(throws: QuartetError.self) { try await client.status(at: node(name).client) }
+    #expect(error?.code == .unauthorised)
+    return error?.message ?? ""
+  }
+
+  /// Writes to every keyspace during `body`, and once after it. No write may fail.
+  fileprivate func whileWriting(_ body: () async throws -> Void) async throws {
+    let isOver = Atomic(false)
+    let writer = Task {
+      while true {
+        let isLast = isOver.load(ordering: .relaxed)
+        for name in Self.keyspaces {
+          _ = try await client.keyspace(name).put("load", "x", options: WriteOptions(timeout: .seconds(60)))
+        }
+        if isLast { return }
+      }
+    }
+    defer { writer.cancel() }
+    try await body()
+    isOver.store(true, ordering: .relaxed)
+    try await writer.value
+  }
+}
