@@ -25,6 +25,7 @@ extension ClusterScenarios {
       try await withCluster { lab, pki in
         try await refusals(lab, pki)
         try await controlRows(lab, pki)
+        try await replacement(lab)
         try await revokedCertificate(lab, pki)
       }
     }
@@ -144,6 +145,17 @@ extension ClusterScenarios {
         _ = try await client.keyspace("wales").put("c/note", "elsewhere")
         #expect(try await system.get("c/note").value?.value == "kept")
       }
+    }
+
+    /// A person replaces a node, and the blank one is given the cluster over TLS.
+    private func replacement(_ lab: LabCluster) async throws {
+      try await lab.kill("scotland-1")
+      try LabFiles.remove(lab.data("scotland-1"))
+      try lab.start("scotland-1")
+      _ = try await eventually("the blank node answers") { await lab.status("scotland-1") }
+      let replaced = try await lab.quartet("cluster", "replace", "scotland-1")
+      try #require(replaced.code == 0, "\(replaced.text)\(replaced.errors)")
+      try await lab.untilCaughtUp()
     }
 
     /// A revoked certificate loses its connections and is refused everywhere, also after a restart.
