@@ -27,7 +27,7 @@ final class NodeLoop: ReactorHandler {
   /// Since when clients together have left more unread than they may.
   private var unreadSince = Moment.never
 
-  private var inbox: [(LinkID, PeerFrame, TLSName?)] = []
+  private var inbox: [(link: LinkID, frame: PeerFrame, sender: TLSName?, refuser: NodeID?)] = []
   private var requests: [(ClientToken, ClientRequest.Body)] = []
   var events: [ReplicaEvent] = []
   private var effects: [ReplicaEffect] = []
@@ -127,7 +127,10 @@ final class NodeLoop: ReactorHandler {
     }
     let sender = reactor.identity(of: connection)?.name
     while let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
-      inbox.append((peers.link(connection), try PeerFrame(decoding: payload), sender))
+      let (link, frame) = (peers.link(connection), try PeerFrame(decoding: payload))
+      // Noted now: the end of the link may come together with the refusal, and then the link is forgotten before the turn.
+      let refuser: NodeID? = if case .refused = frame { peers.refused(link, at: reactor.now) } else { nil }
+      inbox.append((link, frame, sender, refuser))
     }
   }
 
@@ -242,7 +245,7 @@ final class NodeLoop: ReactorHandler {
   }
 
   private func handlePeerFrames(at now: Moment) {
-    for (link, frame, sender) in inbox {
+    for (link, frame, sender, refuser) in inbox {
       if let sender, !accepts(frame, from: sender, on: link, at: now) { continue }
       switch frame {
       case .hello(let hello): replicas.handle(.greeted(link, hello), at: now, into: &effects)
@@ -255,7 +258,7 @@ final class NodeLoop: ReactorHandler {
         replicas.handle(.welcomed(link, hello, clock), at: now, into: &effects)
         if let address = peers.address(of: hello.node) { replicas.handle(.reached(link, at: address), at: now, into: &effects) }
       case .refused(let refusal):
-        if let node = peers.refused(link, at: now) {
+        if let node = refuser {
           replicas.handle(.refused(node: node, refusal), at: now, into: &effects)
         }
       case .messages(let messages), .promises(_, let messages):
