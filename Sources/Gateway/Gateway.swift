@@ -7,7 +7,7 @@ public import QuartetWire
 
 /// Everything that a node serves over HTTP: keys and values in etcd's v3 JSON shape under `/keyspaces/{keyspace}/v3`,
 /// health and metrics. `GET /` names the routes. Without TLS whatever comes in on another address than loopback is refused, but
-/// for `/livez`, `/readyz` and `/metrics`.
+/// for `/livez`, `/readyz` and `/metrics`. With TLS all but `/livez` and `/readyz` needs a certificate.
 ///
 /// What differs from etcd is refused by name, never done otherwise in silence: an answer is etcd's, or an error with
 /// gRPC's code for it. Beyond etcd's fields an answer's header tells `keyspace`, `node` and `nation`, and of a stale
@@ -24,6 +24,7 @@ public final class Gateway: Sendable {
   private let probe: StatusProbe
   private let admission: Admission
   private let syncs: Admission
+  private let tls: (@Sendable () -> TLSState)?
   private let metrics = HTTPMetrics()
 
   /// - Parameters:
@@ -46,7 +47,20 @@ public final class Gateway: Sendable {
     self.init(stores: ClientStores(client: client), node: node, limits: limits, status: status)
   }
 
-  init(stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source) {
+  /// The same for a node that may have TLS.
+  public convenience init(
+    client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
+    status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
+  ) {
+    self.init(
+      stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls)
+  }
+
+  init(
+    stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
+    tls: (@Sendable () -> TLSState)? = nil
+  ) {
+    self.tls = tls
     self.stores = stores
     self.node = node
     self.limits = limits
@@ -65,7 +79,11 @@ public final class Gateway: Sendable {
   func handle(_ request: HTTPRequest, answer: @escaping @Sendable (HTTPResponse) -> Void) {
     let match = RouteMatch(request)
     let exchange = Exchange(match.route, request, metrics, answer: answer)
-    guard match.route.isOpen || request.local?.isLoopback ?? true else { return exchange.respond(.plaintext()) }
+    if request.isEncrypted {
+      guard match.route.isProbe || request.identity != nil else { return exchange.respond(.noCertificate()) }
+    } else {
+      guard match.route.isOpen || request.local?.isLoopback ?? true else { return exchange.respond(.plaintext()) }
+    }
     guard match.route.takes(request.method) else {
       return exchange.respond(.wrongMethod(allow: match.route.allow))
     }
@@ -87,6 +105,10 @@ public final class Gateway: Sendable {
   // MARK: The store
 
   private func answerFromStore(_ match: RouteMatch, _ exchange: Exchange) {
+    guard tls?().knowsRevocations ?? true else {
+      return exchange.respond(
+        GatewayError(.unavailable, reason: "unavailable", "this node does not know yet which certificates are revoked"))
+    }
     guard let ticket = admission.enter(match.keyspace, bytes: exchange.request.body.count) else {
       return exchange.respond(.overloaded("too many requests are under way; try again later"))
     }
@@ -182,6 +204,11 @@ public final class Gateway: Sendable {
     var text = PrometheusText()
     text.single("node_alive", .gauge, "Whether the node's reactor answers.", answer == nil ? 0 : 1)
     if let answer { text.write(answer.status, isReady: answer.isReady) }
+    if let expiry = tls?().expires {
+      text.single(
+        "certificate_expiry_timestamp_seconds", .gauge, "When the node's certificate, its authority or its root expires.",
+        expiry.milliseconds / 1_000)
+    }
     let load = admission.load
     text.single("http_requests_under_way", .gauge, "HTTP requests that wait for the store.", load.requests)
     text.single("http_bytes_under_way", .gauge, "Bytes of bodies and rows that these hold.", load.bytes)

@@ -40,6 +40,13 @@ public final class Reactor {
   var readableNews: [Connection] = []
   var drainedNews: [Connection] = []
   var closedNews: [(id: ConnectionID, reason: CloseReason)] = []
+  var failureNews: [(id: ConnectionID, peer: Address, listener: ListenerID?, error: TLSError)] = []
+
+  /// Made when TLS is first used.
+  var handshakes: Handshakes?
+  /// Connections in their handshake, the oldest first.
+  var handshaking: [Connection] = []
+  var handshakeTimeout = Interval.seconds(5)
 
   var writable: [Connection] = []
   /// Connections that flush or linger, and when to look at them next.
@@ -74,8 +81,12 @@ public final class Reactor {
     var deadline = Clock.now()
     while !waker.isStopping {
       gather(until: min(deadline, ownDeadline))
+      // Before bytes are shown, as their sender may be revoked by now.
+      takeHandshakeNews()
       deliver(to: handler)
       waker.noteAwake()
+      // Again, as what came meanwhile brings no further turn.
+      takeHandshakeNews()
       deadline = handler.turn(at: now)
       expire()
       flush()
@@ -106,7 +117,7 @@ public final class Reactor {
 
   private var hasNews: Bool {
     !closedNews.isEmpty || !connectedNews.isEmpty || !readableNews.isEmpty || !drainedNews.isEmpty
-      || !acceptedNews.isEmpty
+      || !acceptedNews.isEmpty || !failureNews.isEmpty
   }
 
   private func milliseconds(until deadline: Moment) -> Int32 {
@@ -136,7 +147,7 @@ public final class Reactor {
     // An end is found when more is read.
     if connection.isShownFirst { return false }
     if connection.interest.contains(.readable) { return read(connection) && mayReadOn }
-    if !interest.isDisjoint(with: [.error, .hangUp]) {
+    if !interest.isDisjoint(with: [.error, .hangUp, .peerEnded]) {
       tearDown(connection, .broken(code: Socket.pendingError(connection.descriptor)))
     }
     return false
@@ -156,7 +167,8 @@ public final class Reactor {
       connection.isAboveLowMark = false
       handler.drained(connection.id)
     }
-    while !closedNews.isEmpty {
+    while !closedNews.isEmpty || !failureNews.isEmpty {
+      for (id, peer, listener, error) in take(&failureNews) { handler.failed(id, with: peer, on: listener, error: error) }
       for (id, reason) in take(&closedNews) { handler.closed(id, reason: reason) }
     }
   }
@@ -179,6 +191,7 @@ public final class Reactor {
     }
     guard connection.state == .open else { return connection.input.removeAll() }
     if let reason = connection.endReason {
+      noteDemandForTLS(connection)
       tearDown(connection, reason)
     } else if connection.input.count > connection.options.inputBytesMax {
       tearDown(connection, .inputOverflow)

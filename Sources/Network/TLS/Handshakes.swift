@@ -1,0 +1,57 @@
+import Synchronization
+
+/// The thread that computes a reactor's handshakes. Each takes milliseconds, so a few hundred clients that connect at
+/// once would hold up the reactor for longer than followers wait for a leader. The sockets stay with the reactor.
+final class Handshakes {
+  enum News: Sendable {
+    /// A step was computed; true if it completed the handshake.
+    case stepped(ConnectionID, Result<Bool, TLSError>)
+    /// The set of revoked keys has changed.
+    case revoked
+  }
+
+  private struct Step: Sendable {
+    let connection: ConnectionID
+    let link: TLSLink
+    let received: [UInt8]
+  }
+
+  private final class Waiting: Sendable {
+    /// A connection has one step here at most.
+    let steps = Mutex(HandshakeQueue<Step>())
+    /// Wakes the thread.
+    let signal = BlockingQueue<Void>(capacity: 1)
+
+    /// Blocks until there is a step; nil when the reactor is gone.
+    func next() -> Step? {
+      repeat {
+        if let step = steps.withLock({ $0.next { $0.link.isGone.load(ordering: .relaxed) } }) { return step }
+      } while signal.takeFirst() != nil
+      return nil
+    }
+  }
+
+  let news: Mailbox<News>
+  private let waiting = Waiting()
+
+  init(waking waker: Waker) throws(NetworkError) {
+    news = Mailbox(waking: waker)
+    _ = try WorkerThread(name: "tls") { [waiting, news] in
+      while let step = waiting.next() {
+        let session = step.link.session
+        step.received.withUnsafeBytes { session.receive($0) }
+        news.put(.stepped(step.connection, Result { () throws(TLSError) in try session.handshake() }))
+      }
+    }
+  }
+
+  deinit { waiting.signal.close() }
+
+  func compute(_ connection: ConnectionID, _ link: TLSLink, received: [UInt8]) {
+    precondition(!link.isAway, "\(connection) has a step under way")
+    link.isAway = true
+    let step = Step(connection: connection, link: link, received: received)
+    waiting.steps.withLock { $0.add(step, isUrgent: link.options.isUrgent, isBegun: link.hasSent) }
+    waiting.signal.put(())
+  }
+}
