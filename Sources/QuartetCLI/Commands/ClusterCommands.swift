@@ -114,7 +114,8 @@ enum ClusterCommands {
         }
         names = [name]
       }
-      let sources = cluster.nodes.map { ClientDigestSource(client: client, name: $0.name, timeout: timeout) }
+      let members = await ClusterView.ask(client, cluster).nodes.map(\.file)
+      let sources = members.map { ClientDigestSource(client: client, name: $0.name, timeout: timeout) }
       var reports: [DigestComparison.Report] = []
       for name in names {
         invocation.console.progress("verifying \(name)", isMilestone: false)
@@ -194,6 +195,9 @@ enum ClusterCommands {
     let founder = ClusterFounder(nodes: cluster.nodes.map(\.mapNode), timeout: timeout, tls: cluster.tls)
     let genesis = try await founder.found()
     if let path = invocation.text("--write") { try cluster.write(to: path) }
+    if let path = invocation.text("--topology"), (try? TopologyFile(reading: path))?.goals?.isEmpty == false {
+      invocation.console.say("The file's goals count after 'quartet cluster apply \(path)'.")
+    }
     if invocation.isJSON {
       invocation.console.json([
         "cluster": .string(genesis.cluster.description), "epoch": .integer(genesis.epoch),

@@ -25,11 +25,20 @@ enum HelpCommand {
     "help", "Print the page of a command or a topic",
     discussion: "Topics: " + topics.map(\.name).joined(separator: ", ") + ".",
     arguments: [ArgumentSpec("TOPIC", "The words of a command, or a topic.", .any)],
+    options: [
+      OptionSpec("--man", "Print all pages as a man page."),
+      OptionSpec("--completions", "Print completions for bash."),
+    ],
     examples: [
       .init("quartet help kv put", "The same as 'quartet kv put --help'."),
       .init("quartet help exit-codes", "What the numbers mean that commands end with."),
     ],
     action: .blocking { invocation in
+      if invocation.has("--man") || invocation.has("--completions") {
+        let pages = ShellPages(root: CommandTree.root, topics: topics)
+        invocation.console.write(invocation.has("--man") ? pages.manual : pages.completions)
+        return .ok
+      }
       let words = invocation.command.arguments
       if words.count == 1, let topic = topics.first(where: { $0.name == words[0] }) {
         invocation.console.write(topic.text)
@@ -94,6 +103,9 @@ enum HelpCommand {
       cluster verify    {"verified", "keyspaces": [{"name", "revision", "rows", "nodes": [{"name", "verdict", …}]}]}
       cluster init      {"cluster", "epoch", "nodes": […], "keyspaces": […]}
       cluster transfer  {"keyspace", "leader", "term"}
+      cluster replace   {"state", "steps": […], "margin", "members": […]}; also add, remove and apply.
+                        "state" is planned, recorded or done.
+      cluster upgrade   {"feature_level", "raised", "nodes": [{"name", "version", "feature_level"}]}
       simulate          {"seeds", "failures": [{"seed", "violation", "replay"}], …}
 
     Every change by 'quartet encounter', 'patient', 'dispatch', 'callback', 'appointment', 'prescription':

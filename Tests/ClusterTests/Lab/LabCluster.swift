@@ -23,6 +23,8 @@ final class LabCluster: Sendable {
     var environment: [String: String] = [:]
     /// Nodes, commands and ``LabCluster/client`` use the files of ``LabCluster/certificates``.
     var usesTLS = false
+    /// What the nodes run in place of the program under test.
+    var program: String?
 
     /// Logs are checkpointed and cut all the time, and who is away for long needs a snapshot.
     static let smallLogs = Options(
@@ -198,6 +200,8 @@ final class LabCluster: Sendable {
   /// What the nodes started from now on find in their environment.
   func setEnvironment(_ environment: [String: String]) { options.withLock { $0.environment = environment } }
 
+  func setProgram(_ program: String?) { options.withLock { $0.program = program } }
+
   func start(_ name: String) throws {
     guard !isRunning(name) else { throw LabFailure("\(name) runs already") }
     let faults = options.withLock { $0.usesFaultFiles } ? ["--fault-file", faultFile(name)] : []
@@ -226,7 +230,7 @@ final class LabCluster: Sendable {
   private func spawn(settings: String, log: String, more: [String] = []) throws -> LabProcess {
     let options = options.withLock { $0 }
     let isDrill = options.usesPowerLoss || options.usesFaultFiles
-    var words = [isDrill ? binary + "-drill" : binary, "node", "--config", settings, "--with-parent", "\(getpid())"] + more
+    var words = [isDrill ? binary + "-drill" : options.program ?? binary, "node", "--config", settings, "--with-parent", "\(getpid())"] + more
     if options.usesPowerLoss { words.append("--power-loss-vfs") }
     return try LabProcess(words, output: log, errors: log, environment: options.environment)
   }
