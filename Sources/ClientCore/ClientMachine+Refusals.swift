@@ -13,7 +13,9 @@ extension ClientMachine {
     let known = nodes.filter { !$0.isRetired }
     guard known.allSatisfy({ $0.failures > 0 }), known.count(where: \.wasRefused) * 2 > known.count else { return }
     for id in calls.keys.sorted() where id.rawValue < Self.ownCalls {
-      end(id, .unauthorised, "no connection to \(nodes[node].address): \(reason)", at: now, into: &effects)
+      var told = nodes[node]
+      if case .ask(_, .address(let address))? = calls[id]?.body { told = known.first { $0.address == address } ?? told }
+      end(id, .unauthorised, "no connection to \(told.address): \(told.problem)", at: now, into: &effects)
     }
   }
 }
