@@ -7,7 +7,7 @@ public enum ControlKey: Hashable, Sendable {
   case nextReplica
   case goals
   case level
-  /// A certificate or an authority, by the SHA-256 of its DER form.
+  /// A certificate or an authority, by the SHA-256 of its public key.
   case revoked(Digest)
 
   public static let keyspace = "system"

@@ -12,7 +12,7 @@ public struct ControlView: Hashable, Sendable {
 
   /// By name.
   public var peers: [Peer] = []
-  /// Certificates and authorities to refuse, by the SHA-256 of their DER form.
+  /// Certificates and authorities to refuse, by the SHA-256 of their public keys.
   public var revoked: [Digest: RevokedRow] = [:]
   /// Another store has this node's name now.
   public var isReplaced = false

@@ -1,3 +1,4 @@
+import QuartetAdministration
 public import QuartetBase
 import QuartetRaft
 public import QuartetWire
