@@ -111,7 +111,7 @@ extension ClusterScenarios {
       try await pass(length - (Clock.now() - begun))
       let passed = Clock.now() - begun
       let stale = try await home.stale(maxAge: .seconds(600)).get(key)
-      #expect(stale.value != nil && stale.age >= passed)
+      #expect(stale.staleValue != nil && stale.age >= passed)
       try await machines.network("heal")
       let healed = Clock.now()
       let healedTime = try await writeEverywhere(desks.client(inside[0])) - healed

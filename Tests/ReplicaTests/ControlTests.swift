@@ -12,7 +12,9 @@ import Testing
 struct ControlTests {
   private let bench: Bench
   private let newStore = Bench.storeID(9)
-  private let (own, second, third) = (Bench.nodes[0], Bench.nodes[1], Bench.nodes[2])
+  private let own = Bench.nodes[0]
+  private let second = Bench.nodes[1]
+  private let third = Bench.nodes[2]
 
   init() throws { bench = try Bench() }
 

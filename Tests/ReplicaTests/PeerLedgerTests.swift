@@ -34,7 +34,7 @@ struct PeerLedgerTests {
   }
 
   private func judge(_ ledger: PeerLedger, _ hello: PeerHello) -> PeerRefusal? {
-    ledger.judge(hello, genesis: genesis, member: member, own: own)
+    ledger.judge(hello, genesis: genesis, bound: member.store, own: own)
   }
 
   @Test("A start that others told of is as good as one that was greeted, and its own greeting is no second process")
@@ -120,10 +120,10 @@ struct PeerLedgerTests {
     let ledger = PeerLedger([])
     let other = Identifier(high: 9, low: 9)
     #expect(judge(ledger, hello(cluster: other)) == .otherCluster(cluster))
-    #expect(ledger.judge(hello(), genesis: nil, member: member, own: own) == .noGenesis)
-    #expect(ledger.judge(hello(), genesis: genesis, member: nil, own: own) == .notAMember)
+    #expect(ledger.judge(hello(), genesis: nil, bound: member.store, own: own) == .noGenesis)
+    #expect(ledger.judge(hello(), genesis: genesis, bound: nil, own: own) == .notAMember)
     let elsewhere = NodeID("scotland-1")!
-    #expect(ledger.judge(hello(), genesis: genesis, member: member, own: elsewhere) == .wrongCallee(elsewhere))
+    #expect(ledger.judge(hello(), genesis: genesis, bound: member.store, own: elsewhere) == .wrongCallee(elsewhere))
     var late = hello()
     late.epoch = 2
     #expect(judge(ledger, late) == .otherEpoch(1))

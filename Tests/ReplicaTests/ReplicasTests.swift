@@ -241,7 +241,7 @@ struct ReplicasTests {
       GroupRecord(
         group: record.group, hardState: record.hardState, snapshot: record.snapshot, base: 0,
         stateFile: record.stateFile, tail: Array(entries[..<19]), trail: [], configurations: [], last: entries[18].mark),
-      header: bench.replicas.groups[0].header, genesis: bench.genesis, node: Bench.nodes[0], bootCount: 2, seed: 1,
+      header: bench.replicas.groups[0].header, genesis: bench.genesis, replica: ReplicaID(1), bootCount: 2, seed: 1,
       timing: Timing(), capacity: Capacity(), at: bench.now)
     #expect(opened.quarantine != nil)
     #expect(opened.raft.hardState.suspended)
@@ -268,7 +268,8 @@ struct ReplicasTests {
     record.last = removal.mark
     let opened = HostedGroup(
       record, header: StateHeader(founding: bench.genesis.groups[0], of: bench.genesis), genesis: bench.genesis,
-      node: Bench.nodes[0], bootCount: 2, seed: 1, timing: Timing(), capacity: Capacity(), at: bench.now)
+      replica: try #require(record.replica(on: Bench.nodes[0], bench.replicas.store)),
+      bootCount: 2, seed: 1, timing: Timing(), capacity: Capacity(), at: bench.now)
     #expect(opened.replica == ReplicaID(1))
   }
 
@@ -283,7 +284,7 @@ struct ReplicasTests {
       GroupRecord(
         group: record.group, hardState: record.hardState, snapshot: record.snapshot, base: 0,
         stateFile: record.stateFile, tail: entries, trail: [], configurations: [], last: entries[28].mark),
-      header: bench.replicas.groups[0].header, genesis: bench.genesis, node: Bench.nodes[0], bootCount: 2, seed: 1,
+      header: bench.replicas.groups[0].header, genesis: bench.genesis, replica: ReplicaID(1), bootCount: 2, seed: 1,
       timing: Timing(), capacity: Capacity(), at: bench.now)
     #expect(opened.applied == LogIndex(30))
     #expect(opened.stateDurable == .genesis)
@@ -345,7 +346,7 @@ struct ReplicasTests {
     record.last = entries[38].mark
     let opened = HostedGroup(
       record, header: StateHeader(founding: bench.genesis.groups[0], of: bench.genesis), genesis: bench.genesis,
-      node: Bench.nodes[0], bootCount: 2, seed: 1, timing: Timing(), capacity: Capacity(), at: bench.now)
+      replica: ReplicaID(1), bootCount: 2, seed: 1, timing: Timing(), capacity: Capacity(), at: bench.now)
     #expect(!opened.outOfService.isEmpty)
     #expect(opened.raft.lastIndex == LogIndex(40))
   }
