@@ -83,9 +83,16 @@ extension ClientMachine {
 
   // MARK: Sending
 
+  /// Not one that is silent to this client and to another node: a write that waits here ends as not applied, and one that
+  /// was sent there as unknown.
+  private func writableLeader(_ slot: Int) -> Int? {
+    guard let leader = routes[slot].leader, let node = node(named: leader), nodes[node].isUsable else { return nil }
+    return nodes[node].isSuspect && routes[slot].leaderlessAt != nil ? nil : node
+  }
+
   mutating func sendToLeader(_ id: CallID, at now: Moment, into effects: inout [ClientEffect]) {
     let slot = calls[id]!.slot!
-    if let leader = routes[slot].leader, let node = node(named: leader), nodes[node].isUsable {
+    if let node = writableLeader(slot) {
       return transmit(id, to: node, at: now, into: &effects)
     }
     guard routes[slot].stalled.waiting < configuration.queueMax else {
@@ -105,9 +112,7 @@ extension ClientMachine {
   }
 
   mutating func releaseStalled(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
-    guard !routes[slot].stalled.isEmpty, let leader = routes[slot].leader, let node = node(named: leader),
-      nodes[node].isUsable
-    else { return }
+    guard !routes[slot].stalled.isEmpty, writableLeader(slot) != nil else { return }
     for id in routes[slot].stalled.takeAll() {
       guard case .stalled? = calls[id]?.place else { continue }
       calls[id]!.place = .out

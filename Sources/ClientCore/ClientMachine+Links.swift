@@ -220,6 +220,8 @@ extension ClientMachine {
     for keyspace in map.keyspaces {
       let slot = route(keyspace.name)
       believe(slot, keyspace.leader, keyspace.term, isMap: true, at: now, into: &effects)
+      routes[slot].leaderlessAt = keyspace.leader.isEmpty ? nodes[teller].name : nil
+      releaseStalled(slot, at: now, into: &effects)
     }
     // A node that belongs to no cluster yet knows of no keyspace.
     guard !map.cluster.isZero else { return }

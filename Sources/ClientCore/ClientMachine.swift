@@ -148,7 +148,10 @@ public struct ClientMachine: Sendable {
     default: break
     }
     if let wanted, nodes[wanted].state != .ready { return "it cannot be reached: \(nodes[wanted].problem)" }
-    guard !nodes.contains(where: \.isUsable) else { return "no node answered" }
+    guard !nodes.contains(where: \.isUsable) else {
+      guard let slot = call.slot, let teller = routes[slot].leaderlessAt else { return "no node answered" }
+      return "\(teller) knows no leader of '\(routes[slot].keyspace)': it may be cut off from the majority"
+    }
     let reasons = nodes.filter { !$0.isRetired }.prefix(4).map { node in
       "\(node.name.isEmpty ? node.address : node.name): \(node.isForeign ? "another cluster" : node.problem)"
     }

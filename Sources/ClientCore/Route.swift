@@ -6,6 +6,8 @@ struct Route: Sendable {
   /// The believed leader's name and its term.
   var leader: String?
   var term: UInt64 = 0
+  /// The node whose map, the last that came, names no leader; nil when that map names one.
+  var leaderlessAt: String?
   /// When it was first believed.
   private(set) var believedSince = Moment.zero
   /// Who said that they do not lead (at that term or before): maps of nodes that lag still name them for a while. While
@@ -53,6 +55,7 @@ struct Route: Sendable {
     refuted.removeAll { $0.name == name || $0.term < term }
     if leader != name || self.term != term { believedSince = now }
     leader = name
+    leaderlessAt = nil
     self.term = term
   }
 

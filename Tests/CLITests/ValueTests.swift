@@ -21,6 +21,8 @@ import Testing
     "--replacing", "--role", "--schedule", "--seeds", "--source", "--tell-nobody", "--to", "--to-slot", "--topology",
     "--type",
     "--user", "--without", "--write",
+    "--accept-loss-of", "--address", "--authority", "--dns", "--ip", "--request", "--root", "--tls-certificate",
+    "--tls-key", "--tls-root",
   ]
 
   /// What a word of this kind may be.

@@ -274,6 +274,18 @@ struct ClientMachineTests {
     #expect(cluster.executions(1) == 1)
   }
 
+  @Test("Nothing is sent to a silent leader that the other nodes have lost too, and the error says why")
+  func cutOffFromLeader() {
+    let cluster = warm()
+    cluster.hang(0)
+    for server in cluster.servers.indices.dropFirst() { cluster.servers[server].leader = nil }
+    cluster.put(1)
+    cluster.after(.milliseconds(800)) { $0.put(2, timeout: .milliseconds(300)) }
+    cluster.run(for: .seconds(2))
+    #expect(cluster.failure(2)?.outcome == .notApplied)
+    #expect(cluster.failure(2)?.message.contains("knows no leader") == true)
+  }
+
   @Test("A leader cut off from its peers is left for the next one, though it still answers clients")
   func isolatedLeader() {
     let cluster = warm()

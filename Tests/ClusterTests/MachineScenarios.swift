@@ -88,22 +88,25 @@ extension ClusterScenarios {
       let outside = try desks.client(try #require(machines.nodes.first { !inside.contains($0) }))
       let home = try desks.home(of: inside[0])
       let key = Key("before/\(names)")
+      // The worst case: a leader is cut off.
+      _ = try await eventually("\(names[0]) leads", within: .seconds(60)) {
+        try? await machines.shell("quartet cluster transfer \(inside[0].nation) \(names[0])")
+      }
       _ = try await home.put(key, [1])
       for name in names { _ = try await home.get(key, options: ReadOptions(node: name)) }
       try await machines.network(verb, names)
       let begun = Clock.now()
       async let resumed = writeEverywhere(outside)
-      let refusal = try await eventually("a write inside is refused") { () -> QuartetError? in
+      _ = try await eventually("a write inside is refused for want of a leader") { () -> QuartetError? in
         do throws(QuartetError) {
           _ = try await home.put(Key("inside"), [1], options: WriteOptions(timeout: .milliseconds(300)))
           Issue.record("a minority acknowledged a write")
           return nil
         } catch {
-          return error.outcome == .notApplied ? error : nil
+          return error.outcome == .notApplied && error.message.contains("no leader") ? error : nil
         }
       }
       let refused = Clock.now() - begun
-      print("inside \(names): \(refusal)")
       let outsideTime = try await resumed - begun
       let status = try await machines.untilStatus(lacking: names)
       let mayLose = (status["keyspaces"]?.array ?? []).compactMap { $0["may_lose_nodes"]?.int64 }
