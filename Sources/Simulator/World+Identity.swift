@@ -155,6 +155,8 @@ extension World {
     if nodes[node].isImposter || nodes[other].isImposter { return true }
     if nodes[node].isOldCopy, refusal.disownsStore { return true }
     if case .notAMember = refusal { return true }
+    // A peer may hear of a blank member by its group before it has read the rows.
+    if administrator != nil, case .otherCluster = refusal { return nodes[node].hello(to: nodes[other].id)?.cluster == .zero }
     if administrator != nil, refusal == .noGenesis || refusal.isOfOtherStore { return true }
     return false
   }

@@ -6,7 +6,7 @@ package import QuartetReplica
 package struct LogRecovery {
   private var shape: GroupShape
   private var trail: [EntryID] = []
-  private var tail: [Entry] = []
+  package private(set) var tail: [Entry] = []
   /// Where the tail begins in `tail`: entries before it are let go in bulk.
   private var tailStart = 0
   private var tailBytes = 0
@@ -35,7 +35,8 @@ package struct LogRecovery {
       tailBytes -= tail[tailStart].byteCount
       tailStart += 1
     }
-    if tailStart >= Limits.tailEntriesMax {
+    // Not by a fixed count: so many large entries are the whole log.
+    if tailStart * 2 >= tail.count {
       tail.removeFirst(tailStart)
       tailStart = 0
     }
