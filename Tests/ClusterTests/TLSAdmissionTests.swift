@@ -7,11 +7,14 @@ import QuartetWire
 import Testing
 
 @Suite struct TLSAdmissionTests {
-  @Test("A node that has a leader takes no control rows from a node that is no member", .timeLimit(.minutes(2)))
+  @Test(
+    "A node that has a leader takes no control rows from a node that is no member, and none that lift a revocation",
+    .timeLimit(.minutes(2)))
   func stranger() async throws {
     let directory = try LabFiles.temporaryDirectory()
     defer { try? LabFiles.remove(directory) }
     let pki = try LabCertificates(in: directory)
+    let port = try LabCluster.freeBasePort(nodes: 1)
     let settings = """
       name = "wales-1"
       nation = "wales"
@@ -25,6 +28,13 @@ import Testing
       log-level = "error"
       [storage]
       reserve = 1MiB
+      [[node]]
+      name = "wales-2"
+      nation = "wales"
+      supplier = "B"
+      client = "127.0.0.1:\(port)"
+      peer = "127.0.0.1:\(port + 1)"
+      http = "127.0.0.1:\(port + 2)"
       \(LabCertificates.settings(try pki.issue("a", "node/wales/wales-1")))
       """
     let node = try NodeServer.start(try NodeConfiguration(parsing: settings))
@@ -42,12 +52,23 @@ import Testing
 
     let hash = try Certificate.all(in: pki.person.certificate)[0].keyHash
     let rows = ControlCopy(revision: Revision(1_000_000), rows: [.init(key: Key("c/revoked/\(hash)"), value: [])])
-    var writer = ByteWriter()
-    writer.raw(ConnectionPreamble(role: .peer).encoded)
-    QuartetWire.Frame.append(PeerFrame.admission(genesis, rows), to: &writer)
-    let stranger = try pki.issue("b", "node/wales/wales-9")
-    let end = try await RawConnection(to: own.peer, as: stranger, sending: writer.bytes, hangsUp: true).end()
-    #expect(end.node != nil && end.failure.isEmpty)
-    #expect(try await client.status(at: own.client).detail?.controlRevision == .zero)
+    func revision() async throws -> Revision? { try await client.status(at: own.client).detail?.controlRevision }
+    func send(from name: String) async throws {
+      var writer = ByteWriter()
+      writer.raw(ConnectionPreamble(role: .peer).encoded)
+      QuartetWire.Frame.append(PeerFrame.admission(genesis, rows), to: &writer)
+      let sender = try pki.issue("b", "node/wales/\(name)")
+      let end = try await RawConnection(to: own.peer, as: sender, sending: writer.bytes, hangsUp: true).end()
+      #expect(end.node != nil && end.failure.isEmpty)
+    }
+    try await send(from: "wales-9")
+    #expect(try await revision() == .zero)
+
+    _ = try await client.keyspace("system").put(Key("c/revoked/\(Digest.zero)"), "{}")
+    let revoked = try await eventually("the row is read") { try await revision().flatMap { $0 > .zero ? $0 : nil } }
+    // If the node took the rows and then went back to its own, these would have a later revision.
+    _ = try await client.keyspace("system").put("led", "again")
+    try await send(from: "wales-2")
+    #expect(try await revision() == revoked)
   }
 }

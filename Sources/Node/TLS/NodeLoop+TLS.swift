@@ -29,9 +29,12 @@ extension NodeLoop {
       context.log.warning("a peer connection is closed: \(objection)")
       if let connection = peers.connection(link) { reactor.close(connection) }
       return false
-    case .admission:
+    case .admission(_, let copy):
       // A node that hears the leader of `system` needs no control rows from a node that it does not know as a member.
-      if replicas.controlView.peers.contains(where: { $0.node.name == name.name }) { return true }
+      // Nor does it let a peer lift a revocation: the peer may have its rows from the revoked node.
+      let keepsRevocations = Set(copy.rows.map(\.key)).isSuperset(
+        of: replicas.controlView.revoked.keys.map { ControlKey.revoked($0).key })
+      if keepsRevocations, replicas.controlView.peers.contains(where: { $0.node.name == name.name }) { return true }
       return !replicas.groupStatus(at: now).contains {
         $0.keyspace == ControlKey.keyspace && !$0.leader.isEmpty
           && $0.lastContact <= context.configuration.raft.electionMax

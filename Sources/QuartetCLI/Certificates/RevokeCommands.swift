@@ -40,7 +40,7 @@ enum RevokeCommands {
     let name = certificate?.uris.first ?? "key \(hash.short)"
     if invocation.has("--undo") {
       return try await invocation.withClient { client, _ in
-        let isChanged = try await client.keyspace(ControlKey.keyspace).delete(key).value.count > 0
+        let isChanged = try await client.keyspace(ControlKey.keyspace).delete(key, options: .control).value.count > 0
         return report(hash, "\(name) \(isChanged ? "is accepted again" : "was not revoked")", isChanged, [], invocation)
       }
     }
@@ -57,7 +57,7 @@ enum RevokeCommands {
       guard !before.contains(hash) else { return report(hash, "\(name) was revoked before", false, [], invocation) }
       let out = try await check.nodesTakenOut(of: cluster, revoked: before, client)
       let row = RevokedRow(name: name, by: check.caller.name.uri, at: Validity.text(Clock.wall()), reason: reason)
-      _ = try await client.keyspace(ControlKey.keyspace).put(key, row.bytes)
+      _ = try await client.keyspace(ControlKey.keyspace).put(key, row.bytes, options: .control)
       return report(hash, "\(name) is revoked", true, out, invocation)
     }
   }

@@ -45,7 +45,8 @@ struct ClusterRecord {
       throw CommandFailure.refused(
         "upgrade \(WriteProblem.list(outdated)) first: the program there is too old for this")
     }
-    let written = try await client.keyspace(ControlKey.keyspace).transaction(rows.transaction(changes))
+    let written = try await client.keyspace(ControlKey.keyspace).transaction(
+      rows.transaction(changes), options: .control)
     guard written.value.succeeded else {
       throw CommandFailure(
         .notApplied, "conflict", "another change was recorded meanwhile; look at 'quartet cluster status' and repeat")
@@ -56,4 +57,9 @@ struct ClusterRecord {
 
 extension CommandFailure {
   static func refused(_ message: String) -> CommandFailure { CommandFailure(.notApplied, "changeRefused", message) }
+}
+
+extension WriteOptions {
+  /// For control rows: without a session, because a stolen key of a service could use up all sessions of `system`.
+  static let control = WriteOptions(resending: .once)
 }
