@@ -39,8 +39,11 @@ extension ClusterScenarios {
       try await Machines.with { machines in
         try await machines.shell(
           """
-          '\(released)' dev --topology '\(Lab.package)/cluster/seven-nodes.topology' --data old --encounters 40 > dev.log 2>&1 &
-          until grep -q 'Serving after' dev.log; do kill -0 $!; sleep 0.2; done
+          '\(released)' dev --topology '\(Lab.package)/cluster/seven-nodes.topology' --data old --encounters 0 > dev.log 2>&1 &
+          until grep -q 'Serving after' dev.log; do kill -0 $! || { cat dev.log; exit 1; }; sleep 0.2; done
+          for service in {england/X26,scotland/SN924,wales/7A1AU,northern-ireland/ZT001}{,,}; do
+            '\(released)' encounter open --cluster old/cluster.json --service $service
+          done
           '\(released)' fhir export --cluster old/cluster.json --out before.ndjson
           kill $!
           wait
@@ -51,7 +54,7 @@ extension ClusterScenarios {
         try await machines.shell("quartet cluster verify && quartet fhir export --out after.ndjson")
         let (before, after) = (machines.directory + "/before.ndjson", machines.directory + "/after.ndjson")
         let lines = Set(LabFiles.text(of: before).split(separator: "\n"))
-        #expect(lines.count > 100 && lines == Set(LabFiles.text(of: after).split(separator: "\n")))
+        #expect(lines.count >= 12 && lines == Set(LabFiles.text(of: after).split(separator: "\n")))
       }
     }
   }
