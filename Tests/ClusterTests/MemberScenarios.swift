@@ -142,7 +142,8 @@ extension ClusterScenarios {
 
         try await lab.refuses("cluster", "remove", "wales-1", saying: "--accept-loss-of 'nation england, supplier A'")
         try await lab.does("cluster", "remove", "wales-1", "--accept-loss-of", "supplier a, Nation England")
-        #expect(try await !lab.does("cluster", "status").contains("wales-1 "))
+        let status = try await lab.quartet("cluster", "status").text
+        #expect(status.contains("england-3 ") && !status.contains("wales-1 "))
       }
     }
 

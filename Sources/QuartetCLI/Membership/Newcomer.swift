@@ -17,7 +17,7 @@ struct Newcomer {
     }
     let status: NodeStatus
     do {
-      status = try await client.status(at: text, timeout: .seconds(5))
+      status = try await client.status(at: text)
     } catch {
       throw CommandFailure(
         .unavailable, "unavailable",
