@@ -1,4 +1,3 @@
-import Glibc
 package import QuartetBase
 
 /// The time in which a certificate is valid.
@@ -23,8 +22,8 @@ package struct Validity: Hashable, Sendable {
 
   /// Why it is not valid at `now`, to follow the certificate's title.
   package func problem(at now: WallTime) -> String? {
-    if now.milliseconds < from.milliseconds { return "is not valid before \(Self.text(from))" }
-    return now.milliseconds >= until.milliseconds ? "expired at \(Self.text(until))" : nil
+    if now.milliseconds < from.milliseconds { return "is not valid before \(UTCText.time(from))" }
+    return now.milliseconds >= until.milliseconds ? "expired at \(UTCText.time(until))" : nil
   }
 
   /// The same, and also that it ends within 30 days.
@@ -33,15 +32,6 @@ package struct Validity: Hashable, Sendable {
     let days = (until.milliseconds - now.milliseconds) / Self.dayMilliseconds
     guard days < Self.warningDays else { return nil }
     let left = days == 0 ? "less than a day" : days == 1 ? "1 day" : "\(days) days"
-    return "expires in \(left), at \(Self.text(until))"
-  }
-
-  package static func text(_ time: WallTime) -> String {
-    var seconds = time_t(time.milliseconds / 1_000)
-    var parts = tm()
-    gmtime_r(&seconds, &parts)
-    var text = [CChar](repeating: 0, count: 32)
-    let length = strftime(&text, text.count, "%Y-%m-%dT%H:%M:%SZ", &parts)
-    return String(decoding: text.prefix(length).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    return "expires in \(left), at \(UTCText.time(until))"
   }
 }

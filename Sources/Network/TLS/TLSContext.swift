@@ -2,7 +2,7 @@ import CQuartetTLS
 
 /// One version of the TLS files, as OpenSSL uses it.
 package final class TLSContext: @unchecked Sendable {
-  // Sendable because threads may share an SSL_CTX that is no longer changed (SSL_CTX_new(3)).
+  // Sendable because threads may share an SSL_CTX that stays unchanged after setup (SSL_CTX_new(3)).
   let pointer: OpaquePointer
   package let roots: TrustedRoots
   /// The own certificate, then its authorities.

@@ -48,7 +48,7 @@ final class NodeTLS: Sendable {
       if try credentials.reload() {
         let chain = try Self.chain(of: credentials.context)
         state.withLock { $0.chain = chain }
-        log.info("uses renewed TLS files, valid until \(Validity.text(gatewayState.expires))")
+        log.info("uses renewed TLS files, valid until \(UTCText.time(gatewayState.expires))")
       }
       state.withLock { $0.fault = nil }
     } catch {

@@ -9,14 +9,14 @@ extension Certificate {
     [
       "kind": .string(kind), "uri": uris.first.map { .string($0) } ?? .null,
       "addresses": .array(addresses.map { .string($0) }), "key_sha256": .string("\(keyHash)"),
-      "valid_from": .string(Validity.text(validity.from)), "valid_until": .string(Validity.text(validity.until)),
+      "valid_from": .string(UTCText.time(validity.from)), "valid_until": .string(UTCText.time(validity.until)),
     ]
   }
 
   var text: String {
     var lines = [([kind] + uris).joined(separator: " ")]
     if !addresses.isEmpty { lines.append("  addresses    \(addresses.joined(separator: ", "))") }
-    lines.append("  valid        \(Validity.text(validity.from)) to \(Validity.text(validity.until))")
+    lines.append("  valid        \(UTCText.time(validity.from)) to \(UTCText.time(validity.until))")
     lines.append("  key SHA-256  \(keyHash)")
     return lines.joined(separator: "\n") + "\n"
   }

@@ -48,7 +48,7 @@ enum CheckCertificate {
         [
           "uri": .string(node.name.uri), "key_sha256": .string("\(node.keyHash)"),
           "authorities_sha256": .array(node.authorityHashes.map { .string("\($0)") }),
-          "valid_until": .string(Validity.text(node.expires)),
+          "valid_until": .string(UTCText.time(node.expires)),
         ]
       }
       console.json([
@@ -57,7 +57,7 @@ enum CheckCertificate {
     } else {
       if let node {
         console.line("node \(node.name.uri)")
-        console.line("  valid until  \(Validity.text(node.expires))")
+        console.line("  valid until  \(UTCText.time(node.expires))")
         console.line("  key SHA-256  \(node.keyHash)")
         for hash in node.authorityHashes { console.line("  authority's  \(hash)") }
       }

@@ -56,7 +56,7 @@ enum RevokeCommands {
       let before = Set(try await rows(client).map(\.hash))
       guard !before.contains(hash) else { return report(hash, "\(name) was revoked before", false, [], invocation) }
       let out = try await check.nodesTakenOut(of: cluster, revoked: before, client)
-      let row = RevokedRow(name: name, by: check.caller.name.uri, at: Validity.text(Clock.wall()), reason: reason)
+      let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
       _ = try await client.keyspace(ControlKey.keyspace).put(key, row.bytes, options: .control)
       return report(hash, "\(name) is revoked", true, out, invocation)
     }

@@ -33,7 +33,7 @@ struct ChangeVerdict {
     }
     var present = try change.before.goal(of: keyspace.name).members
     for place in present.indices where !voters.contains(present[place].node.name) { present[place].role = .learner }
-    // Voters that an unfinished change removes. The rows no longer have their ids, and any others will do here.
+    // Removed nodes may still vote. The rows lack their replica ids, and the forecast only needs distinct ones.
     for row in change.before.nodes.values where row.state != .member && voters.contains(row.node.id.name) {
       present.append(
         Member(

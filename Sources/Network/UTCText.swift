@@ -1,9 +1,9 @@
 import Glibc
-import QuartetBase
+package import QuartetBase
 
-enum UTCText {
+package enum UTCText {
   /// "2026-12-21T05:01:48Z".
-  static func time(_ time: WallTime) -> String {
+  package static func time(_ time: WallTime) -> String {
     var seconds = time_t(time.milliseconds / 1_000)
     var parts = tm()
     gmtime_r(&seconds, &parts)
