@@ -15,7 +15,7 @@ extension NodeLog {
     case .inDoubt(let group):
       error(
         "\(group) serves nobody: replicas differ, and too few have told their state to say which is right. Start the nodes that "
-          + "are down; where one stands against one, stop the node that is wrong, remove its state file of this group, start it")
+          + "are down; if that does not end it, see 'Replicas that differ' in RECOVERY.md")
     case .rebuilding(let group, let peer):
       warning("\(group) is rebuilt on \(peer.map { "\($0)" } ?? "a node that is gone") from the state of this node")
     case .rebuilt(let group, let index): warning("\(group) was rebuilt at \(index) and is back in service")

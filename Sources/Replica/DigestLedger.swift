@@ -18,6 +18,10 @@ struct DigestLedger {
   /// Through here a majority has agreed with this replica. What others said before means nothing any more: they may have been
   /// rebuilt since, and those who contradicted them may have been removed.
   private(set) var settled = LogIndex.zero
+  /// It outlives the points that showed it.
+  private(set) var dispute: Dispute?
+
+  init(dispute: Dispute? = nil) { self.dispute = dispute }
 
   enum Verdict: Equatable {
     case agreed
@@ -67,23 +71,51 @@ struct DigestLedger {
   /// Forgets what this replica has said: its state was replaced.
   mutating func forget(_ replica: ReplicaID) {
     settled = .zero
+    dispute = nil
     disregard(replica)
   }
 
   /// What another replica has reported counts no longer.
   mutating func disregard(_ replica: ReplicaID) {
     for position in points.indices { points[position].reports.removeAll { $0.replica == replica } }
+    dispute?.opponents.removeAll { $0 == replica }
   }
 
   /// Judges this replica by what it has reported itself. A verdict against it holds for ever, since a difference stays in
   /// the chain; whether replicas differ without a verdict is told by the newest point.
   ///
-  /// - Parameter learners: heard where a voter cannot tell.
-  mutating func verdict(for own: ReplicaID, voters: [ReplicaID], learners: [ReplicaID] = []) -> Verdict {
+  /// - Parameters:
+  ///   - learners: heard where a voter cannot tell.
+  ///   - areVotersFinal: false while a change of members may be undone.
+  mutating func verdict(
+    for own: ReplicaID, voters: [ReplicaID], learners: [ReplicaID] = [], areVotersFinal: Bool = true
+  ) -> Verdict {
     let witnesses = voters.filter { !speechless.contains($0) }
-    return verdict(
+    let found = verdict(
       for: own, voters: voters,
       witnesses: witnesses.count == voters.count ? voters : witnesses + learners.filter { !speechless.contains($0) })
+    reviewDispute(own, voters, areVotersFinal)
+    return found == .agreed && dispute != nil ? .undecided : found
+  }
+
+  /// A dispute ends when a majority agrees with this replica, or when each opponent agrees, gives up its state or leaves.
+  private mutating func reviewDispute(_ own: ReplicaID, _ voters: [ReplicaID], _ areVotersFinal: Bool) {
+    if let index = dispute?.index, settled > .zero, settled >= index { dispute = nil }
+    var index = dispute?.index ?? .zero
+    var opponents = Set(dispute?.opponents ?? [])
+    for point in points where point.index > settled {
+      guard let mine = point.reports.first(where: { $0.replica == own }) else { continue }
+      for report in point.reports where voters.contains(report.replica) {
+        if report.chain != mine.chain || report.set != mine.set {
+          opponents.insert(report.replica)
+          index = max(index, point.index)
+        } else if point.index >= index {
+          opponents.remove(report.replica)
+        }
+      }
+    }
+    if areVotersFinal { opponents.formIntersection(voters) }
+    dispute = opponents.isEmpty ? nil : Dispute(index: index, opponents: opponents.sorted())
   }
 
   private mutating func verdict(for own: ReplicaID, voters: [ReplicaID], witnesses: [ReplicaID]) -> Verdict {

@@ -53,6 +53,8 @@ struct HostedGroup {
   var holds = LogHolds()
   var receiving: SnapshotReceiving?
   var digests = DigestLedger()
+  /// What stands beside the state file, or is on its way there.
+  var savedDispute: Dispute?
   /// Set while it takes no part.
   var quarantine: Quarantine?
   /// Set while the leader's history is known to lack entries that are committed here.
@@ -78,8 +80,9 @@ struct HostedGroup {
     var since: Moment
     /// Nobody has told for so long that callers are not served any more.
     var isInForce = false
+    var isLogged = false
     /// The log was made to reach the next comparison, and will be again after `pause`.
-    var asked: (through: LogIndex, at: Moment, pause: Interval)?
+    var asked: (at: Moment, pause: Interval)?
   }
 
   /// Since when, in a term in which it leads, it waits for others to agree with its state before it gives it away.
@@ -135,6 +138,11 @@ struct HostedGroup {
       quarantine = Quarantine(
         reason: "its state file holds the log through \(header.applied), its log runs from \(first) to \(last): they do "
           + "not belong together", cure: .snapshot(floor: .zero), isLogWhole: isLogWhole)
+    } else if var dispute = record.dispute {
+      savedDispute = dispute
+      if dispute.opponents.isEmpty { dispute.opponents = raft.configuration.incoming.filter { $0 != replica } }
+      digests = DigestLedger(dispute: dispute)
+      doubt = Doubt(since: now, isInForce: true)
     }
   }
 

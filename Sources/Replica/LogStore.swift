@@ -83,6 +83,8 @@ public struct GroupRecord: Sendable {
   public var logBytes = 0
   /// Histories of the group that this node has given up and keeps.
   public var setAside: [SetAside] = []
+  /// Of the state file in force.
+  public var dispute: Dispute?
   public init(
     group: GroupID, hardState: HardState, snapshot: SnapshotMark, base: UInt64, stateFile: String, tail: [Entry],
     trail: [EntryID], configurations: [(index: LogIndex, configuration: Configuration)], last: LogMark

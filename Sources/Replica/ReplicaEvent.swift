@@ -86,6 +86,8 @@ public enum StateOperation: Hashable, Sendable {
   /// The state in `file` is known to be wrong: use it no more, also after a restart. Nothing to do when another file has
   /// come into force since.
   case condemn(GroupID, file: String, reason: String)
+  /// Record the dispute about the state in `file`, or its end.
+  indirect case dispute(GroupID, file: String, Dispute?)
   /// What concerns histories that are given up.
   indirect case aside(AsideOperation)
 }

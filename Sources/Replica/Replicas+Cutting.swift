@@ -6,6 +6,8 @@ extension Replicas {
   mutating func cutLog(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     reviewHolds(slot, at: now)
     guard !groups[slot].isCutting, !groups[slot].isInstalling else { return }
+    // A voter that is away can decide a dispute only if it catches up from the log.
+    guard groups[slot].doubt == nil || isLowOnSpace else { return }
     let retained = configuration.retainedEntries
     if groups[slot].quarantine == nil { checkpointForCut(slot, retained, into: &effects) }
     guard let needless = needless(slot) else { return }

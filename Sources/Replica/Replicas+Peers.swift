@@ -322,6 +322,7 @@ extension Replicas {
     guard let slot = slot(report.group), let member = groups[slot].raft.configuration.member(on: peer),
       member.store == store
     else { return }
+    if report == .request(report.group) { return startComparison(slot, at: now, into: &effects) }
     let isNews = groups[slot].digests.record(
       report.index, from: member.replica, chain: report.chainHead, set: report.setHash)
     judgeDigests(slot, at: now, into: &effects)

@@ -77,7 +77,14 @@ extension Replicas {
     let configuration = groups[slot].raft.configuration
     let voters = configuration.incoming
     let learners = configuration.members.map(\.replica).filter { !voters.contains($0) }
-    switch groups[slot].digests.verdict(for: groups[slot].replica, voters: voters, learners: learners) {
+    let isFinal = configuration.outgoing.isEmpty && groups[slot].raft.commit >= groups[slot].raft.configurationIndex
+    let own = groups[slot].replica
+    let verdict = groups[slot].digests.verdict(for: own, voters: voters, learners: learners, areVotersFinal: isFinal)
+    if groups[slot].savedDispute != groups[slot].digests.dispute {
+      groups[slot].savedDispute = groups[slot].digests.dispute
+      effects.append(.state(.dispute(groups[slot].group, file: groups[slot].stateFile, groups[slot].savedDispute)))
+    }
+    switch verdict {
     case .agreed: groups[slot].doubt = nil
     case .undecided:
       guard groups[slot].doubt == nil else { return }
@@ -102,14 +109,15 @@ extension Replicas {
   /// goes on leading, or the one that could decide would not catch up.
   mutating func weighDoubt(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard let doubt = groups[slot].doubt, now - doubt.since >= Self.doubtPatience else { return }
-    guard !doubt.isInForce else { return compareAgain(slot, doubt, at: now, into: &effects) }
+    guard !doubt.isLogged else { return compareAgain(slot, doubt, at: now, into: &effects) }
+    groups[slot].doubt?.isLogged = true
     groups[slot].doubt?.isInForce = true
     effects.append(.note(.inDoubt(groups[slot].group)))
     for read in groups[slot].reads.takeUnstarted() { refuse(slot, read.client, into: &effects) }
   }
 
   /// Whether a majority has agreed with this leader's state in its term, or had time to. A leader that computed something else, and
-  /// has not been found out or has forgotten that in a restart, would make others like itself by its snapshots, and with them
+  /// has not been found out, would make others like itself by its snapshots, and with them
   /// a majority against those who are right.
   mutating func isVouchedFor(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) -> Bool {
     let term = groups[slot].raft.term
@@ -132,16 +140,24 @@ extension Replicas {
 
   /// What a replica reports at an index it reports once, and the word that would decide may have been lost, or its sender
   /// have been started again since. Nobody writes to a group that is in doubt, so its leader brings the log to the next index
-  /// at which everybody reports.
+  /// at which everybody reports. A follower asks for that, because its leader may have no doubt.
   private mutating func compareAgain(
     _ slot: Int, _ doubt: HostedGroup.Doubt, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    guard groups[slot].raft.role == .leader else { return }
-    if let asked = doubt.asked, groups[slot].applied < asked.through || now - asked.at < asked.pause { return }
-    let next = nextComparison(slot)
+    guard let leader = groups[slot].raft.leader, groups[slot].quarantine == nil else { return }
+    if let asked = doubt.asked, now - asked.at < asked.pause { return }
     // Who could decide may be away for days.
     let pause = min((doubt.asked?.pause ?? Self.doubtPatience / 2) * 2, .seconds(60))
-    groups[slot].doubt?.asked = (next, now, pause)
+    groups[slot].doubt?.asked = (now, pause)
+    if leader == groups[slot].replica { return startComparison(slot, at: now, into: &effects) }
+    guard let node = destination(slot, leader), links.version(of: node) >= 2 else { return }
+    effects.append(.send(node, .digests([.request(groups[slot].group)])))
+  }
+
+  /// At a leader, unless the log already reaches a comparison that is yet to be applied.
+  mutating func startComparison(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    let next = nextComparison(slot)
+    guard groups[slot].raft.role == .leader, groups[slot].applied + configuration.digestInterval >= next else { return }
     step(slot, .pad(through: next), at: now, into: &effects)
   }
 
@@ -165,6 +181,7 @@ extension Replicas {
   /// A snapshot is in force: it was checked row by row before.
   mutating func rebuilt(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     groups[slot].digests.forget(groups[slot].replica)
+    groups[slot].savedDispute = nil
     groups[slot].doubt = nil
     groups[slot].scrub.stop()
     guard let quarantine = groups[slot].quarantine else { return }

@@ -95,6 +95,7 @@ extension StateReader {
 extension NodeStore {
   public func stopVerifying() {}
   /// For stores that keep nothing.
+  public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {}
   public func keep(_ aside: SetAside) throws(StorageError) { throw .missing }
   public func setAside() throws(StorageError) -> [SetAside] { [] }
   public func openAside(_ aside: SetAside) throws(StorageError) -> any StateReader { throw .missing }
@@ -113,6 +114,8 @@ public protocol NodeStore: AnyObject {
   /// Marks a state file as one that must not be used again, durably: opening it throws `.corrupt` from then on, until
   /// ``remove(_:)``. A replica that knows its state to be wrong must know it after a restart too. `reason` is for humans.
   func condemn(_ file: String, reason: String) throws(StorageError)
+  /// Keeps the dispute about a state file durably, for ``GroupRecord/dispute``; nil ends it.
+  func record(_ dispute: Dispute?, of file: String) throws(StorageError)
   /// Makes the empty state of one of the groups of `genesis`, durable under `file`; its header is
   /// `StateHeader(founding:of:)`.
   func createState(_ group: GroupID, file: String, genesis: Genesis) throws(StorageError)

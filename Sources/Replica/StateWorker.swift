@@ -55,7 +55,7 @@ public final class StateWorker {
       case .apply(let batch): broken[slot(batch.group)] = true
       case .adopt(let group, _), .checkpoint(let group), .condemn(let group, _, _): broken[slot(group)] = true
       case .aside(.keep(let aside)): broken[slot(aside.group)] = true
-      case .export, .readChunk, .writeChunk, .verify, .remove, .aside: break
+      case .export, .readChunk, .writeChunk, .verify, .remove, .dispute, .aside: break
       }
       return failure(of: operation, error)
     }
@@ -65,7 +65,7 @@ public final class StateWorker {
     switch operation {
     case .apply(let batch): .failed(batch.group, .storage(error))
     case .adopt(let group, _): .adoptionFailed(group, .storage(error))
-    case .condemn(let group, _, _): .failed(group, .storage(error))
+    case .condemn(let group, _, _), .dispute(let group, _, _): .failed(group, .storage(error))
     case .export(let group, _), .readChunk(let group, _, _, _, _): .exportFailed(group, error)
     case .writeChunk(let group, let transfer, _, _, _), .verify(let group, let transfer, _, _):
       .verified(group, transfer: transfer, false)
@@ -117,6 +117,9 @@ public final class StateWorker {
       broken[slot(group)] = true
       exports.removeAll { $0.group == group }
       try stores.condemn(file, reason: reason)
+      return nil
+    case .dispute(let group, let file, let dispute):
+      if states[slot(group)].file == file { try stores.record(dispute, of: file) }
       return nil
     case .aside(let operation): return try attempt(operation)
     }
@@ -265,7 +268,7 @@ extension StateOperation {
   /// Whether it works on a state in force, rather than on a snapshot's file, which is nobody's until it is.
   fileprivate var touchesState: Bool {
     switch self {
-    case .apply, .adopt, .checkpoint, .condemn, .aside(.keep): true
+    case .apply, .adopt, .checkpoint, .condemn, .dispute, .aside(.keep): true
     case .export, .readChunk, .writeChunk, .verify, .remove, .aside: false
     }
   }
@@ -274,7 +277,7 @@ extension StateOperation {
   /// every group waiting, and behind them the removal of its own file, which takes the space.
   fileprivate var waitsForSpace: Bool {
     switch self {
-    case .apply, .adopt, .checkpoint, .condemn, .remove, .aside(.keep): true
+    case .apply, .adopt, .checkpoint, .condemn, .dispute, .remove, .aside(.keep): true
     case .export, .readChunk, .writeChunk, .verify, .aside: false
     }
   }

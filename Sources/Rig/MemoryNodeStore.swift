@@ -20,6 +20,7 @@ public final class MemoryNodeStore: NodeStore {
   private struct Disk: Sendable {
     var states: [String: MemoryStateFile] = [:]
     var condemned: Set<String> = []
+    var disputes: [String: Dispute] = [:]
     var received: [String: Received] = [:]
     /// Histories that were given up, and their states, by name.
     var aside: [(record: SetAside, state: MemoryStateFile?)] = []
@@ -57,6 +58,7 @@ public final class MemoryNodeStore: NodeStore {
       for known in memoryLog.setAside { Self.keep(known, &disk) }
       for slot in record.groups.indices {
         record.groups[slot].setAside = disk.aside.map(\.record).filter { $0.group == record.groups[slot].group }
+        record.groups[slot].dispute = disk.disputes[record.groups[slot].stateFile]
       }
     }
     return record
@@ -111,6 +113,7 @@ public final class MemoryNodeStore: NodeStore {
     disk.withLock { disk in
       copied.states = disk.states.mapValues { MemoryStateFile(withMemory ? $0.committed.contents : $0.durable.contents) }
       copied.condemned = disk.condemned
+      copied.disputes = disk.disputes
       copied.aside = disk.aside.map { ($0.record, $0.state.map { MemoryStateFile($0.durable.contents) }) }
       copied.received = disk.received.filter { $0.value.isDurable }
       copied.capacity = disk.capacity
@@ -155,6 +158,16 @@ public final class MemoryNodeStore: NodeStore {
       disk.condemned.insert(file)
     }
   }
+
+  public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {
+    try disk.withLock { disk throws(StorageError) in
+      if dispute != nil, disk.stateFaults.isFull { throw .full(what: "the dispute about a state in memory") }
+      disk.disputes[file] = dispute
+    }
+  }
+
+  /// The state files that have a dispute on record.
+  public var disputedFiles: [String] { disk.withLock { $0.disputes.keys.sorted() } }
 
   public func createState(_ group: GroupID, file: String, genesis: Genesis) throws(StorageError) {
     guard let founded = genesis.groups.first(where: { $0.group == group }) else {
@@ -205,6 +218,7 @@ public final class MemoryNodeStore: NodeStore {
       $0.states[name] = nil
       $0.received[name] = nil
       $0.condemned.remove(name)
+      $0.disputes[name] = nil
     }
   }
 
@@ -214,6 +228,7 @@ public final class MemoryNodeStore: NodeStore {
       $0.states = $0.states.filter { names.contains($0.key) }
       $0.received = $0.received.filter { names.contains($0.key) }
       $0.condemned = $0.condemned.filter { names.contains($0) }
+      $0.disputes = $0.disputes.filter { names.contains($0.key) }
     }
   }
 

@@ -62,13 +62,15 @@ extension World {
       note("an administrator throws away what \(nodes[each.node].id) has computed of \(each.group)")
       startAgain(each.node)
     }
-    // What a lost node has reported still counts against the others, until they are started again.
-    let gone = rottenEver.filter { !core.contains($0.node) }
-    for each in gone.sorted(by: { ($0.node, $0.group) < ($1.node, $1.group) }) {
-      for node in core where nodes[node].replicas?.isInDoubt(each.group) ?? false {
-        note("an administrator starts \(nodes[node].id) again, which was right")
-        startAgain(node)
-      }
+    // What a lost node has reported counts against the others until their records of the dispute are removed.
+    guard rottenEver.contains(where: { !core.contains($0.node) }) else { return }
+    for node in core {
+      guard let store = (nodes[node].disk as? MemoryNodeDisk)?.store else { continue }
+      let isInDoubt = genesis.groups.contains { nodes[node].replicas?.isInDoubt($0.group) ?? false }
+      guard isInDoubt || !store.disputedFiles.isEmpty else { continue }
+      note("an administrator declares \(nodes[node].id) right and starts it again")
+      startAgain(node)
+      for file in store.disputedFiles { try? store.record(nil, of: file) }
     }
   }
 

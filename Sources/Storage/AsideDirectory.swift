@@ -22,7 +22,7 @@ public struct AsideDirectory: Sendable {
   }
   private static let recordBytesMax = 16 << 10
   /// The WAL first, for a state file is never to be opened without its own. What says that a state is wrong goes along.
-  private static let stateSuffixes = ["-wal", StateFileName.condemnedSuffix, ""]
+  private static let stateSuffixes = ["-wal", StateFileName.condemnedSuffix, StateFileName.disputedSuffix, ""]
 
   let directory: String
   let files: any Files

@@ -70,6 +70,7 @@ public final class SQLiteNodeStore: NodeStore {
       let kept = try store.finishSettingAside()
       for slot in record.groups.indices {
         record.groups[slot].setAside = kept.filter { $0.group == record.groups[slot].group }
+        record.groups[slot].dispute = try DisputeFile(of: record.groups[slot].stateFile, in: directory, files: files).read()
       }
       // After damage the log may name an older file than it did: what looks unnamed may be the better one.
       if record.damage.isEmpty { try store.removeAllBut(record.groups.map(\.stateFile)) }
@@ -176,6 +177,10 @@ public final class SQLiteNodeStore: NodeStore {
     try marker.write(Array((reason + "\n").utf8), at: 0)
     try marker.sync()
     try files.syncDirectory(directory)
+  }
+
+  public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {
+    try DisputeFile(of: file, in: directory, files: files).write(dispute)
   }
 
   private enum StatePages {

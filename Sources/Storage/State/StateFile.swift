@@ -75,9 +75,9 @@ public enum StateFile {
   /// The WAL goes first: one that outlived its file would be played into the next file of that name.
   public static func remove(_ path: String, files: any Files) throws(StorageError) {
     var isAnyThere = false
-    for name in [path + "-wal", path + "-journal", path + "-shm", path, path + StateFileName.condemnedSuffix] {
+    for suffix in ["-wal", "-journal", "-shm", "", StateFileName.condemnedSuffix, StateFileName.disputedSuffix] {
       do throws(StorageError) {
-        try files.delete(name)
+        try files.delete(path + suffix)
         isAnyThere = true
       } catch {
         guard error.isMissing else { throw error }

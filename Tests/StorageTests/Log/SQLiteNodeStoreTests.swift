@@ -49,6 +49,33 @@ struct SQLiteNodeStoreTests {
     store.close()
   }
 
+  @Test("A dispute and its end outlive a loss of power, and a torn record is still a dispute")
+  func disputed() throws {
+    let files = MemoryFiles()
+    var (record, store) = try open(files)
+    try found(store)
+    func restarted() throws -> [Dispute?] {
+      store.close()
+      files.restorePower(.dropsUnsynced)
+      (record, store) = try open(files)
+      return record.groups.map(\.dispute)
+    }
+    let file = GroupRecord.foundingFile(LogScript.genesis.groups[0])
+    for opponents in [[ReplicaID(2), ReplicaID(3)], [ReplicaID(3)]] {
+      let dispute = Dispute(index: LogIndex(1_024), opponents: opponents)
+      try store.record(dispute, of: file)
+      for _ in 0..<2 { #expect(try restarted() == [dispute, nil, nil]) }
+    }
+    let torn = try files.open(path(file) + ".disputed", .create)
+    try torn.truncate(to: 9)
+    try torn.sync()
+    torn.close()
+    #expect(try restarted()[0] == Dispute(index: .zero, opponents: []))
+    try store.record(nil, of: file)
+    #expect(try restarted() == [nil, nil, nil])
+    store.close()
+  }
+
   @Test("A condemned state is not opened again, also after a loss of power, until it is removed")
   func condemned() throws {
     let files = MemoryFiles()
