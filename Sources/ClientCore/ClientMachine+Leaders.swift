@@ -179,6 +179,7 @@ extension ClientMachine {
 
     let silence = now - max(nodes[node].lastHeard, oldest)
     if silence >= configuration.deadAfter {
+      noteUnreachable(nodes[node].link)
       return drop(node, "silent for \(silence)", at: now, into: &effects)
     }
     // Asks for a sign of life: a request may wait for a majority on a node that is well.

@@ -30,6 +30,7 @@ extension ClientMachine {
   /// Neither connected nor greeted in time.
   mutating func giveUp(_ link: LinkID, at now: Moment, into effects: inout [ClientEffect]) {
     guard let node = links[link], nodes[node].state == .connecting || nodes[node].state == .greeting else { return }
+    noteUnreachable(link)
     drop(node, "no answer within \(configuration.connectTimeout)", at: now, into: &effects)
   }
 
@@ -46,6 +47,8 @@ extension ClientMachine {
     nodes[node].state = .down
     nodes[node].problem = reason
     nodes[node].wasRefused = false
+    nodes[node].wasUnreachable = nodes[node].unreachableLink == link
+    nodes[node].leaderless = []
     nodes[node].isAskedForMap = false
     nodes[node].failures += 1
     if !nodes[node].isRetired {
@@ -217,14 +220,17 @@ extension ClientMachine {
         connect(nodes.count - 1, at: now, into: &effects)
       }
     }
+    nodes[teller].leaderless = []
     for keyspace in map.keyspaces {
       let slot = route(keyspace.name)
+      if keyspace.leader.isEmpty { nodes[teller].leaderless.append(slot) }
       believe(slot, keyspace.leader, keyspace.term, isMap: true, at: now, into: &effects)
       routes[slot].leaderlessAt = keyspace.leader.isEmpty ? nodes[teller].name : nil
       releaseStalled(slot, at: now, into: &effects)
     }
     // A node that belongs to no cluster yet knows of no keyspace.
     guard !map.cluster.isZero else { return }
+    listedNodes = map.nodes.map(\.name)
     let names = map.keyspaces.map(\.name)
     for slot in routes.indices where !routes[slot].stalled.isEmpty && !names.contains(routes[slot].keyspace) {
       refuseStalled(slot, names, at: now, into: &effects)

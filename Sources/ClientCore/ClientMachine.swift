@@ -22,6 +22,7 @@ public struct ClientMachine: Sendable {
     case watch(node: Int)
     /// Of the polls that began at this moment.
     case poll(since: Moment)
+    case reach
   }
 
   /// A request that may still be answered.
@@ -58,6 +59,9 @@ public struct ClientMachine: Sendable {
   /// Since when nodes have been asked who leads, and how often; nil: nobody needs to know.
   var polling: (since: Moment, count: Int)?
   var pollCursor = 0
+  /// The nodes of the last map.
+  var listedNodes: [String] = []
+  var isReachWatched = false
   /// Second copies of reads that are out on the word of the clock alone.
   var hedges = 0
   /// Where ties between nodes are broken: so that not all clients lean on the same one.
@@ -126,6 +130,7 @@ public struct ClientMachine: Sendable {
       if nodes[node].state == .down, !nodes[node].isRetired { connect(node, at: now, into: &effects) }
     case .giveUp(let link): giveUp(link, at: now, into: &effects)
     case .watch(let node): watch(node, at: now, into: &effects)
+    case .reach: checkReach(at: now, into: &effects)
     case .poll(let since): if polling?.since == since { poll(at: now, into: &effects) }
     }
   }
@@ -183,6 +188,7 @@ public struct ClientMachine: Sendable {
     guard timeout > .zero else {
       return end(id, .deadlineExceeded, "a time-out of \(timeout) leaves no time", at: now, into: &effects)
     }
+    watchReach(at: now)
     dispatch(id, at: now, into: &effects)
   }
 
@@ -197,7 +203,7 @@ public struct ClientMachine: Sendable {
     agenda.removeAll { timer in
       switch timer {
       case .deadline(let id), .retry(let id): calls[id] == nil
-      case .connect, .giveUp, .watch, .poll: false
+      case .connect, .giveUp, .watch, .poll, .reach: false
       }
     }
   }

@@ -41,6 +41,11 @@ struct KnownNode: Sendable {
   var problem = "not connected yet"
   /// The last attempt failed because of a certificate.
   var wasRefused = false
+  /// The newest attempt in which its machine was not reached, and whether that was the last one to end.
+  var unreachableLink: LinkID?
+  var wasUnreachable = false
+  /// The keyspaces of which its last map names no leader, by position.
+  var leaderless: [Int] = []
   /// It belongs to another cluster: it gets nothing but questions about itself.
   var isForeign = false
   /// Another entry is the same node.
@@ -76,5 +81,6 @@ struct KnownNode: Sendable {
     return true
   }
 
+  var isSilent: Bool { state == .ready ? isSuspect : wasUnreachable }
   var isUsable: Bool { state == .ready && !isForeign && !isRetired }
 }

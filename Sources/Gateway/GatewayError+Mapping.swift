@@ -50,7 +50,10 @@ extension GatewayError {
   /// Every reason of the client library; one that a later version adds is UNKNOWN.
   init(_ error: QuartetError) {
     let face: EtcdFace
-    if let code = FailureCode.allCases.first(where: { QuartetError.Code($0) == error.code }) {
+    if error.code == .unavailable, error.outcome == .unknown {
+      // etcd's clients take "no leader" for a refusal, and would send the write again.
+      face = EtcdFace(.unavailable, EtcdText.connectionLost)
+    } else if let code = FailureCode.allCases.first(where: { QuartetError.Code($0) == error.code }) {
       face = code.etcdFace
     } else if error.code == .resultNotKept {
       face = EtcdFace(.alreadyExists)

@@ -1,3 +1,4 @@
+import Glibc
 public import QuartetBase
 
 /// Why a listener or a reactor could not be made.
@@ -36,6 +37,14 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
   case flushTimedOut
   /// The reactor stopped.
   case stopped
+
+  /// Whether the peer's machine was not reached, unlike one that refuses or resets a connection.
+  public var isUnreachable: Bool {
+    switch self {
+    case .broken(let code), .connectFailed(let code): [ENETUNREACH, ENETDOWN, EHOSTUNREACH, ETIMEDOUT].contains(code)
+    case .local, .ended, .outputOverflow, .inputOverflow, .flushTimedOut, .stopped: false
+    }
+  }
 
   public var description: String {
     switch self {

@@ -69,7 +69,10 @@ final class ClientLoop: ReactorHandler {
     }
   }
 
-  func closed(_ connection: ConnectionID, reason: CloseReason) { forget(connection, "\(reason)") }
+  func closed(_ connection: ConnectionID, reason: CloseReason) {
+    if reason.isUnreachable, let link = links[connection] { machine.noteUnreachable(link) }
+    forget(connection, "\(reason)")
+  }
 
   func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
     forget(connection, "\(error)", isRefusal: error.isRefusal)

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
 import QuartetJSON
 import QuartetNetwork
 import QuartetTopology
@@ -97,16 +98,14 @@ extension ClusterScenarios {
       try await machines.network(verb, names)
       let begun = Clock.now()
       async let resumed = writeEverywhere(outside)
-      _ = try await eventually("a write inside is refused for want of a leader") { () -> QuartetError? in
-        do throws(QuartetError) {
-          _ = try await home.put(Key("inside"), [1], options: WriteOptions(timeout: .milliseconds(300)))
-          Issue.record("a minority acknowledged a write")
-          return nil
-        } catch {
-          return error.outcome == .notApplied && error.message.contains("no leader") ? error : nil
-        }
-      }
+      let first = await #expect(throws: QuartetError.self) { try await home.put(Key("inside"), [1]) }
       let refused = Clock.now() - begun
+      #expect(first?.code == .unavailable && first?.message.contains("cut off from the majority") == true)
+      // The first may have reached the leader before it stepped down.
+      let second = await #expect(throws: QuartetError.self) { try await home.put(Key("inside"), [2]) }
+      #expect(second?.code == .unavailable && second?.outcome == .notApplied)
+      let opening = await #expect(throws: EncounterError.self) { try await desks.openEncounter(at: inside[0]) }
+      #expect(opening?.message.contains("cut off from the majority") == true)
       let outsideTime = try await resumed - begun
       let status = try await machines.untilStatus(lacking: names)
       let mayLose = (status["keyspaces"]?.array ?? []).compactMap { $0["may_lose_nodes"]?.int64 }

@@ -52,6 +52,8 @@ import QuartetWire
     #expect(error(.overloaded) == "etcdserver: too many requests")
     #expect(error(.tooLarge) == "etcdserver: request is too large")
     #expect(error(.unavailable) == "etcdserver: no leader")
+    let open = QuartetError(code: .unavailable, outcome: .unknown, message: "ours")
+    #expect(GatewayError(open).error.hasPrefix("etcdserver: request timed out"))
     #expect(error(.tooStale) == "ours")
     #expect(error(.requestReused) == "ours")
   }

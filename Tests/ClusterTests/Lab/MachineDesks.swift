@@ -38,16 +38,19 @@ struct MachineDesks: Sendable {
   func client(_ node: NodeDescription) throws -> QuartetClient { try #require(clients[node.id.name]) }
   func home(of node: NodeDescription) throws -> Keyspace { try client(node).keyspace("\(node.nation)") }
 
-  private func work(at node: NodeDescription) async throws -> [ResourceID] {
-    let store = EncounterStore(try client(node))
+  func openEncounter(at node: NodeDescription) async throws -> ResourceID {
     let open = OpenEncounter(
       at: EncounterLab.services[Int(node.nation.rawValue) - 1], for: .new(R4.Patient(unknown: nil)),
       R4.Encounter(.virtual))
+    var request = EncounterLab.request()
+    request.deadline = .seconds(10)
+    return try await EncounterStore(try client(node)).perform(open, as: request).result.encounter.id
+  }
+
+  private func work(at node: NodeDescription) async throws -> [ResourceID] {
     var opened: [ResourceID] = []
     while !Task.isCancelled {
-      if let done = try? await store.perform(open, as: EncounterLab.request()) {
-        opened.append(done.result.encounter.id)
-      }
+      if let id = try? await openEncounter(at: node) { opened.append(id) }
       try? await pass(.milliseconds(500))
     }
     return opened
