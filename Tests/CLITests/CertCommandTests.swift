@@ -62,6 +62,15 @@ import Testing
     #expect(try openssl("verify -x509_strict -CAfile @/root.pem -untrusted @/b/authority.pem @/b/booking/service.pem"))
   }
 
+  @Test("Only an authority made for administrators certifies them, also after its renewal")
+  func administrators() async throws {
+    #expect(try await cert("person engineer --authority @/a").contains("cannot administer"))
+    try await cert("authority health --root @ --administrators")
+    try await cert("authority health --root @")
+    let made = try JSONValue(parsing: Array(await cert("person on-call --authority @/health --json").utf8))
+    #expect(made["administrator"] == true)
+  }
+
   @Test("A renewal keeps key and addresses; a new key leaves the old one in a file")
   func renewal() async throws {
     let key = try LocalFiles.contents(of: node.key)

@@ -20,7 +20,7 @@ extension ClusterScenarios {
 
     // Steps share a cluster, because its start takes longer than they do. The last of each leaves it damaged.
 
-    @Test("Clients with wrong or revoked certificates are refused, and only persons steer the cluster")
+    @Test("Clients with wrong or revoked certificates are refused, and only administrators steer the cluster")
     func clients() async throws {
       try await withCluster { lab, pki in
         try await refusals(lab, pki)
@@ -112,7 +112,7 @@ extension ClusterScenarios {
       #expect(!peer.isConnected && peer.refusal.contains("supplier c"), "\(peer)")
     }
 
-    /// Only a person writes control rows or founds a cluster.
+    /// Only an administrator writes control rows or founds a cluster.
     private func controlRows(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let put = Operation.put(key: "c/note", value: "x", wantsPrevious: false)
       let writes = [
@@ -122,7 +122,8 @@ extension ClusterScenarios {
       ]
       let revision = try await lab.client.keyspace("system").put("c/note", "kept").revision
       let genesis = try Genesis(decoding: try await lab.client.identity(at: lab.nodes[0].client).genesis)
-      for files in [try pki.issue("a", "service/booking"), pki.files("wales-1")] {
+      let others = [("a", "service/booking"), ("a", "person/engineer"), ("health", "service/reports")]
+      for files in try others.map({ try pki.issue($0, $1) }) + [pki.files("wales-1")] {
         let client = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
         defer { client.close() }
         let system = client.keyspace("system")

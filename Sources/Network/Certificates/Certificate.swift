@@ -54,6 +54,10 @@ package final class Certificate: @unchecked Sendable {
   /// The URIs among the subject's alternative names.
   package var uris: [String] { alternativeNames(of: [GEN_URI]) }
 
+  /// The second URI of an authority whose persons may steer the cluster.
+  static let administratorsMark = "urn:quartet:administrators"
+  package var certifiesAdministrators: Bool { uris.contains(Self.administratorsMark) }
+
   /// The IP addresses and DNS names among them.
   package var addresses: [String] { alternativeNames(of: [GEN_IPADD, GEN_DNS]) }
 

@@ -37,10 +37,11 @@ package struct Issuer: Sendable {
   ///   - permitting: further name constraints, as `DNS:example.net` or `IP:10.1.0.0/255.255.0.0`.
   ///   - previous: a certificate whose constraints are kept if `permitting` is empty.
   package func authority(
-    of host: String, _ subject: Subject, _ validity: Validity, permitting: [String] = [], previous: Certificate? = nil
+    of host: String, _ subject: Subject, _ validity: Validity, permitting: [String] = [],
+    previous: Certificate? = nil, ofAdministrators: Bool = false
   ) throws(TLSError) -> Certificate {
     let made = try Self.draft("authority of \(host)", subject, bounded(validity))
-    var extensions = Self.signing(host: host, depth: 0)
+    var extensions = Self.signing(host: host, depth: 0, ofAdministrators: ofAdministrators)
     if permitting.isEmpty, let previous, previous.permittedHosts == [host] {
       let kept = X509_get_ext(previous.pointer, X509_get_ext_by_NID(previous.pointer, NID_name_constraints, -1))
       try OpenSSL.require(X509_add_ext(made.pointer, kept, -1) == 1, "the name constraints cannot be copied")
@@ -83,10 +84,11 @@ package struct Issuer: Sendable {
     return Validity(from: validity.from, until: WallTime(milliseconds: end))
   }
 
-  static func signing(host: String, depth: Int) -> Extensions {
-    [
+  static func signing(host: String, depth: Int, ofAdministrators: Bool = false) -> Extensions {
+    let mark = ofAdministrators ? ",URI:\(Certificate.administratorsMark)" : ""
+    return [
       (NID_basic_constraints, "critical,CA:TRUE,pathlen:\(depth)"), (NID_key_usage, "critical,keyCertSign,cRLSign"),
-      (NID_subject_alt_name, "URI:\(TLSName.scheme)\(host)"),
+      (NID_subject_alt_name, "URI:\(TLSName.scheme)\(host)\(mark)"),
     ]
   }
 

@@ -88,7 +88,8 @@ package final class TrustedRoots: @unchecked Sendable {
     }
     return TLSIdentity(
       name: name, keyHash: chain[0].keyHash, authorityHashes: chain.dropFirst().dropLast().map(\.keyHash),
-      expires: WallTime(milliseconds: chain.map(\.validity.until.milliseconds).min() ?? 0))
+      expires: WallTime(milliseconds: chain.map(\.validity.until.milliseconds).min() ?? 0),
+      isAdministrator: name.kind == .person && chain[chain.count - 2].certifiesAdministrators)
   }
 
   private static func refusal(of context: OpaquePointer) -> Refusal {

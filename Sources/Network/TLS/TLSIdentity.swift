@@ -9,12 +9,15 @@ public struct TLSIdentity: Hashable, Sendable {
   public let authorityHashes: [Digest]
   /// When the first certificate of the chain expires.
   public let expires: WallTime
+  /// A person under an authority that the root has made for administrators.
+  public let isAdministrator: Bool
 
-  package init(name: TLSName, keyHash: Digest, authorityHashes: [Digest], expires: WallTime) {
+  package init(name: TLSName, keyHash: Digest, authorityHashes: [Digest], expires: WallTime, isAdministrator: Bool) {
     self.name = name
     self.keyHash = keyHash
     self.authorityHashes = authorityHashes
     self.expires = expires
+    self.isAdministrator = isAdministrator
   }
 
   /// Why it is refused when these keys are revoked; nil if it is not.

@@ -3,7 +3,7 @@ import QuartetBase
 import QuartetModel
 import QuartetWire
 
-/// What only a person's certificate may do. Otherwise the stolen key of any service could remove nodes.
+/// What only an administrator may do. Otherwise the stolen key of any service or supplier could remove nodes.
 enum ClientRights {
   /// What the request does that needs a person; nil if any certificate may ask for it.
   static func reservedAct(_ request: ClientRequest.Body) -> String? {

@@ -62,10 +62,11 @@ extension NodeLoop {
       return (.unavailable, "this node does not know yet which certificates are revoked")
     }
     guard let act = ClientRights.reservedAct(request) else { return nil }
-    let name = reactor.identity(of: connection)?.name
-    guard name?.kind != .person else { return nil }
+    let identity = reactor.identity(of: connection)
+    guard identity?.isAdministrator != true else { return nil }
     let message =
-      "only a person's certificate may \(act), and not over HTTP; this came from \(name?.description ?? "nobody")"
+      "only a person's certificate from an authority made with --administrators may \(act), and not over HTTP; "
+      + "this came from \(identity?.name.description ?? "nobody")"
     context.log.warning("a request is refused: \(message)")
     return (.unauthorised, message)
   }

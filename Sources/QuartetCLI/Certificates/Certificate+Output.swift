@@ -10,6 +10,7 @@ extension Certificate {
       "kind": .string(kind), "uri": uris.first.map { .string($0) } ?? .null,
       "addresses": .array(addresses.map { .string($0) }), "key_sha256": .string("\(keyHash)"),
       "valid_from": .string(UTCText.time(validity.from)), "valid_until": .string(UTCText.time(validity.until)),
+      "certifies_administrators": .bool(certifiesAdministrators),
     ]
   }
 

@@ -9,7 +9,7 @@ enum IssueCommands {
     root, authority,
     holder(.node, "Make or renew a node's certificate", "england-1 --nation england --address 10.1.3.2"),
     holder(.service, "Make or renew the certificate of a program that uses the store", "booking"),
-    holder(.person, "Make or renew an administrator's certificate", "j.jones"),
+    holder(.person, "Make or renew a person's certificate", "j.jones"),
   ]
 
   private static let newKey = OptionSpec(
@@ -46,11 +46,15 @@ enum IssueCommands {
       OptionSpec("--request", "FILE", "Certify the key of this signing request. No key is made."),
       OptionSpec("--dns", "DOMAINS", "Limit the DNS names that it may issue; commas between."),
       OptionSpec("--ip", "NETWORKS", "Limit the addresses that it may issue, as 10.1.0.0/16; commas between."),
+      OptionSpec(
+        "--administrators", nil,
+        "Its persons may found the cluster, change members and revoke. Give it to no supplier. A renewal keeps this."),
       days(730), newKey,
     ],
     examples: [
       .init("quartet cert authority a --root pki --ip 10.1.0.0/16", "Writes to pki/a."),
       .init("quartet cert authority b --root pki --request theirs.csr", "The supplier keeps its key."),
+      .init("quartet cert authority health --root pki --administrators", "For the health services' own staff."),
     ],
     action: .blocking { invocation in
       let supplier = invocation.required(0)
@@ -64,7 +68,9 @@ enum IssueCommands {
         + list("--ip", "networks such as 10.1.0.0/16", invocation, network)
       let directory = "\(root.directory)/\(TLSName.label(ofSupplier: supplier))"
       return try issue(into: directory, "authority", invocation) {
-        try $0.authority(of: supplier, permitting: limits, request: request, by: root)
+        try $0.authority(
+          of: supplier, permitting: limits, request: request, ofAdministrators: invocation.has("--administrators"),
+          by: root)
       }
     })
 
@@ -75,6 +81,7 @@ enum IssueCommands {
         "--address", "HOSTS",
         "Addresses or DNS names at which HTTP clients reach it; commas between. A renewal keeps them."),
     ]
+    let issuer = kind == .person ? "health" : "a"
     return CommandSpec(
       kind.rawValue, summary,
       discussion: """
@@ -86,7 +93,7 @@ enum IssueCommands {
         OptionSpec("--authority", "DIR", "The directory of the supplier's authority."),
         OptionSpec("--out", "DIR", "Where to write. Default: NAME in the authority's directory."), days(90), newKey,
       ],
-      examples: [.init("quartet cert \(kind) \(example) --authority pki/a", "Make it, or renew it.")],
+      examples: [.init("quartet cert \(kind) \(example) --authority pki/\(issuer)", "Make it, or renew it.")],
       action: .blocking { invocation in
         let name = invocation.required(0)
         let authority = CertificateFolder(try need("--authority", invocation), stem: "authority")
@@ -117,12 +124,16 @@ enum IssueCommands {
       document.setMember("files", to: paths)
       document.setMember("new_key", to: .bool(issued.hasNewKey))
       document.setMember("replaced", to: issued.replaced.map { .string($0) } ?? .null)
+      document.setMember("administrator", to: .bool(issued.isAdministrator))
       invocation.console.json(document)
       return .ok
     }
     invocation.console.write(issued.certificate.text)
     invocation.console.line("  certificate  \(files.certificate)")
     if hasKey { invocation.console.line("  key          \(files.key) (\(issued.hasNewKey ? "new" : "kept"))") }
+    if issued.certificate.name?.kind == .person, !issued.isAdministrator {
+      invocation.console.line("This person cannot administer the cluster: the authority lacks --administrators.")
+    }
     if let replaced = issued.replaced {
       invocation.console.line("The old key stays valid. To end that: quartet cert revoke \(replaced) --reason TEXT")
     }

@@ -13,6 +13,7 @@ struct Issuing {
     var hasNewKey: Bool
     /// Where the certificate of the key before was put.
     var replaced: String?
+    var isAdministrator = false
   }
 
   init(into folder: CertificateFolder) { self.folder = folder }
@@ -33,7 +34,8 @@ struct Issuing {
   /// - Parameter request: the file of a signing request, whose key stays with its owner.
   @discardableResult
   func authority(
-    of supplier: String, permitting: [String] = [], request: String? = nil, by root: CertificateFolder
+    of supplier: String, permitting: [String] = [], request: String? = nil, ofAdministrators: Bool = false,
+    by root: CertificateFolder
   ) throws -> Issued {
     let label = TLSName.label(ofSupplier: supplier)
     guard TLSName.isHost(label), supplier.utf8.count <= 63 else {
@@ -44,7 +46,8 @@ struct Issuing {
     let previous = try previous { $0.permittedHosts == [host] }
     let (subject, key) = try request.map { (.request(try SmallFile($0)), nil) } ?? subject(after: previous)
     let made = try issuer.authority(
-      of: host, subject, Validity(days: days ?? 730), permitting: permitting, previous: previous)
+      of: host, subject, Validity(days: days ?? 730), permitting: permitting, previous: previous,
+      ofAdministrators: ofAdministrators || previous?.certifiesAdministrators == true)
     return try store([made], key: key, root: issuer.certificate)
   }
 
@@ -63,7 +66,9 @@ struct Issuing {
     let made = try issuer.certificate(
       of: name, subject, Validity(days: days ?? 90),
       addresses: addresses.isEmpty ? previous?.addresses ?? [] : addresses)
-    return try store([made, issuer.certificate], key: key, root: root)
+    var issued = try store([made, issuer.certificate], key: key, root: root)
+    issued.isAdministrator = kind == .person && issuer.certificate.certifiesAdministrators
+    return issued
   }
 
   private func previous(isSame: (Certificate) -> Bool) throws -> Certificate? {

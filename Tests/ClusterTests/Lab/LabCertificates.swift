@@ -14,7 +14,8 @@ struct LabCertificates: Sendable {
     try LabFiles.write(root.certificate.pem, to: "\(directory)/root.pem")
     for supplier in ["a", "b", "c", "health"] {
       let key = try PrivateKey()
-      let certificate = try root.authority(of: "\(supplier).lab.test", .key(key), Validity(days: 300))
+      let certificate = try root.authority(
+        of: "\(supplier).lab.test", .key(key), Validity(days: 300), ofAdministrators: supplier == "health")
       authorities[supplier] = Issuer(certificate, key: key)
       try LabFiles.write(certificate.pem, to: files(supplier).certificate)
     }
