@@ -15,7 +15,7 @@ struct FaultPlan {
   let applyMax: Interval
   let readMax: Interval
   let retainedEntries: UInt64
-  let knobs: Knobs
+  var knobs: Knobs
   /// Groups never have fewer voters.
   let votersMin: Int
   let checkpointCommits: Int

@@ -54,4 +54,8 @@ struct Knobs {
     configuration.followerRestEntries = followerRestEntries
     configuration.digestInterval = digestInterval
   }
+
+  /// Each leader reads `system` before it changes members. Nodes ask in step, so a queue with fewer places than nodes can
+  /// refuse the same node for ever. A real node has thousands of places.
+  mutating func makeRoomForQuestions(of nodes: Int) { capacity.readsWaiting = max(capacity.readsWaiting, 2 * nodes) }
 }

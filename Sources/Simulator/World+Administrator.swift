@@ -16,6 +16,8 @@ struct Administrator {
   var lost: [Int: [Identifier]] = [:]
   /// The disk that was lost last. It may turn up again.
   var oldDisk: (node: Int, disk: any NodeDisk)?
+  /// The rows of the last look. They seldom change.
+  var seen: (items: [KeyValue], rows: ControlRows)?
   /// What the logs of a node hold when it has just joined.
   let founded: [NodeLogs.Log]
 }
@@ -100,7 +102,10 @@ extension World {
     guard let leader = leader(of: system), nodes[leader].pausedUntil == nil, let reader = nodes[leader].readers[system],
       case .range(let found) = try reader.answer(.range(RangeQuery(range: ControlKey.range))).value
     else { return nil }
-    return (leader, try ControlRows(found.items))
+    if let seen = administrator?.seen, seen.items == found.items { return (leader, seen.rows) }
+    let rows = try ControlRows(found.items)
+    administrator?.seen = (found.items, rows)
+    return (leader, rows)
   }
 
   private func isSettled(_ lost: [Identifier]) -> Bool {

@@ -153,7 +153,9 @@ public final class World {
     self.onLine = onLine
     turn = options.profile == .disk ? try SQLiteTurn(seed: options.seed) : nil
     random = SplitMix64(seed: options.seed)
-    plan = FaultPlan(&random, everybodyVotes: options.profile == .members)
+    var drawn = FaultPlan(&random, everybodyVotes: options.profile == .members)
+    if options.profile == .members { drawn.knobs.makeRoomForQuestions(of: drawn.topology.count) }
+    plan = drawn
     disks = World.diskFaults(options, nodes: plan.topology.count, turn)
     workload = Workload(&random)
     shift = options.profile == .encounters ? EncounterShift(seed: options.seed, defect: options.defect) : nil
