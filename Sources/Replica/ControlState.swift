@@ -19,6 +19,8 @@ struct ControlState: Sendable {
   /// The rows in this node's replica at the last read, and a moment at which no newer ones were committed.
   var own: ControlCopy?
   var ownAsOf: Moment?
+  /// A leader on this node waits for a newer such moment.
+  var isAwaited = false
   var reading: (job: UInt64, revision: Revision, asOf: Moment?)?
   /// Why the rows in this node's replica are not followed; empty when they are.
   var problem = ""

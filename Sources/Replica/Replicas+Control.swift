@@ -34,6 +34,7 @@ extension Replicas {
     for (node, why) in disowning where why.refusal.isOfOtherStore && !control.view.isReplaced {
       if !control.view.peers.contains(where: { $0.node == node }) { takenBack(by: node, at: now, into: &effects) }
     }
+    control.isAwaited = false
     for slot in groups.indices {
       groups[slot].absence = absence(slot)
       driveMembership(slot, at: now, into: &effects)

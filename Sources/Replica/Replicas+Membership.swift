@@ -25,7 +25,7 @@ struct LearnerProgress: Sendable {
   func text(since start: (progress: LearnerProgress, at: Moment)?, at now: Moment) -> String {
     let amount = isSnapshot ? "\(done >> 20) of \((total >> 20) + 1) MiB of a snapshot" : "\(done) of \(total) entries"
     if isSnapshot, done == total { return "checks its snapshot" }
-    guard let start, case let before = start.progress.left, before > left, now > start.at else {
+    guard let start, case let before = start.progress.left, before > left, left > 0, now > start.at else {
       return "has \(amount)"
     }
     let seconds = Double(left) / Double(before - left) * Double((now - start.at).milliseconds) / 1_000
@@ -63,6 +63,7 @@ extension Replicas {
     if control.ownAsOf.map({ $0 <= groups[slot].drive.elected }) ?? true || control.own?.rows != control.copy.rows {
       // A leader that is to leave may have left `system`. If no other can lead, its peers' copies of the rows must do.
       let waited = now - groups[slot].drive.elected
+      if waited > .seconds(2) { control.isAwaited = true }
       guard !goal.members.contains(where: { $0.replica == own }), waited > .seconds(2),
         !handOver(slot, within: goal, conditions, at: now, into: &effects), waited > configuration.timing.patience
       else { return "the leader waits for the newest rows of 'system'" }

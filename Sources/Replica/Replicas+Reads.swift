@@ -238,7 +238,7 @@ extension Replicas {
   /// Sends again what was told to ask again, and refuses what has waited too long.
   mutating func retryReads(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard !groups[slot].reads.isIdle else { return }
-    groups[slot].reads.giveUpQuestions(at: now, limit: questionPatience)
+    groups[slot].reads.giveUpQuestions(at: now, limit: patience(withQuestionsOf: slot))
     for var read in groups[slot].reads.takeOverdue(at: now, limit: configuration.readWaitMax) {
       // Whom this replica believes to lead may be gone: then its own clock has to tell.
       if case .stale(let maxAge, let notBefore) = read.request.consistency, !knowsAges(slot),

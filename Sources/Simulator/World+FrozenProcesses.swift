@@ -48,8 +48,14 @@ extension World {
   /// that it tells of a stale answer is wrong until then.
   func isUnaware(_ node: Int) -> Bool {
     guard let start = nodes[node].staleStart else { return false }
-    if nodes[node].hello(to: nodes[node].id)?.bootCount == start { return true }
+    if nodes[node].hello(to: nodes[node].id)?.bootCount == start, !leadsAfterHealing(node) { return true }
     nodes[node].staleStart = nil
     return false
+  }
+
+  /// A process never finds out about a snapshot that is less than a second old. Clients must reach it if it leads.
+  private func leadsAfterHealing(_ node: Int) -> Bool {
+    guard let healed, now - healed > .seconds(3), core.contains(node) else { return false }
+    return genesis.groups.contains { leader(of: $0.group) == node }
   }
 }

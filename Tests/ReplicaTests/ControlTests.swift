@@ -76,6 +76,16 @@ struct ControlTests {
     #expect(bench.replicas.groups[0].raft.role == .preCandidate)
   }
 
+  @Test("Time left is estimated only for a learner that lacks entries")
+  func nothingLeft() {
+    func text(_ done: UInt64) -> String {
+      let start = (LearnerProgress(isSnapshot: false, done: 0, total: 10), bench.now)
+      return LearnerProgress(isSnapshot: false, done: done, total: 10).text(since: start, at: bench.now + .seconds(4))
+    }
+    #expect(text(5) == "has 5 of 10 entries, about 5 s left")
+    #expect(text(10) == "has 10 of 10 entries")
+  }
+
   @Test("A blank node joins only by rows that name its store", arguments: [true, false])
   func admission(isNamed: Bool) throws {
     var blank = newcomer(isNamed ? newStore : Bench.storeID(10), joined: nil)
