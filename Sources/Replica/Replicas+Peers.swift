@@ -46,8 +46,15 @@ extension Replicas {
       effects.append(.closeLink(link))
       return
     }
+    if hello.logs.contains(where: isForgotten) { return putBack(at: now, into: &effects) }
     admit(link, hello, isOutbound: true, at: now, into: &effects)
     takenBack(by: hello.node, at: now, into: &effects)
+  }
+
+  /// Only a leader makes entries of its term. If it lacks one, it was put back, even by less than clocks can show.
+  private func isForgotten(_ end: PeerHello.LogEnd) -> Bool {
+    guard let slot = slot(end.group), groups[slot].raft.role == .leader else { return false }
+    return end.last.term == groups[slot].raft.term && end.last.index > groups[slot].raft.lastIndex
   }
 
   mutating func refused(

@@ -10,6 +10,8 @@ struct FaultGuard {
     let index: LogIndex
     let halves: [[Int]]
     let stores: [Identifier]
+    /// Another kind of entry was committed at its index.
+    var isReplaced = false
   }
 
   private let topology: SimulatedTopology
@@ -53,6 +55,9 @@ struct FaultGuard {
     guard configuration <= index else { return }
     // Of several that were appended at one index one is the committed one; nobody here knows which.
     known[slot].removeAll { $0.index < configuration }
+    for (place, each) in known[slot].enumerated() where each.index > configuration && each.index <= index {
+      known[slot][place].isReplaced = true
+    }
   }
 
   mutating func lose(_ node: Int) { lost.insert(node) }
@@ -60,7 +65,7 @@ struct FaultGuard {
   mutating func regain(_ node: Int) { lost.remove(node) }
 
   /// Whether a configuration that may be in force names the store.
-  func names(_ store: Identifier) -> Bool { known.joined().contains { $0.stores.contains(store) } }
+  func names(_ store: Identifier) -> Bool { known.joined().contains { !$0.isReplaced && $0.stores.contains(store) } }
   func votesEverywhere(_ node: Int) -> Bool { known.joined().allSatisfy { $0.halves.allSatisfy { $0.contains(node) } } }
 
   /// Whether `nodes` alone are a majority everywhere.

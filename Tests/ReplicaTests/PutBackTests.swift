@@ -73,6 +73,19 @@ struct PutBackTests {
     #expect(start(bench) == before)
   }
 
+  @Test(
+    "A leader finds out without clocks when a peer has an entry of its term that it lacks",
+    arguments: [(UInt64(2), UInt64(1), true), (2, 0, false), (1, 1, false)])
+  func forgottenEntry(term: UInt64, ahead: UInt64, isPutBack: Bool) throws {
+    let bench = try Bench()
+    bench.elect()
+    var hello = try #require(bench.replicas.links.hello(of: Bench.nodes[1]))
+    hello.logs[0].last = EntryID(index: bench.replicas.groups[0].raft.lastIndex + ahead, term: Term(term))
+    bench.feed(.welcomed(LinkID(12), hello))
+    #expect(bench.notes.contains(.putBack) == isPutBack)
+    #expect((bench.replicas.groups[0].raft.role == .leader) != isPutBack)
+  }
+
   @Test("A peer that has started since cannot say that nothing was lost")
   func coarse() throws {
     let bench = try Bench()
