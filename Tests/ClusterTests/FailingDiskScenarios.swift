@@ -56,7 +56,7 @@ extension ClusterScenarios {
       try await LabCluster.with(options) { lab in
         let clients = try HistoryClients(lab, native: 3, http: 2)
         _ = try await eventually("load") { clients.histories.count > 400 ? true : nil }
-        let victim = try await lab.someLeader(of: "england").node
+        let victim = try await lab.homeLeader(of: "england").node
         let led = await led(lab, by: victim)
         try #require(!led.isEmpty)
         let hung = Clock.now()
@@ -88,7 +88,7 @@ extension ClusterScenarios {
       try await LabCluster.with(Self.options) { lab in
         let clients = try HistoryClients(lab, native: 3, http: 1)
         _ = try await eventually("load") { clients.histories.count > 400 ? true : nil }
-        let victim = try await lab.someLeader(of: "wales").node
+        let victim = try await lab.homeLeader(of: "wales").node
         let led = await led(lab, by: victim)
         let failed = Clock.now()
         try lab.setFaults(victim, "fail-sync once\n")

@@ -158,7 +158,7 @@ extension ClusterScenarios {
     func quickRestarts() async throws {
       try await LabCluster.with { lab in
         let keyspace = "wales"
-        let leader = try await lab.someLeader(of: keyspace)
+        let leader = try await lab.homeLeader(of: keyspace)
         let others = lab.nodes.map(\.name).filter { $0 != leader.node }
         var downTimes: [Interval] = []
         // In the short form each follower once.

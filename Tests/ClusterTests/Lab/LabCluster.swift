@@ -315,6 +315,13 @@ final class LabCluster: Sendable {
     try await eventually("a leader of \(keyspace)") { await self.leader(of: keyspace) }
   }
 
+  /// Waits until a nation's keyspace is led from that nation. Any other leader will transfer by itself.
+  func homeLeader(of keyspace: String) async throws -> (node: String, term: UInt64) {
+    try await eventually("a leader of \(keyspace) in that nation", within: .seconds(120)) {
+      await self.leader(of: keyspace).flatMap { self.node($0.node).nation == keyspace ? $0 : nil }
+    }
+  }
+
   /// Waits until every keyspace answers a linearizable read.
   func untilServing(within limit: Interval = .seconds(30)) async throws {
     for keyspace in Self.keyspaces {
