@@ -138,6 +138,9 @@ extension World {
   /// The disk of a replaced node is found and started, and answers at the node's address half of the time.
   private func startOldDisk(of node: Int) {
     guard let old = administrator?.oldDisk, old.node == node, twins == 0, !isHealing, random.oneIn(2) else { return }
+    // Rows that admit the old store may still be on their way. Then it would join by right.
+    let row = (try? controlRows())?.rows.nodes[nodes[node].id]
+    guard row?.store == administrator?.stores[node] else { return }
     note("the old disk of \(nodes[node].id) is started")
     count(.oldDiskStarted)
     restart(addTwin(of: node, on: old.disk))
