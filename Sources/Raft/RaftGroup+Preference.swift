@@ -18,7 +18,7 @@ public enum WayHome: Hashable, Sendable {
   /// Nobody is preferred, or this replica does not lead.
   case unasked
   case isHome
-  /// No voter stands where one is preferred.
+  /// The preferred nation has no voter that stays.
   case nobody
   /// The target is told to take over.
   case underWay(ReplicaID)
@@ -75,7 +75,7 @@ extension RaftGroup {
     let configuration = configurations.latest.configuration
     return lead.peers.filter { peer in
       guard let member = configuration.member(peer.replica) else { return false }
-      return member.nation == preference.nation && member.role == .voter
+      return member.nation == preference.nation && member.role == .voter && !leaving.contains(peer.replica)
     }
   }
 

@@ -116,8 +116,8 @@ extension RaftGroup {
   }
 
   /// A voter that was heard lately and whose log agrees with this one's as far as it goes. One that holds data comes
-  /// before a witness, one whose disk answers before one whose disk hangs, one whose clock is right before others; then the
-  /// most caught up, then the one with the quickest disk.
+  /// before a witness, one whose disk answers before one whose disk hangs, one whose clock is right before others; then one
+  /// that stays a member, then the most caught up, then the one with the quickest disk.
   var bestTarget: ReplicaID? { bestTarget { _ in true } }
 
   private func bestTarget(where isWanted: (Progress) -> Bool) -> ReplicaID? {
@@ -137,6 +137,8 @@ extension RaftGroup {
     if answers(peer) != answers(other) { return answers(peer) }
     let isWrong = wrongClocks.contains(peer.replica)
     if isWrong != wrongClocks.contains(other.replica) { return !isWrong }
+    let isLeaving = leaving.contains(peer.replica)
+    if isLeaving != leaving.contains(other.replica) { return !isLeaving }
     if peer.match != other.match { return peer.match > other.match }
     return peer.fsyncAge < other.fsyncAge
   }

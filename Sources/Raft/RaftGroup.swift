@@ -60,6 +60,8 @@ public struct RaftGroup: Sendable {
   var homecoming = Homecoming(pause: .zero)
   /// Voters whose clock shows another time than the others': they are handed leadership only where nobody else can take it.
   public var wrongClocks: [ReplicaID] = []
+  /// Voters that a change of members will remove. They would transfer leadership again, and each transfer restarts snapshots.
+  public var leaving: [ReplicaID] = []
   /// ``Event/suspend(_:)``; not durable, unlike the one in ``hardState``.
   var isSuspendedByNode = false
   /// Whether it gives votes all the same: its log is whole, and it is the state that the node cannot vouch for. Its

@@ -47,7 +47,11 @@ extension Replicas {
   mutating func driveMembership(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard groups[slot].raft.role == .leader, let goal = groups[slot].goal, isChanging(slot), !isStopping else {
       groups[slot].drive = MembershipDrive(elected: groups[slot].drive.elected)
+      groups[slot].raft.leaving = []
       return
+    }
+    groups[slot].raft.leaving = groups[slot].raft.configuration.incoming.filter { voter in
+      !goal.members.contains { $0.replica == voter && $0.votes }
     }
     noteProgress(slot, at: now)
     groups[slot].drive.wait = advance(slot, to: goal, at: now, into: &effects)

@@ -105,7 +105,10 @@ extension Replicas {
     func seconds(_ interval: Interval) -> Int64 { (max(interval, .zero).milliseconds + 999) / 1_000 }
     switch raft.wayHome(at: now) {
     case .unasked, .isHome: return ""
-    case .nobody: return "no voter stands in \(raft.preference.map { "\($0.nation)" } ?? "")"
+    case .nobody:
+      let leaving = raft.leaving.first { raft.configuration.member($0)?.nation == raft.preference?.nation }
+      if let leaving { return "\(name(leaving)) is being removed" }
+      return "no voter stands in \(raft.preference.map { "\($0.nation)" } ?? "")"
     case .underWay(let target): return "\(name(target)) is taking over"
     case .unwell(let replica, let ailment):
       switch ailment {

@@ -3,8 +3,8 @@ import QuartetRaft
 
 /// The cluster's time at this node, and who leads by it.
 extension Replicas {
-  /// At most so often leadership is given up because of a clock.
-  private static let clockHandOverPause = Interval.seconds(10)
+  /// The pause between transfers because of a clock. It doubles: two nodes near the tolerance may each trust the other's clock.
+  static let clockPauses = Interval.seconds(10)...Interval.seconds(640)
 
   /// What entries of the group are stamped with now, and what answers tell.
   func clusterTime(_ slot: Int) -> WallTime { clock.time(wallTime, after: groups[slot].raft.lastWallTime) }
@@ -19,9 +19,13 @@ extension Replicas {
       let wrong = clock.wrong.compactMap { groups[slot].raft.configuration.member(on: $0)?.replica }
       if groups[slot].raft.wrongClocks != wrong { groups[slot].raft.wrongClocks = wrong }
     }
-    guard clock.isWrong, clockHandOver.map({ now - $0 >= Self.clockHandOverPause }) ?? true else { return }
+    if let last = clockHandOver, now - last.at > Self.clockPauses.upperBound * 2 { clockHandOver = nil }
+    guard clock.isWrong, clockHandOver.map({ now - $0.at >= $0.pause }) ?? true else { return }
+    let pause = clockHandOver.map { min($0.pause * 2, Self.clockPauses.upperBound) } ?? Self.clockPauses.lowerBound
     for slot in groups.indices where groups[slot].raft.role == .leader && hasSuccessorWithRightClock(slot) {
-      clockHandOver = now
+      // A transfer would restart the snapshot. Entries are stamped by the median meanwhile.
+      guard groups[slot].sending == nil else { continue }
+      clockHandOver = (now, pause)
       step(slot, .transfer(to: nil), at: now, into: &effects)
       refusal = nil
     }
@@ -29,7 +33,10 @@ extension Replicas {
 
   private func hasSuccessorWithRightClock(_ slot: Int) -> Bool {
     links.nodes.contains { node in
-      !clock.wrong.contains(node) && groups[slot].raft.configuration.member(on: node)?.votes == true
+      guard !clock.wrong.contains(node), let member = groups[slot].raft.configuration.member(on: node) else {
+        return false
+      }
+      return member.votes && !groups[slot].raft.leaving.contains(member.replica)
     }
   }
 }

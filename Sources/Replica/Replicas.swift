@@ -27,7 +27,7 @@ public struct Replicas: Sendable {
   var peerClocks = PeerClocks()
   var clock = ClusterClock()
   /// When leadership was last given up because of this node's clock.
-  var clockHandOver: Moment?
+  var clockHandOver: (at: Moment, pause: Interval)?
   /// Peers that know of this store what it has forgotten: it was wiped, restored from a copy, or runs twice. Until they
   /// take it back its promises are worth nothing, so it neither votes nor campaigns, with whomever it still talks.
   var disowning: [(node: NodeID, why: FailedHandshake)] = []

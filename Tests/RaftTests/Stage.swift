@@ -5,6 +5,7 @@ import QuartetRaft
 ///
 /// - `cluster 1 2 3h 4l 5w`: replicas with a common genesis (l learner, w witness, d departing, h at home). `boots=1`: they
 ///   restarted. `prefer 10000`: leadership belongs home, to a replica that has been well for so long (ms).
+/// - `leaving 2 3`: a change of members will remove these voters.
 /// - `node 4`: an empty replica. `crash 1`, `start 1` (`tail=1`: of its log it has one entry in memory; `asks`: its questions are
 ///   delivered like all messages, and not answered at once), `lose 1 7` (while
 ///   down: durable entries from 7 on, known to the store; `unknown` hides it from the store; `term=2` is what is left of the
@@ -39,6 +40,7 @@ final class Stage {
     case "prefer":
       world.preference = LeaderPreference(nation: World.home, patience: .milliseconds(Int64(command.numbers[0])))
       for id in world.up { world.nodes[id]!.group!.prefer(world.preference) }
+    case "leaving": for id in world.up { world.nodes[id]!.group!.leaving = command.numbers.map { World.id($0) } }
     case "trusting": world.laws.checksDurability = false
     case "expect": return expect(command)
     case "cluster", "node", "crash", "start", "lose", "history", "copy", "restore": return life(command)

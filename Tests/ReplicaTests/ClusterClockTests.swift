@@ -109,6 +109,28 @@ struct ClusterClockTests {
     #expect(bench.replicas.groups[0].raft.transferTarget != nil)
   }
 
+  @Test("Transfers because of a clock get rarer, and wait for a snapshot that is being sent", arguments: [false, true])
+  func pauses(sendsSnapshot: Bool) throws {
+    let bench = try Bench()
+    bench.elect()
+    bench.replicas.wallTime = WallTime(milliseconds: Self.start + Self.hour)
+    if sendsSnapshot {
+      bench.replicas.groups[0].sending = SnapshotSending(name: "snapshot", description: nil, peers: [], from: .zero)
+    }
+    var transfers: [Moment] = []
+    for _ in 0..<800 {
+      tellClocks(bench, of: [2, 3])
+      let last = bench.replicas.groups[0].raft.lastIndex
+      let reply = AppendReply(round: Round(1), result: .matched(last), fsyncAge: .zero)
+      for number in UInt64(2)...3 { bench.receive(from: number, term: 2, .appendReply(reply)) }
+      bench.wait(.milliseconds(100))
+      if let at = bench.replicas.clockHandOver?.at, at != transfers.last { transfers.append(at) }
+    }
+    #expect(bench.replicas.groups[0].raft.role == .leader)
+    let pauses = zip(transfers, transfers.dropFirst()).map { ($1 - $0).milliseconds / 1_000 }
+    #expect(sendsSnapshot ? transfers.isEmpty : pauses == [10, 20, 40], "\(pauses)")
+  }
+
   @Test("Nobody hands over to a node whose clock is wrong")
   func successor() throws {
     let bench = try Bench()
