@@ -30,6 +30,8 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   case wipedNode, restoredNode, doubledNode
   /// A machine that was put back to a snapshot with its memory: its process goes on and does not know it.
   case restoredMachine
+  /// Several nodes were restored together, from copies of one age; such copies were a majority of earlier voters.
+  case restoredTogether, restoredRivals
   /// A snapshot on its way of which one end went; a log that was cut while somebody needed it.
   case snapshotInterrupted, logCutWhileRestoring
   case transfer, membershipChange, quietTime
@@ -64,6 +66,7 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
     // There a row rots with its page.
     case .rottenRow, .divergedReplica: profile != .disk && profile != .members
     case .restoredMachine: profile != .disk
+    case .restoredRivals: profile == .core || profile == .members
     case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted: profile == .members
     case .wipedNode, .doubledNode, .rivalChanges, .changeAtElection: profile != .members
     default: true

@@ -28,6 +28,8 @@ struct FaultPlan {
   let hasUnevenTimers: Bool
   /// Between two faults.
   let faultEvery: Interval
+  /// When a ``Relapse`` may begin; nil if the world has none.
+  let relapseAfter: Interval?
 
   init(_ random: inout SplitMix64, everybodyVotes: Bool = false) {
     topology = SimulatedTopology(&random, everybodyVotes: everybodyVotes)
@@ -59,6 +61,7 @@ struct FaultPlan {
     hasUnevenTimers = aside.oneIn(6)
     timing.trustsClock = aside.oneIn(2)
     haltEvery = timing.trustsClock ? nil : aside.interval(.seconds(2), .seconds(20))
+    relapseAfter = aside.oneIn(2) ? aside.interval(.zero, .seconds(aside.oneIn(2) ? 1 : 20)) : nil
     self.timing = timing
   }
 

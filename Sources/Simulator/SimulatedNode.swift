@@ -15,6 +15,8 @@ final class SimulatedNode {
   /// Its store is not what it promised to be; it was told so; its process will not be started again.
   var isImposter = false
   var isDisowned = false
+  /// It runs on a copy from before a change of voters. Nothing that it commits counts, and no client reaches it.
+  var isRival = false
   /// Its disk was put back once.
   var isOldCopy = false
   /// The process that goes on at the next start; nil: a new one begins.

@@ -50,6 +50,13 @@ extension World {
     return true
   }
 
+  /// Removes all other nodes and adds these, as far as the guard allows it now.
+  func want(_ members: [Int]) {
+    for node in everyone {
+      if !members.contains(node) { dismiss(node) } else if administrator?.wanted[node] == nil { renew(node) }
+    }
+  }
+
   /// Nodes that vote in every configuration that may be in force or may follow. They must outnumber the lost ones.
   private func steady(without node: Int) -> Int {
     survival.sound.count { $0 != node && administrator?.wanted[$0] != nil && survival.votesEverywhere($0) }

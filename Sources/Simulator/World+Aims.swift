@@ -10,7 +10,7 @@ extension World {
   func leader(of group: GroupID) -> Int? {
     var newest: (node: Int, term: Term)?
     let slot = Int(group.rawValue) - 1
-    for node in nodes.indices where slot < nodes[node].pulses.count {
+    for node in nodes.indices where slot < nodes[node].pulses.count && !nodes[node].isRival {
       let pulse = nodes[node].pulses[slot]
       guard pulse.role == .leader, newest.map({ $0.term < pulse.term }) ?? true else { continue }
       newest = (node, pulse.term)

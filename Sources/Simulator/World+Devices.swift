@@ -54,7 +54,9 @@ extension World {
       nodes[node].receivesSnapshot = false
       stateReplaced(node, group)
     }
-    if case .leftService(let group, let reason) = what, !isRotten(node, group), !isDamaged(node, group) {
+    if case .leftService(let group, let reason) = what, !isRotten(node, group), !isDamaged(node, group),
+      !nodes[node].isRival
+    {
       violation = violation ?? "service: a replica left: \(nodes[node].id) \(group): \(reason)"
     }
     switch what {

@@ -22,7 +22,7 @@ struct Imposture {
 /// and what they held counts for nothing any more, so the guard treats such a node as lost.
 extension World {
   /// While a clone comes up, or an older copy.
-  var isHeld: Bool { now < heldUntil || !returning.isEmpty }
+  var isHeld: Bool { now < heldUntil || !returning.isEmpty || relapse != nil }
 
   /// A machine's disk is replaced, and the node starts under its old name with nothing.
   func wipe() {
@@ -97,7 +97,7 @@ extension World {
   // MARK: Nothing else goes wrong meanwhile
 
   /// Everybody runs, and one leads each group: by a vote that a copy has forgotten nobody leads beside another.
-  private var isCalm: Bool {
+  var isCalm: Bool {
     leaders.contested == 0 && returning.isEmpty && everyone.allSatisfy { node in
       survival.lost.contains(node) || (nodes[node].isUp && nodes[node].pausedUntil == nil && !nodes[node].clock.isHalted)
     } && genesis.groups.allSatisfy { leader(of: $0.group) != nil }
@@ -105,8 +105,14 @@ extension World {
 
   private func hold() {
     heldUntil = now + .seconds(2) + plan.timing.electionMax * 2
-    network.heal()
     network.weather = SimulatedNetwork.Weather()
+    calmDown()
+    queue.schedule(.holdEnds, at: heldUntil)
+  }
+
+  /// Ends the faults that are under way, but for the weather.
+  func calmDown() {
+    network.heal()
     ceaseHunting()
     healDisks()
     for node in everyone {
@@ -114,7 +120,6 @@ extension World {
       nodes[node].diskFactor = 1
       giveSpace(node)
     }
-    queue.schedule(.holdEnds, at: heldUntil)
   }
 
   func endHold() {

@@ -13,6 +13,7 @@ extension World {
 
   /// From here on nothing goes wrong any more with the nodes of the core.
   func heal() {
+    endRelapse()
     core = drawCore()
     healed = now
     note("healed: \(names(core))")

@@ -95,11 +95,15 @@ extension World {
   private func add(_ slot: Int, to present: Configuration) -> Configuration? {
     let spare = survival.sound.filter { present.member(on: nodes[$0].id) == nil }
     guard !spare.isEmpty else { return nil }
-    var member = founders[spare[random.below(spare.count)]]
+    return Configuration(members: present.members + [newLearner(on: spare[random.below(spare.count)], slot)])
+  }
+
+  func newLearner(on node: Int, _ slot: Int) -> Member {
+    var member = founders[node]
     member.replica = ReplicaID(nextReplica[slot])
     member.role = .learner
     nextReplica[slot] += 1
-    return Configuration(members: present.members + [member])
+    return member
   }
 
   /// By joint consensus: any of the members vote from now on, and whoever does not learns or goes.
@@ -117,7 +121,7 @@ extension World {
 
   /// Takes note of configurations that enter logs.
   func followConfigurations(_ node: Int, _ write: GroupWrite) {
-    for entry in write.persist.entries where entry.kind == .configuration {
+    for entry in write.persist.entries where entry.kind == .configuration && !nodes[node].isRival {
       guard let configuration = Configuration(in: entry) else { continue }
       let slot = Int(write.group.rawValue) - 1
       survival.appended(slot, entry.index, configuration)

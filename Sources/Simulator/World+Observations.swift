@@ -11,7 +11,7 @@ extension World {
     let broken: String?
     if let node = observation.node, nodes[node].isImposter {
       switch observation {
-      case .applying(_, let batch): broken = checks.observeApplying(byLost: node, batch, at: now)
+      case .applying(_, let batch) where !nodes[node].isRival: broken = checks.observeApplying(byLost: node, batch, at: now)
       // Until it is found out a sound node may take its word that it would win.
       case .sent(_, _, let message) where message.body.isPreVoteReply: broken = checks.observe(observation, at: now)
       case .sent:
@@ -72,6 +72,7 @@ extension World {
   /// Replicas of the node are not what they were.
   /// - Parameter moved: which, a bit for each group.
   func observeMoved(_ node: Int, _ moved: UInt64) {
+    guard !nodes[node].isRival else { return }
     leaders.follow(node, nodes[node].pulses)
     for (slot, pulse) in nodes[node].pulses.enumerated() where survival.isNews(slot, pulse.commit) {
       guard let replica = nodes[node].inspection(of: slot) else { continue }

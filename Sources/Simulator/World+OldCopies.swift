@@ -15,19 +15,34 @@ extension World {
     let disk: any NodeDisk
     /// By group: what its log held.
     let logs: [NodeLogs.Log]
+    /// By group: who voted then.
+    let voters: [[ReplicaID]]
     /// Where the machine's memory was copied as well.
     let process: FrozenProcess?
   }
 
+  /// Restores as many of the backups together as the bound allows.
   func restoreBackup() {
-    guard let backup = backups.first else { return makeBackup() }
-    let node = backup.node
-    guard survival.sound.contains(node), !(disks?.guardian.isDamaged(node) ?? false), !hasRot(node), mayHit(node) else {
-      return
+    guard !backups.isEmpty else { return makeBackups() }
+    var chosen: [Backup] = []
+    for backup in backups {
+      let node = backup.node
+      guard survival.sound.contains(node), !(disks?.guardian.isDamaged(node) ?? false), !hasRot(node),
+        mayHit(chosen.map(\.node) + [node])
+      else { continue }
+      // Copies from before a change of voters could elect each other, which only a ``Relapse`` can judge.
+      if chosen.isEmpty || backup.voters == voters(knownTo: node) { chosen.append(backup) }
     }
+    guard !chosen.isEmpty else { return }
+    if chosen.count > 1 { count(.restoredTogether) }
+    backups = []
+    for backup in chosen { restore(backup) }
+  }
+
+  func restore(_ backup: Backup) {
+    let node = backup.node
     note("\(nodes[node].id) is put back to an older copy\(backup.process == nil ? "" : ", with its memory")")
     count(backup.process == nil ? .restoredNode : .restoredMachine)
-    backups = []
     if nodes[node].isUp { kill(node) }
     replaceDisk(of: node, with: backup.disk)
     observe(.replaced(node: node, by: backup.logs))
@@ -40,18 +55,29 @@ extension World {
     queue.schedule(.copyIsLookedAt(node: node), at: now + .milliseconds(20))
   }
 
-  private func makeBackup() {
+  private func makeBackups() {
     let running = survival.sound.filter { node in
       nodes[node].isUp && !(disks?.guardian.isDamaged(node) ?? false) && !hasRot(node) && !returning.contains(node)
         && !isSoleVoter(node)
     }
-    guard !running.isEmpty else { return }
-    let node = running[random.below(running.count)]
-    let process = freeze(node)
-    note("a \(process == nil ? "backup" : "snapshot with its memory") of \(nodes[node].id) is made")
-    let logs = checks.facts.logs
-    let disk = (process == nil ? nil : nodes[node].disk as? MemoryNodeDisk)?.copyWithMemory() ?? nodes[node].disk.copy()
-    backups.append(Backup(node: node, disk: disk, logs: genesis.groups.map { logs[node, $0.group] }, process: process))
+    let chosen = shuffled(running).prefix(1 + random.below(3))
+    for node in chosen {
+      // Processes that go back together with their memory do not see it on each other's clocks.
+      let process = node == chosen.first ? freeze(node) : nil
+      note("a \(process == nil ? "backup" : "snapshot with its memory") of \(nodes[node].id) is made")
+      let disk = (process == nil ? nil : nodes[node].disk as? MemoryNodeDisk)?.copyWithMemory() ?? nodes[node].disk.copy()
+      backups.append(backup(of: node, on: disk, process: process))
+    }
+  }
+
+  func backup(of node: Int, on disk: any NodeDisk, process: FrozenProcess? = nil) -> Backup {
+    Backup(
+      node: node, disk: disk, logs: genesis.groups.map { checks.facts.logs[node, $0.group] },
+      voters: voters(knownTo: node), process: process)
+  }
+
+  private func voters(knownTo node: Int) -> [[ReplicaID]] {
+    genesis.groups.compactMap { nodes[node].replicas?.configuration(of: $0.group) }.map { $0.incoming + $0.outgoing }
   }
 
   /// A copy from a time at which nobody else voted asks nobody.
@@ -105,11 +131,11 @@ extension World {
     others.count { $0 != node && (network.isCut(from: node, to: $0) || network.isCut(from: $0, to: node)) }
   }
 
-  private func mayHit(_ node: Int) -> Bool { canServe(healthy.filter { $0 != node && !hasRot($0) }) }
+  private func mayHit(_ victims: [Int]) -> Bool { canServe(healthy.filter { !victims.contains($0) && !hasRot($0) }) }
 
   /// While a copy is catching up, only as much goes wrong as the bound allows.
   func harmBesideCopies() {
-    let victims = healthy.filter(mayHit)
+    let victims = healthy.filter { mayHit([$0]) }
     guard !victims.isEmpty else { return }
     let node = victims[random.below(victims.count)]
     switch random.below(3) {

@@ -50,6 +50,7 @@ public final class World {
     case administer
     case join(node: Int, incarnation: Int, ControlCopy)
     case copyIsLookedAt(node: Int)
+    case relapseGoesOn
     case diskHasSpace(node: Int)
     case diskReport(node: Int, incarnation: Int)
     case diskFault
@@ -110,7 +111,10 @@ public final class World {
   var probes = [Int](repeating: 0, count: Probe.allCases.count)
   /// By group: the newest joint configuration that was begun.
   var entered: [EntryPlace?] = SimulatedTopology.keyspaces.map { _ in nil }
+  /// They are all of one age.
   var backups: [Backup] = []
+  var relapse: Relapse?
+  var hasRelapsed = false
   var impostures: [Imposture] = []
   /// Nodes that were put back to older copies and have not caught up.
   var returning: Set<Int> = []
@@ -313,6 +317,7 @@ public final class World {
     case .join(let node, let incarnation, let control): join(node, incarnation, control)
     case .holdEnds: endHold()
     case .copyIsLookedAt(let node): lookAtCopy(node)
+    case .relapseGoesOn: continueRelapse()
     case .diskHasSpace(let node): giveSpace(node)
     case .diskReport(let node, let incarnation): reportDisk(node, incarnation)
     case .diskFault: injectDiskFault()
@@ -328,7 +333,7 @@ public final class World {
 
   /// Hands an event to a process, or keeps it until the process runs again.
   func arrive(_ node: Int, _ event: ReplicaEvent) {
-    if case .client = event, isUnaware(node) { return }
+    if case .client = event, nodes[node].isRival || isUnaware(node) { return }
     if nodes[node].pausedUntil != nil {
       nodes[node].backlog.append(event)
     } else {

@@ -117,7 +117,9 @@ final class Facts {
     case .crashed(let node):
       inspections.forget(node: node)
       appended.take(node, from: logs, groups)
-    case .caughtUp(let node): replaced.forget(node: node)
+    case .caughtUp(let node):
+      replaced.forget(node: node)
+      lost.remove(node)
     case .replaced(let node, let copies):
       if let copies {
         for group in groups { replaced[node, group].append(logs[node, group]) }

@@ -1,0 +1,191 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetReplica
+import QuartetWire
+
+/// A supplier restores backups from before the cluster grew, and starts them together behind a cut.
+///
+/// The copies are a majority of the voters that they know, so they elect leaders of their own. The other nodes are a
+/// majority of the present voters. Every rule holds for them throughout, and the copies must follow them in the end.
+struct Relapse {
+  enum Stage {
+    /// The voters are brought down to the old ones. Then the backups are made.
+    case shrinks
+    /// Every node becomes a voter again.
+    case grows
+    /// The change is on every disk soon.
+    case settles
+    /// The copies run behind a cut.
+    case rivals(cut: Int)
+    /// The cut is mended.
+    case meets
+  }
+
+  /// The nodes that are restored, and the voters at the time of their backups.
+  let restored: [Int]
+  let oldVoters: [Int]
+  var stage = Stage.shrinks
+  var stageEnds: Moment
+  var oldDisks: [any NodeDisk] = []
+  /// What the nodes had before the copies took their place.
+  var putAway: [World.Backup] = []
+  /// How many more of the other nodes may crash.
+  var crashesLeft: Int
+}
+
+extension World {
+  /// Returns whether a relapse has begun. A world has at most one.
+  func beginRelapse() -> Bool {
+    guard let after = plan.relapseAfter, !hasRelapsed, lived >= after, lived < options.faultyTime / 2,
+      [.core, .members].contains(options.profile), everyone.count >= 5, survival.lost.isEmpty, rotten.isEmpty,
+      diverged.isEmpty, isCalm
+    else { return false }
+    let order = shuffled(Array(everyone))
+    let count = 2 + random.below((everyone.count - 1) / 2 - 1)
+    hasRelapsed = true
+    calmDown()
+    relapse = Relapse(
+      restored: Array(order.prefix(count)), oldVoters: Array(order.prefix(count * 2 - 1)),
+      stageEnds: now + .seconds(10), crashesLeft: random.below(5))
+    note("\(names(Array(order.prefix(count)))) are to be restored from before the cluster grows")
+    queue.schedule(.relapseGoesOn, at: now)
+    return true
+  }
+
+  func continueRelapse() {
+    guard let known = relapse else { return }
+    queue.schedule(.relapseGoesOn, at: now + .milliseconds(100))
+    let isOver = now >= known.stageEnds
+    switch known.stage {
+    case .shrinks where steer(to: known.oldVoters):
+      relapse?.oldDisks = known.restored.map { nodes[$0].disk.copy() }
+      enter(.grows, for: .seconds(15))
+    case .grows where steer(to: Array(everyone)): enter(.settles, for: .milliseconds(500))
+    case .shrinks, .grows: if isOver { relapse = nil }
+    case .settles: if isOver { startOldDisks(known) }
+    case .rivals(let cut):
+      stirRivals(known.restored)
+      guard isOver else { return }
+      note("the copies meet the other nodes")
+      network.mend(cut)
+      enter(.meets, for: .seconds(30))
+    case .meets:
+      harmBesideRivals(known)
+      guard let straggler = known.restored.first(where: { !hasYielded($0) }) else { return endRelapse() }
+      if isOver { violation = violation ?? "rivals: \(nodes[straggler].id) does not give up its old history" }
+    }
+  }
+
+  private func enter(_ stage: Relapse.Stage, for length: Interval) {
+    relapse?.stage = stage
+    relapse?.stageEnds = now + length
+  }
+
+  // MARK: Changing the voters
+
+  /// Takes the next step towards these voters in all groups. Returns whether they are there, and know it.
+  private func steer(to voters: [Int]) -> Bool {
+    if administrator != nil {
+      want(voters)
+      guard unfinishedChange.isEmpty, survival.lost.isEmpty else { return false }
+    } else {
+      for slot in genesis.groups.indices { steer(slot, to: voters) }
+    }
+    let wanted = Set(voters.map { nodes[$0].id })
+    return voters.allSatisfy { node in
+      genesis.groups.indices.allSatisfy { slot in
+        guard nodes[node].pulses.count > slot, let replica = nodes[node].inspection(of: slot) else { return false }
+        return !replica.configuration.isJoint
+          && Set(replica.configuration.members.filter(\.votes).map(\.node)) == wanted
+          && nodes[node].replicas?.applied(of: replica.group) ?? .zero >= replica.configurationIndex
+      }
+    }
+  }
+
+  private func steer(_ slot: Int, to voters: [Int]) {
+    let group = genesis.groups[slot].group
+    guard let leader = leader(of: group), let replica = nodes[leader].inspection(of: slot),
+      replica.commit >= replica.configurationIndex, !replica.configuration.isJoint
+    else { return }
+    let present = replica.configuration
+    var members = present.members
+    var outgoing: [ReplicaID] = []
+    for node in voters where present.member(on: nodes[node].id) == nil { members.append(newLearner(on: node, slot)) }
+    if members.count == present.members.count {
+      for place in members.indices {
+        members[place].role = voters.contains { nodes[$0].id == members[place].node } ? .voter : .learner
+      }
+      outgoing = present.incoming
+    }
+    guard members != present.members else { return }
+    arrive(leader, .changeMembership(group, Configuration(members: members, outgoing: outgoing)))
+  }
+
+  // MARK: The copies
+
+  private func startOldDisks(_ known: Relapse) {
+    note("\(names(known.restored)) are restored together, and cut from the others")
+    count(.restoredRivals)
+    for (node, disk) in zip(known.restored, known.oldDisks) {
+      if nodes[node].isUp { kill(node) }
+      relapse?.putAway.append(backup(of: node, on: nodes[node].disk))
+      observe(.lost(node: node))
+      nodes[node].isImposter = true
+      nodes[node].isRival = true
+      replaceDisk(of: node, with: disk)
+      queue.schedule(.restart(node: node), at: now + random.interval(.milliseconds(1), .milliseconds(300)))
+    }
+    let cut = network.cut(World.between(known.restored, others(than: known.restored)), .partition)
+    enter(.rivals(cut: cut), for: plan.timing.patience + random.interval(.zero, plan.timing.electionMax * 8))
+  }
+
+  /// The rivals take writes and move their leadership, so that their logs and terms may pass those of the others.
+  private func stirRivals(_ rivals: [Int]) {
+    for node in rivals {
+      for (group, pulse) in zip(genesis.groups, nodes[node].pulses) where pulse.role == .leader {
+        let token = ClientToken(connection: World.noConnection, number: eventCount)
+        if random.oneIn(4) { return handle(node, .client(token, .transfer(keyspace: group.keyspace, to: ""))) }
+        let events = (0..<random.below(12)).map { _ in
+          ReplicaEvent.client(token, .propose(keyspace: group.keyspace, command: Relapse.write))
+        }
+        handle(node, events)
+      }
+    }
+  }
+
+  /// The others must stand firm through their own restarts and elections.
+  private func harmBesideRivals(_ known: Relapse) {
+    let sound = others(than: known.restored).filter { nodes[$0].isUp }
+    guard known.crashesLeft > 0, !sound.isEmpty, random.oneIn(3) else { return }
+    relapse?.crashesLeft -= 1
+    count(.crash)
+    crash(sound[random.below(sound.count)], restartAfter: random.interval(.milliseconds(1), .milliseconds(1_000)))
+  }
+
+  private func hasYielded(_ node: Int) -> Bool {
+    genesis.groups.indices.allSatisfy { slot in
+      nodes[node].replicas?.stateInService(slot) != nil
+        && nodes[node].replicas?.configuration(of: genesis.groups[slot].group)?.incoming.count == everyone.count
+    }
+  }
+
+  /// The rules know nothing of what the copies hold, so the nodes get their own disks back, as older copies.
+  func endRelapse() {
+    guard let known = relapse else { return }
+    relapse = nil
+    for backup in known.putAway {
+      if nodes[backup.node].isUp { kill(backup.node) }
+      nodes[backup.node].isImposter = false
+      nodes[backup.node].isRival = false
+    }
+    for backup in known.putAway { restore(backup) }
+  }
+}
+
+extension Relapse {
+  fileprivate static let write: [UInt8] = Command(
+    envelope: Envelope(),
+    body: .transaction(Transaction(success: [.put(key: Key("rival"), value: Value([1]), wantsPrevious: false)]))
+  ).bytes
+}
