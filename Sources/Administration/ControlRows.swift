@@ -61,6 +61,18 @@ public struct ControlRows: Hashable, Sendable {
     }
   }
 
+  /// The stores that were removed or replaced. None of them becomes a member again.
+  public var departed: Set<Identifier> {
+    Set(nodes.values.flatMap { $0.replaced + ($0.state == .removed ? [$0.store] : []) })
+  }
+
+  /// Whether these rows lack a change of members that `other` has. Then they are not newer, whatever their revision.
+  public func lacksChange(of other: ControlRows) -> Bool {
+    let departed = departed
+    return !departed.isSuperset(of: other.departed)
+      || other.nodes.contains { nodes[$0.key]?.store != $0.value.store && !departed.contains($0.value.store) }
+  }
+
   /// Writes all of `changes`, or nothing when somebody else changed the membership since the read.
   ///
   /// Compared are the rows written, those of all groups, `c/next`, goals and level: a plan looks at them. A node's

@@ -30,6 +30,8 @@ extension NodeLog {
       let members = next.members.map { "\($0.node) (\($0.role), replica \($0.replica))" }
       info("\(group) changes its members to \(members.joined(separator: ", "))")
     case .readmitted(let group, let replica): info("\(group) is a member again, as replica \(replica)")
+    case .rivalHeard(let group, let node):
+      error("\(group): \(node) leads another history, which lacks the last change of voters; this node does not follow it")
     case .putBack:
       warning(
         "less time has passed here than at other nodes: this machine stood still, or was put back to a snapshot with its memory; "

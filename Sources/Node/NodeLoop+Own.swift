@@ -140,6 +140,7 @@ extension NodeLoop {
     for (group, detail) in zip(groups, details) {
       if let warning = NodeWarnings.memory(of: group.keyspace, remembered: detail.remembered) { warnings.append(warning) }
     }
+    warnings += NodeWarnings.rivals(replicas.rivals(at: reactor.now))
     return warnings + replicas.controlWarnings + replicas.setAside.map(NodeWarnings.setAside)
   }
 }

@@ -60,8 +60,10 @@ extension RaftGroup {
   private static let padMax: UInt64 = 4_096
 
   mutating func pad(through index: LogIndex, into effects: inout Effects) {
-    guard role == .leader, lead.transfer == nil, index > log.lastIndex, index - log.lastIndex <= Self.padMax else { return }
-    while log.lastIndex < index { appendOwn(.noop, payload: [], wallTime: .zero, into: &effects) }
+    guard role == .leader, lead.transfer == nil, index > log.lastIndex else { return }
+    // A long way is gone in steps, each when the one before is committed.
+    let end = index - log.lastIndex <= Self.padMax ? index : commit + Self.padMax
+    while log.lastIndex < end { appendOwn(.noop, payload: [], wallTime: .zero, into: &effects) }
   }
 
   @discardableResult

@@ -43,9 +43,12 @@ extension RaftGroup {
 
   /// When this replica takes part without those who are silent now; nil when it never does, or takes part already.
   public var awaitsUntil: Moment? {
-    guard rejoining.isWaiting, !hardState.suspended, let inquiry = rejoining.inquiry else { return nil }
-    return inquiry.began + timing.patience
+    guard rejoining.isWaiting, let patience, let inquiry = rejoining.inquiry else { return nil }
+    return inquiry.began + patience
   }
+
+  /// After how long it does without a silent voter; nil if it never does.
+  private var patience: Interval? { hardState.suspended || isRefused ? nil : timing.patience }
 
   /// Begins to ask, and takes no part before enough have answered.
   mutating func beginRejoining() {
@@ -110,7 +113,7 @@ extension RaftGroup {
   /// Ends the inquiry when enough voters have answered. A store that knows of its loss and has no peers cannot get it back.
   mutating func endInquiryWhenAnswered(into effects: inout Effects) {
     guard let inquiry = rejoining.inquiry, !hardState.suspended || !inquiry.answers.isEmpty else { return }
-    let reach = inquiry.reach(for: replica, patience: hardState.suspended ? nil : timing.patience, at: clock)
+    let reach = inquiry.reach(for: replica, patience: patience, at: clock)
     // Who asks again knows what some were told.
     guard reach >= (isRejoining ? .enough : .everybody) else { return }
     rejoining.inquiry = nil

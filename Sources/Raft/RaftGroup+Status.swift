@@ -30,6 +30,12 @@ extension RaftGroup {
   }
   /// The index of the newest configuration that is committed.
   public var committedConfigurationIndex: LogIndex { configurations.inForce(at: commit)?.index ?? .zero }
+  /// The committed configurations from the log's start on, ascending.
+  public var committedConfigurations: [Standing.Placed] {
+    configurations.items.filter { $0.index <= commit }.map {
+      Standing.Placed(index: $0.index, configuration: $0.configuration)
+    }
+  }
   /// The configuration in force at `index` and the index of its entry, for a snapshot there; nil below the log's start.
   public func configuration(at index: LogIndex) -> (index: LogIndex, configuration: Configuration)? {
     configurations.inForce(at: index).map { ($0.index, $0.configuration) }

@@ -68,6 +68,8 @@ public struct RaftGroup: Sendable {
   /// acknowledgements commit entries, and without its vote nobody who holds them might be elected.
   var votesThoughSuspended = false
   var rejoining = Rejoining()
+  /// A member refuses this node, so the cluster may have gone on without it. It then does not do without silent voters.
+  public var isRefused = false
   /// Whom a transfer ended leadership for, until the next leader is known.
   var handedTo: ReplicaID?
 
@@ -163,6 +165,7 @@ public struct RaftGroup: Sendable {
     case .restarted(let voter): forget(voter)
     case .lostEntries: learnLoss(into: &effects)
     case .startedAgain: beginAgain(into: &effects)
+    case .leaveTerm: enter(hardState.term.next, into: &effects)
     }
     settle(into: &effects)
     checkInvariants()

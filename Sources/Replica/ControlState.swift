@@ -15,6 +15,8 @@ struct ControlState: Sendable {
   private(set) var copy = ControlCopy()
   private(set) var rows = ControlRows()
   private(set) var adopted: Moment
+  /// The stores that any rows since the start have called removed or replaced.
+  private(set) var departed: Set<Identifier> = []
 
   /// The rows in this node's replica at the last read, and a moment at which no newer ones were committed.
   var own: ControlCopy?
@@ -49,6 +51,7 @@ struct ControlState: Sendable {
 
   mutating func adopt(_ new: ControlCopy, at now: Moment) throws(ControlRows.Unreadable) {
     rows = try ControlRows(new.rows)
+    departed.formUnion(rows.departed)
     copy = new
     adopted = now
     toldAt = nil

@@ -13,6 +13,7 @@ struct HostedGroup {
   /// Its ``RaftGroup/deadline`` as of the last step: the busiest question of a turn must not cost a copy of the group.
   var due = Moment.zero
   var addresses = AddressBook()
+  var lineage: Lineage
   /// As of the last batch applied.
   var header: StateHeader
   var stateFile: String
@@ -105,7 +106,9 @@ struct HostedGroup {
     bootCount: UInt64, seed: UInt64, timing: Timing, capacity: Capacity, at now: Moment
   ) {
     group = record.group
-    keyspace = genesis.groups.first { $0.group == record.group }?.keyspace ?? ""
+    let founded = genesis.groups.first { $0.group == record.group }
+    keyspace = founded?.keyspace ?? ""
+    lineage = Lineage(founders: founded?.configuration ?? record.snapshot.configuration)
     self.replica = replica
     self.header = header
     stateFile = record.stateFile

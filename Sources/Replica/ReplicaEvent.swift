@@ -28,6 +28,10 @@ public enum ReplicaEvent: Sendable {
   case welcomed(LinkID, PeerHello, PeerClock? = nil)
   /// A peer that this node dialled refused it.
   case refused(node: NodeID, PeerRefusal)
+  /// A peer that this node dialled proved who it is, and then called this node's certificate revoked.
+  case refusedAsRevoked(by: NodeID)
+  /// This node refused a peer that it dialled, because the peer's certificate is revoked.
+  case peerIsRevoked(NodeID)
   /// A peer sent ``QuartetWire/PeerFrame/admission(_:_:)``, perhaps before its hello.
   indirect case admitted(Genesis, ControlCopy)
   /// The link that was welcomed goes to this one of the peer's addresses.
@@ -192,4 +196,6 @@ public enum ReplicaNote: Hashable, Sendable {
   case readmitted(GroupID, ReplicaID)
   /// This process was put back to an earlier moment, with its memory: it does as if it had started.
   case putBack
+  /// The node leads a history of the group that lacks this replica's last change of voters.
+  case rivalHeard(GroupID, NodeID)
 }

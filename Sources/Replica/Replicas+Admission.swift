@@ -24,7 +24,7 @@ extension Replicas {
       return effects.append(.join(told, copy))
     }
     guard told == genesis, copy.revision > max(control.copy.revision, control.own?.revision ?? .zero),
-      copy.rows != control.copy.rows
+      copy.rows != control.copy.rows, (try? ControlRows(copy.rows))?.lacksChange(of: control.rows) == false
     else { return }
     try? adoptControl(copy, at: now, into: &effects)
   }

@@ -74,6 +74,7 @@ extension Replicas {
     }
     if isForsworn { return disownedText }
     if let absence = groups.first?.absence, groups.allSatisfy({ $0.absence == absence }) { return absence }
+    if case let rejection = rejectionText, !rejection.isEmpty { return rejection }
     let awaited = awaitedText(at: now)
     let reasons = groups.indices.compactMap { slot in
       whyNotServing(slot).map { "\(groups[slot].keyspace): \($0)\(cureText(slot))" }

@@ -100,6 +100,7 @@ extension Replicas {
       links.close(link.link)
       effects.append(.closeLink(link.link))
     }
+    followRejections()
     control.contradictions = []
     let level = control.rows.level ?? 1
     if level > configuration.featureLevel {

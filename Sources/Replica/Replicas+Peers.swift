@@ -48,6 +48,7 @@ extension Replicas {
     }
     if hello.logs.contains(where: isForgotten) { return putBack(at: now, into: &effects) }
     admit(link, hello, isOutbound: true, at: now, into: &effects)
+    noteRejection(nil, by: hello.node)
     takenBack(by: hello.node, at: now, into: &effects)
   }
 
@@ -63,6 +64,7 @@ extension Replicas {
     let why = FailedHandshake(refusedBy: node, refusal: refusal)
     links.refuse(node, why, at: now)
     effects.append(.note(.refusedBy(node, refusal)))
+    if confirmsRemoval(refusal) { noteRejection(.removed, by: node) }
     if isShutOut(refusal, by: node) { disown(node, why, at: now, into: &effects) }
     if isOutdated(refusal, of: node) { return }
     // Only leaders know what a store acknowledged, so one peer's word is enough: the others would count the votes of a
@@ -126,6 +128,7 @@ extension Replicas {
     outbox.removeAll()
     for slot in groups.indices {
       groups[slot].held.removeAll()
+      groups[slot].lineage.peers = []
       groups[slot].reads.forgetAges()
     }
     stepAll(event, at: now, into: &effects)
@@ -196,6 +199,8 @@ extension Replicas {
     }
     if ledger.accept(hello) { restarted(hello.store, at: now, into: &effects) }
     links.open(LinkTable.Link(link: link, node: hello.node, hello: hello, isOutbound: isOutbound))
+    // Its history may have changed while there was no link.
+    for slot in groups.indices { groups[slot].lineage.peers.removeAll { $0.store == hello.store } }
     // Before the first of its acknowledgements comes over this link.
     if let least = links.electionMin { for slot in groups.indices { groups[slot].raft.learnProtection(least) } }
     space.toldAt = nil
@@ -205,6 +210,7 @@ extension Replicas {
   /// A store's process has started again: what it promised before counts no more, nor does it wait for what was promised to it.
   private mutating func restarted(_ store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]) {
     for slot in groups.indices {
+      groups[slot].lineage.peers.removeAll { $0.store == store }
       guard let member = groups[slot].raft.configuration.members.first(where: { $0.store == store }) else { continue }
       groups[slot].held.removeAll { $0.message.to == member.replica }
       outbox.removeAll { $0.node == member.node }
@@ -257,25 +263,33 @@ extension Replicas {
     _ message: GroupMessage, from peer: NodeID, _ store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = slot(message.group) else { return }
-    if message.message.to != groups[slot].replica {
-      guard readmits(slot, message.message, from: peer) else { return }
-      groups[slot].replica = message.message.to
-      effects.append(.note(.readmitted(message.group, message.message.to)))
-      step(slot, .readmitted(as: message.message.to), at: now, into: &effects)
-    }
+    guard message.message.to == groups[slot].replica || readmits(slot, message.message, from: peer) else { return }
     // A replica may speak only from the store that it stands on; one that this node does not know yet (it was added, and
     // the configuration has not come here) is believed for its link's sake.
     if groups[slot].addresses.contradicts(message.message.from, on: store) { return }
     groups[slot].addresses.heard(message.message.from, from: peer, store)
-    if groups[slot].isInstalling || isDeaf(slot, to: message.message), case .append = message.message.body { return }
-    if case .standing(let standing) = message.message.body {
+    let message = asAnswer(slot, message.message, from: peer)
+    // The asker may judge this replica's configuration by control rows that are too old.
+    if case .question = message.body, let told = control.toldAt, now - told >= .seconds(1) { control.toldAt = nil }
+    if case .standing(let standing) = message.body {
       for placed in standing.configurations { groups[slot].addresses.learn(placed.configuration) }
+      weigh(slot, standing, in: message, from: store, at: now, into: &effects)
+    } else if screen(slot, message, from: store, at: now) {
+      take(slot, message, at: now, into: &effects)
     }
-    step(slot, .received(asAnswer(slot, message.message, from: peer)), at: now, into: &effects)
-    if case .heartbeatReply(let reply) = message.message.body, !reply.isSuspended,
-      message.message.term == groups[slot].raft.term
-    {
-      groups[slot].sick.mayLead(message.message.from, saidIn: reply.round)
+  }
+
+  /// Hands a message to the replica, once its sender has passed all checks.
+  mutating func take(_ slot: Int, _ message: Message, at now: Moment, into effects: inout [ReplicaEffect]) {
+    if message.to > groups[slot].replica {
+      groups[slot].replica = message.to
+      effects.append(.note(.readmitted(groups[slot].group, message.to)))
+      step(slot, .readmitted(as: message.to), at: now, into: &effects)
+    }
+    if groups[slot].isInstalling || isDeaf(slot, to: message), case .append = message.body { return }
+    step(slot, .received(message), at: now, into: &effects)
+    if case .heartbeatReply(let reply) = message.body, !reply.isSuspended, message.term == groups[slot].raft.term {
+      groups[slot].sick.mayLead(message.from, saidIn: reply.round)
     }
   }
 
@@ -327,7 +341,7 @@ extension Replicas {
     _ report: DigestReport, from peer: NodeID, _ store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = slot(report.group), let member = groups[slot].raft.configuration.member(on: peer),
-      member.store == store
+      member.store == store, groups[slot].lineage[member.replica]?.kinship != .parted
     else { return }
     if report == .request(report.group) { return startComparison(slot, at: now, into: &effects) }
     let isNews = groups[slot].digests.record(

@@ -149,7 +149,8 @@ extension Replicas {
     else { return }
     groups[slot].sick.refresh(frame.from, at: now)
     switch frame.body {
-    case .offer(let description): offered(slot, frame, description, at: now, into: &effects)
+    case .offer(let description):
+      if takesSnapshots(slot, from: frame.from) { offered(slot, frame, description, at: now, into: &effects) }
     case .chunk(let offset, let bytes): chunk(slot, frame.transfer, offset, bytes, at: now, into: &effects)
     case .received(let offset):
       guard let position = groups[slot].sending?.peer(frame.transfer) else {
@@ -421,6 +422,7 @@ extension Replicas {
     guard let slot = slot(group), let receiving = groups[slot].receiving, receiving.phase == .adopting else { return }
     groups[slot].receiving = nil
     groups[slot].contradiction = nil
+    groups[slot].lineage.peers = []
     groups[slot].firstJob = nextJob
     groups[slot].stateFile = receiving.name
     groups[slot].header = header

@@ -31,6 +31,8 @@ public struct Replicas: Sendable {
   /// Peers that know of this store what it has forgotten: it was wiped, restored from a copy, or runs twice. Until they
   /// take it back its promises are worth nothing, so it neither votes nor campaigns, with whomever it still talks.
   var disowning: [(node: NodeID, why: FailedHandshake)] = []
+  /// Members that refuse this node as revoked or removed, until they accept it.
+  var rejections: [NodeID: Rejection] = [:]
   /// From when to when peers have said that another process of this store is there.
   var doubled: (since: Moment, last: Moment)?
   /// A peer has told what cannot be mended while this process lives: the store is not what it was, or is not alone. It
@@ -145,6 +147,8 @@ public struct Replicas: Sendable {
     case .greeted(let link, let hello): greeted(link, hello, at: now, into: &effects)
     case .welcomed(let link, let hello, let clock): welcomed(link, hello, clock, at: now, into: &effects)
     case .refused(let node, let refusal): refused(by: node, refusal, at: now, into: &effects)
+    case .refusedAsRevoked(let node): noteRejection(.revoked, by: node)
+    case .peerIsRevoked(let node): noteRejection(nil, by: node)
     case .admitted(let genesis, let copy): admitted(genesis, copy, at: now, into: &effects)
     case .reached(let link, let address): if let node = links.node(of: link) { control.reached[node] = address }
     case .linkClosed(let link): links.close(link)
@@ -359,6 +363,7 @@ public struct Replicas: Sendable {
       askForRebuild(slot, at: now, into: &effects)
       scrub(slot, at: now, into: &effects)
       cutLog(slot, at: now, into: &effects)
+      tendLineage(slot, at: now, into: &effects)
       if isStopping { handOver(slot, at: now, into: &effects) }
     }
     tendControl(at: now, into: &effects)

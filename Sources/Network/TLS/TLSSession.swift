@@ -15,8 +15,9 @@ final class TLSSession {
   /// The other side, once its certificate was accepted. It has proved that it has the key only when ``handshake()``
   /// has returned true.
   private(set) var identity: TLSIdentity?
-  private var refusal: String?
+  private var refusal: TLSError?
   private var alert: Int32?
+  private var isComplete = false
   private var firstByte: UInt8?
   private var keyUpdates = 0
   private var plainBytes = 0
@@ -69,7 +70,8 @@ final class TLSSession {
     ERR_clear_error()
     let result = SSL_do_handshake(pointer)
     guard result == 1 || SSL_get_error(pointer, result) == SSL_ERROR_WANT_READ else { throw failure() }
-    return result == 1
+    isComplete = result == 1
+    return isComplete
   }
 
   /// Decrypts all that was received: epoll does not report bytes that OpenSSL holds.
@@ -114,8 +116,13 @@ final class TLSSession {
   private func failure() -> TLSError {
     let code = ERR_GET_REASON(ERR_peek_error())
     let words = OpenSSL.takeError()
-    if let refusal { return TLSError(refusal, isRefusal: true) }
-    if let alert { return TLSAlert.error(alert, own: context.chain) }
+    if let refusal { return refusal }
+    if let alert {
+      var error = TLSAlert.error(alert, own: context.chain)
+      // Anybody can send an alert before the handshake is complete.
+      if alert == SSL3_AD_CERTIFICATE_REVOKED, isComplete { error.revoked = .own }
+      return error
+    }
     switch code {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return TLSError("the other side shows no certificate", isRefusal: true)
@@ -169,7 +176,8 @@ final class TLSSession {
       identity = other
       return true
     } catch {
-      refusal = error.reason
+      refusal = TLSError(error.reason, isRefusal: true)
+      if error.code == X509_V_ERR_CERT_REVOKED { refusal?.revoked = .other }
       X509_STORE_CTX_set_error(chain, error.code)
       return false
     }

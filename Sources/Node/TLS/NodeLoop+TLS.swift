@@ -12,6 +12,7 @@ extension NodeLoop {
       context.log.failure("a \(listener == peers.listener ? "peer" : "client") connection from", peer, error)
     } else if let node = peers.failed(connection, error) {
       context.log.failure("the link to \(node) at", peer, error)
+      if let side = error.revoked { events.append(side == .own ? .refusedAsRevoked(by: node) : .peerIsRevoked(node)) }
     }
   }
 

@@ -1,0 +1,120 @@
+import QuartetBase
+import QuartetRaft
+
+/// The last change of voters that a replica knows to be committed, and which peers have it in their logs.
+///
+/// Restored copies from before that change may be a majority of the voters that they know. They then elect a leader
+/// and commit entries of their own, in terms and at indexes that say nothing about who is right.
+struct Lineage: Sendable {
+  /// How a peer's log relates to the change.
+  enum Kinship: Equatable {
+    /// The change is committed there, or one that may have followed it.
+    case shares
+    /// The change is in its log. A leader of a later term could still replace it there.
+    case holds(Term)
+    /// Its log is a beginning of this replica's, and ends before the change.
+    case lags
+    /// Its log lacks the change, and has entries that this replica's lacks.
+    case parted
+    /// It has committed voters that did not come from the change, as far as the control rows here can tell.
+    case strange
+
+    var hasChange: Bool { self != .lags && !isRival }
+    var isRival: Bool { self == .parted || self == .strange }
+  }
+
+  struct Peer: Sendable {
+    let replica: ReplicaID
+    let store: Identifier
+    /// It is nil until the peer has answered.
+    var kinship: Kinship?
+    /// When it was asked last, and whether it has answered since.
+    var asked: Moment?
+    var hasAnswered = false
+    /// These messages wait for the answer.
+    var held: [Message] = []
+    /// When it was heard first and last as the leader of another history.
+    var leads: (since: Moment, last: Moment)?
+    /// This replica has left a term once because the peer led it too.
+    var wasOutbid = false
+  }
+
+  /// The entry that made the present voters. It is nil until there was a change, and then no peer is asked.
+  private(set) var change: Standing.Placed?
+  private(set) var committed: Standing.Placed
+  /// The replicas that were members once and are none now. A group never uses their ids again.
+  private var removed: Set<ReplicaID> = []
+  private let founders: Configuration
+  var peers: [Peer] = []
+
+  init(founders: Configuration) {
+    self.founders = founders
+    committed = Standing.Placed(index: .genesis, configuration: founders)
+  }
+
+  /// - Parameter history: the committed configurations that the log still has, ascending.
+  mutating func follow(_ history: [Standing.Placed]) {
+    // What the log has given up may have been a change, also if the founders vote again.
+    var newest = history.first.flatMap { $0.index > .genesis ? $0 : nil }
+    var before = founders
+    removed = Set(founders.members.map(\.replica))
+    for placed in history {
+      if !placed.configuration.hasVoters(of: before) { newest = placed }
+      before = placed.configuration
+      removed.formUnion(before.members.map(\.replica))
+      committed = placed
+    }
+    removed.subtract(before.members.map(\.replica))
+    if newest != change { peers = [] }
+    change = newest
+  }
+
+  /// Judges a peer by its answer.
+  ///
+  /// - Parameters:
+  ///   - isBeginning: whether this replica's log has the last entry of the peer's.
+  ///   - stays: whether the control rows still want a voter.
+  func kinship(of standing: Standing, in term: Term, isBeginning: Bool, stays: (Member) -> Bool) -> Kinship {
+    guard let change else { return .shares }
+    if let theirs = standing.configurations.first {
+      if theirs == change { return .shares }
+      if theirs.index > change.index { return mayFollow(theirs.configuration, stays: stays) ? .shares : .strange }
+    }
+    if standing.configurations.contains(change) { return .holds(term) }
+    return isBeginning && standing.last.index < change.index ? .lags : .parted
+  }
+
+  /// A higher index proves nothing, so the members are compared.
+  private func mayFollow(_ later: Configuration, stays: (Member) -> Bool) -> Bool {
+    let own = committed.configuration
+    let keepsVoters = own.members.allSatisfy { member in
+      guard let theirs = later.member(member.replica) else { return !member.votes || !stays(member) }
+      return theirs.store == member.store && (theirs.votes || !member.votes || !stays(member))
+    }
+    return keepsVoters && !(later.incoming + later.outgoing).contains(where: removed.contains)
+  }
+
+  /// Whether the voters that are not known as rivals could elect a leader. If they cannot, this history is not in force.
+  func canLead(_ configuration: Configuration) -> Bool {
+    [configuration.incoming, configuration.outgoing].allSatisfy { half in
+      half.isEmpty || half.count { self[$0]?.kinship?.isRival != true } > half.count / 2
+    }
+  }
+
+  subscript(replica: ReplicaID) -> Peer? { peers.first { $0.replica == replica } }
+
+  /// Returns the peer's place in ``peers``, and makes one if it has none.
+  mutating func place(of replica: ReplicaID, on store: Identifier) -> Int {
+    if let place = peers.firstIndex(where: { $0.replica == replica && $0.store == store }) { return place }
+    // A store speaks as one replica at a time, so the list cannot grow beyond the stores that have links.
+    peers.removeAll { $0.replica == replica || $0.store == store }
+    peers.append(Peer(replica: replica, store: store))
+    return peers.count - 1
+  }
+}
+
+extension Configuration {
+  fileprivate func hasVoters(of other: Configuration) -> Bool {
+    incoming == other.incoming && outgoing == other.outgoing
+  }
+}

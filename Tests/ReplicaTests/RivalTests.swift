@@ -1,0 +1,244 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetTopology
+import QuartetWire
+import Testing
+
+@testable import QuartetReplica
+
+/// Replica 1 has committed a change from three voters to more, as entry 2. Replica 2 runs on a copy from before it.
+@Suite("Histories that lack a change of voters")
+struct RivalTests {
+  private let beat = Message.Body.heartbeat(Heartbeat(commit: .zero, round: Round(1), quorumAge: .zero))
+  private static let rivalEnd = EntryID(index: LogIndex(40), term: Term(9))
+  private let vote = Message.Body.vote(VoteRequest(last: Self.rivalEnd, isTransfer: true))
+
+  private func member(_ number: UInt64, role: MemberRole = .voter) throws -> Member {
+    Member(
+      replica: ReplicaID(number), node: try #require(NodeID("node-\(number)")), store: Bench.storeID(number),
+      role: role, nation: .wales, supplier: "S\(number)")
+  }
+
+  private func grown(to count: UInt64 = 5) throws -> Bench {
+    let bench = try Bench()
+    let members = founders(bench).members + (try (4...count).map { try member($0) })
+    bench.receive(from: 3, term: 2, bench.append([bench.change(to: Configuration(members: members))], commit: 2))
+    bench.forgetFrames()
+    return bench
+  }
+
+  private func founders(_ bench: Bench) -> Configuration { bench.genesis.groups[0].configuration }
+  private func raft(_ bench: Bench) -> RaftGroup { bench.replicas.groups[0].raft }
+
+  private func answer(
+    _ bench: Bench, from number: UInt64, term: UInt64, last: EntryID = Self.rivalEnd,
+    _ configurations: [(index: UInt64, configuration: Configuration)]
+  ) {
+    let placed = configurations.map { Standing.Placed(index: LogIndex($0.index), configuration: $0.configuration) }
+    bench.receive(
+      from: number, term: term, .standing(Standing(last: last, told: nil, isRejoining: false, configurations: placed)))
+  }
+
+  private func answerAsRival(_ bench: Bench, from number: UInt64 = 2, term: UInt64 = 9) {
+    answer(bench, from: number, term: term, [(1, founders(bench))])
+  }
+
+  /// Makes replica 1 the leader of term 3, by the votes of replicas 2 and 3.
+  private func elect(_ bench: Bench) throws {
+    bench.wait(.seconds(2))
+    let granted = VoteReply(granted: true, requestTerm: Term(3))
+    for number in UInt64(2)...3 { bench.receive(from: number, term: 2, .preVoteReply(granted)) }
+    for number in UInt64(2)...3 { bench.receive(from: number, term: 3, .voteReply(granted)) }
+    try #require(raft(bench).role == .leader)
+  }
+
+  /// Gives the node control rows with these members, and with the other founders removed.
+  private func tellRows(_ bench: Bench, _ members: [Member], revision: UInt64) throws {
+    let all = members + founders(bench).members.filter { !members.contains($0) }
+    var roster = try Roster(ControlRows(), founded: ["england": Configuration(members: all)]) { _ in
+      ("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3")
+    }
+    for gone in all.dropFirst(members.count) { try roster.remove(gone.node) }
+    let rows = ControlRows().transaction(try roster.changes()).success.compactMap { operation -> ControlCopy.Row? in
+      if case .put(let key, let value, _) = operation { ControlCopy.Row(key: key, value: value.bytes) } else { nil }
+    }
+    bench.feed(.admitted(bench.genesis, ControlCopy(revision: Revision(revision), rows: rows)))
+  }
+
+  @Test("A rival gets no vote and is not followed, whatever its term and log, and status names it")
+  func ignored() throws {
+    let bench = try grown()
+    bench.wait(.seconds(2))
+    for body in [vote, beat] {
+      bench.forgetFrames()
+      bench.receive(from: 2, term: 9, body)
+      answerAsRival(bench)
+      #expect(bench.messages.map(\.body) == [.question])
+    }
+    #expect(raft(bench).term == Term(2) && raft(bench).leader == nil)
+    #expect(bench.replicas.rivals(at: bench.now).map(\.node) == [Bench.nodes[1]])
+    #expect(bench.replicas.rivals(at: bench.now + .seconds(11)).isEmpty)
+  }
+
+  @Test("A peer that has the change gets its vote after one question, and is asked no more")
+  func kin() throws {
+    let bench = try grown()
+    bench.receive(from: 2, term: 9, vote)
+    answer(bench, from: 2, term: 9, [(2, raft(bench).configuration)])
+    #expect(raft(bench).hardState.votedFor == ReplicaID(2))
+    bench.forgetFrames()
+    bench.receive(from: 2, term: 10, beat)
+    #expect(raft(bench).leader == ReplicaID(2) && !bench.messages.contains { $0.body == .question })
+  }
+
+  @Test("A rival's snapshot is not taken")
+  func snapshot() throws {
+    let bench = try grown()
+    let snapshot = try bench.snapshot(of: bench.entries(through: 40))
+    bench.receive(from: 2, transfer: 7, .offer(snapshot.description))
+    bench.receive(from: 2, transfer: 7, .chunk(offset: 0, bytes: snapshot.bytes))
+    bench.wait(.milliseconds(150))
+    #expect(bench.replicas.groups[0].applied == LogIndex(2) && bench.snapshotFrames.isEmpty)
+  }
+
+  @Test("After a loss of power the change is still known, and the replica does not wait for a rival's log end")
+  func afterStart() throws {
+    let bench = try grown(to: 4)
+    bench.wait(.milliseconds(150))
+    try bench.restart(isAnswered: false)
+    answerAsRival(bench)
+    for _ in 0..<110 where raft(bench).isRejoining {
+      bench.wait(.milliseconds(100))
+      answerAsRival(bench)
+      answer(
+        bench, from: 3, term: 2, last: EntryID(index: LogIndex(2), term: Term(2)), [(2, raft(bench).configuration)])
+    }
+    #expect(!raft(bench).isCatchingUp)
+  }
+
+  @Test("A leader does not count what a rival acknowledges, and takes its log beyond the rival's")
+  func acknowledgement() throws {
+    let bench = try grown()
+    try elect(bench)
+    let matched = Message.Body.appendReply(AppendReply(round: Round(1), result: .matched(LogIndex(3)), fsyncAge: .zero))
+    for number in UInt64(2)...3 { bench.receive(from: number, term: 3, matched) }
+    answer(bench, from: 3, term: 3, [(2, raft(bench).configuration)])
+    answerAsRival(bench, term: 3)
+    #expect(raft(bench).commit == LogIndex(2))
+    #expect(raft(bench).progress(of: ReplicaID(3))?.match == LogIndex(3))
+    // Replica 2 turns out to have caught up.
+    bench.receive(from: 2, term: 3, matched)
+    answer(bench, from: 2, term: 3, [(2, raft(bench).configuration)])
+    #expect(raft(bench).commit == LogIndex(3))
+    bench.receive(from: 2, transfer: 0, .wanted(atLeast: LogIndex(100_000)))
+    #expect(raft(bench).lastIndex == LogIndex(4_099), "a long way is gone in steps")
+  }
+
+  @Test("A leader leaves a term that a rival leads too")
+  func sameTerm() throws {
+    let bench = try grown()
+    try elect(bench)
+    bench.receive(from: 2, term: 3, beat)
+    answerAsRival(bench, term: 3)
+    #expect(raft(bench).term == Term(4) && raft(bench).leader == nil)
+  }
+
+  @Test("A history that can have no leader without its rivals is not in force")
+  func outnumbered() throws {
+    let bench = try grown(to: 4)
+    bench.receive(from: 2, term: 9, beat)
+    answerAsRival(bench)
+    #expect(raft(bench).leader == ReplicaID(3))
+    bench.forgetFrames()
+    bench.wait(.milliseconds(150))
+    #expect(bench.messages.contains { $0.to == ReplicaID(3) && $0.body == .question })
+    answerAsRival(bench, from: 3)
+    bench.receive(from: 2, term: 9, beat)
+    answerAsRival(bench)
+    #expect(raft(bench).leader == ReplicaID(2))
+  }
+
+  @Test("A configuration at a higher index counts only if it can have followed the change")
+  func laterIndex() throws {
+    let bench = try grown()
+    let present = raft(bench).configuration
+    try tellRows(bench, present.members, revision: 5)
+    let withLearner = Configuration(members: founders(bench).members + [try member(6, role: .learner)])
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, [(30, withLearner)])
+    #expect(raft(bench).term == Term(2))
+    let remaining = present.members.filter { $0.replica != ReplicaID(3) }
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, [(30, Configuration(members: remaining))])
+    #expect(raft(bench).term == Term(2), "the rows still want replica 3")
+    try tellRows(bench, remaining, revision: 6)
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, [(30, Configuration(members: remaining))])
+    #expect(raft(bench).leader == ReplicaID(2))
+  }
+
+  @Test("Control rows that lack a change of members are not taken, whatever their revision")
+  func olderRows() throws {
+    let bench = try grown()
+    try tellRows(bench, raft(bench).configuration.members, revision: 5)
+    try tellRows(bench, founders(bench).members, revision: 50)
+    #expect(bench.replicas.controlRevision == Revision(5))
+  }
+
+  // MARK: Refusals
+
+  /// Lets half a minute pass, in which only replica 2 answers.
+  private func waitBesideOnePeer(_ bench: Bench) {
+    for _ in 0..<30 {
+      bench.wait(.seconds(1))
+      answer(bench, from: 2, term: 1, last: EntryID(index: .genesis, term: .zero), [(1, founders(bench))])
+    }
+  }
+
+  @Test("After a start a member that calls the node revoked is not done without, until it accepts the node")
+  func revoked() throws {
+    let bench = try Bench()
+    try bench.restart(isAnswered: false)
+    bench.feed(.refusedAsRevoked(by: Bench.nodes[2]))
+    waitBesideOnePeer(bench)
+    #expect(raft(bench).isRejoining && !bench.hasCampaigned)
+    #expect(bench.replicas.notServing(at: bench.now).contains("refused by wales-1: its certificate is revoked"))
+    bench.feed(.welcomed(LinkID(9), try #require(bench.replicas.links.hello(of: Bench.nodes[2]))))
+    waitBesideOnePeer(bench)
+    #expect(!raft(bench).isRejoining)
+  }
+
+  @Test("The same holds for a member that refuses it as removed, if newer rows say so", arguments: [true, false])
+  func removed(byRows: Bool) throws {
+    let bench = try Bench()
+    try bench.restart(isAnswered: false)
+    if byRows { try tellRows(bench, Array(founders(bench).members.dropFirst()), revision: 5) }
+    bench.feed(.refused(node: Bench.nodes[2], .notAMember))
+    waitBesideOnePeer(bench)
+    #expect(raft(bench).isRejoining == byRows)
+  }
+
+  @Test("A refusal does not count from a node that is revoked or removed itself", arguments: [true, false])
+  func notAccepted(isRevoked: Bool) throws {
+    let bench = try Bench()
+    try bench.restart(isAnswered: false)
+    bench.feed(.refusedAsRevoked(by: Bench.nodes[2]))
+    if isRevoked {
+      bench.feed(.peerIsRevoked(Bench.nodes[2]))
+    } else {
+      try tellRows(bench, Array(founders(bench).members.dropLast()), revision: 5)
+    }
+    waitBesideOnePeer(bench)
+    #expect(!raft(bench).isRejoining)
+  }
+
+  @Test("A refusal does not stop a replica that takes part")
+  func running() throws {
+    let bench = try Bench()
+    bench.feed(.refusedAsRevoked(by: Bench.nodes[2]))
+    bench.elect()
+    #expect(raft(bench).role == .leader && bench.replicas.notServing(at: bench.now) == "")
+  }
+}
