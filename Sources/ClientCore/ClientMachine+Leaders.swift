@@ -15,12 +15,21 @@ extension ClientMachine {
   mutating func believe(
     _ slot: Int, _ leader: String, _ term: UInt64, isMap: Bool, at now: Moment, into effects: inout [ClientEffect]
   ) {
-    guard !leader.isEmpty, term >= routes[slot].term else { return }
+    guard !leader.isEmpty, term >= routes[slot].term || outlivesBelief(slot, at: now) else { return }
+    routes[slot].lowerTermSince = nil
     if let present = routes[slot].leader, term == routes[slot].term {
       guard isMap, present != leader else { return }
     }
     if routes[slot].isRefuted(leader, term, at: now) { return }
     adopt(slot, leader, term, at: now, into: &effects)
+  }
+
+  /// Whether nodes have named leaders of lower terms for longer than a deposed leader lasts, while the believed one is
+  /// gone. The higher term was then that of restored copies, which the cluster may never reach.
+  private mutating func outlivesBelief(_ slot: Int, at now: Moment) -> Bool {
+    let since = writableLeader(slot) == nil ? routes[slot].lowerTermSince ?? now : nil
+    routes[slot].lowerTermSince = since
+    return since.map { now - $0 >= .seconds(3) } ?? false
   }
 
   private mutating func adopt(

@@ -8,6 +8,8 @@ struct Route: Sendable {
   var term: UInt64 = 0
   /// The node whose map, the last that came, names no leader; nil when that map names one.
   var leaderlessAt: String?
+  /// Since when the only leaders that nodes name are of lower terms.
+  var lowerTermSince: Moment?
   /// When it was first believed.
   private(set) var believedSince = Moment.zero
   /// Who said that they do not lead (at that term or before): maps of nodes that lag still name them for a while. While

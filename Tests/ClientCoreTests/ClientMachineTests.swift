@@ -274,6 +274,19 @@ struct ClientMachineTests {
     #expect(cluster.executions(1) == 1)
   }
 
+  @Test("When a rival of a higher term is stopped, the client goes back to the cluster's leader")
+  func rivalStopped() {
+    let cluster = FakeCluster(seed: 1)
+    for server in cluster.servers.indices { cluster.servers[server].term = 50 }
+    cluster.put(1)
+    cluster.run(for: .seconds(1))
+    cluster.hang(0)
+    cluster.elect(1)
+    cluster.put(2, timeout: .seconds(8))
+    cluster.run(for: .seconds(9))
+    #expect(cluster.servers[1].term < 50 && cluster.reply(2)?.header.node == "node-1")
+  }
+
   @Test("Nothing is sent to a silent leader that the other nodes have lost too, and the error says why")
   func cutOffFromLeader() {
     let cluster = warm()

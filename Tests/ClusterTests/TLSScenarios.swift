@@ -215,6 +215,12 @@ extension ClusterScenarios {
           try await lab.logs(name, "the authority of node wales-1", "is revoked")
         }
         try await lab.logs("wales-1", "the other side refuses", "revoked")
+        try await lab.kill("wales-1")
+        try lab.start("wales-1")
+        _ = try await eventually("wales-1 does not take the refusals for silence") {
+          await lab.status("wales-1")?.notServing.contains("takes no part while it is refused by england-1") == true
+            ? true : nil
+        }
         #expect(try await lab.refusal(of: pki.issue("b", "person/new"), at: "england-1").contains("revoked"))
       }
       for (name, code) in [("operator", "ownCertificate"), ("health", "ownCertificate"), ("c", "noMajority")] {

@@ -1,0 +1,70 @@
+import QuartetBase
+import QuartetClient
+import QuartetWire
+import Testing
+
+extension ClusterScenarios {
+  // The copies must wait ten seconds before they elect each other.
+  @Suite("Rival histories", .serialized, .enabled(if: Lab.isLong))
+  struct Rivals {
+    private let restored = ["england-1", "england-2"]
+    private let joined = ["wales-1", "northern-ireland-1"]
+
+    @Test("Two copies from before the cluster grew set their writes aside for those of the other three")
+    func copiesYield() async throws {
+      try await LabCluster.with { lab in
+        try await backUpAndGrow(lab)
+        try await lab.kill(restored)
+        for keyspace in LabCluster.keyspaces { try await put("healthy", in: keyspace, lab) }
+
+        try await lab.kill(joined + ["scotland-1"])
+        for name in restored {
+          try LabFiles.remove(lab.data(name))
+          try LabFiles.copy(lab.data(name) + ".copy", to: lab.data(name))
+          try lab.start(name)
+        }
+        try await put("rival", in: "england", lab)
+        for name in restored + restored { _ = try await lab.quartet("cluster", "transfer", "england", name) }
+
+        try lab.startAll()
+        for name in restored {
+          _ = try await eventually("\(name) has the voters of the others", within: .seconds(90)) {
+            await lab.status(name)?.groups.allSatisfy { $0.voters.count == 5 } == true ? true : nil
+          }
+        }
+        try await lab.untilCaughtUp()
+        for keyspace in LabCluster.keyspaces {
+          #expect(try await lab.client.keyspace(keyspace).get(Key("healthy")).value != nil)
+        }
+        #expect(try await lab.client.keyspace("england").get(Key("rival")).value == nil)
+        #expect(try await lab.does("aside", "list", "--data", lab.data("england-1")).contains("england-"))
+        try await lab.does("cluster", "verify")
+      }
+    }
+
+    private func put(_ key: String, in keyspace: String, _ lab: LabCluster) async throws {
+      _ = try await eventually("'\(key)' is written to \(keyspace)", within: .seconds(60)) {
+        try await lab.quartet("kv", "put", key, "x", "--keyspace", keyspace).code == 0 ? true : nil
+      }
+    }
+
+    private func backUpAndGrow(_ lab: LabCluster) async throws {
+      let losses = "supplier A, supplier B, nation england"
+      try await lab.untilWriting()
+      for name in joined { try await lab.does("cluster", "remove", name, "--accept-loss-of", losses) }
+      try await lab.kill(joined)
+      // If one copy knew of a later start of the other, that one would know that it is a copy.
+      try await lab.kill(restored)
+      for name in restored { try LabFiles.copy(lab.data(name), to: lab.data(name) + ".copy") }
+      for name in restored { try lab.start(name) }
+      try await lab.untilCaughtUp()
+      for name in joined {
+        try LabFiles.remove(lab.data(name))
+        try lab.start(name)
+        _ = try await eventually("the blank node answers") { await lab.status(name) }
+        try await lab.does("cluster", "add", lab.node(name).client, "--accept-loss-of", losses)
+      }
+      try await lab.untilCaughtUp()
+    }
+  }
+}
