@@ -31,7 +31,7 @@ extension NodeLog {
       info("\(group) changes its members to \(members.joined(separator: ", "))")
     case .readmitted(let group, let replica): info("\(group) is a member again, as replica \(replica)")
     case .rivalHeard(let group, let node):
-      error("\(group): \(node) leads another history, which lacks the last change of voters; this node does not follow it")
+      error("\(group): \(node) has a rival history, which lacks the last change of voters; this node does not follow it")
     case .putBack:
       warning(
         "less time has passed here than at other nodes: this machine stood still, or was put back to a snapshot with its memory; "

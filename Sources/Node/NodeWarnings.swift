@@ -23,10 +23,10 @@ enum NodeWarnings {
       + "and hands leadership over; set the clock, and see that it is kept right (NTP)"
   }
 
-  /// Returns one warning for each node that leads another history.
+  /// Returns one warning for each node that has another history.
   static func rivals(_ rivals: [(node: NodeID, keyspace: String)]) -> [String] {
     Dictionary(grouping: rivals, by: \.node).sorted { $0.key < $1.key }.map { node, led in
-      "\(node) leads a rival history of \(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")), without the last "
+      "\(node) has a rival history of \(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")), without the last "
         + "change of voters; this node does not follow it. If that lasts, stop the nodes of the wrong history, keep their "
         + "data directories and replace them: see 'Rival histories' in RECOVERY.md"
     }

@@ -30,9 +30,9 @@ extension RaftGroup {
   }
   /// The index of the newest configuration that is committed.
   public var committedConfigurationIndex: LogIndex { configurations.inForce(at: commit)?.index ?? .zero }
-  /// The committed configurations from the log's start on, ascending.
-  public var committedConfigurations: [Standing.Placed] {
-    configurations.items.filter { $0.index <= commit }.map {
+  /// The configurations from the log's start through `index`, ascending.
+  public func configurations(through index: LogIndex) -> [Standing.Placed] {
+    configurations.items.filter { $0.index <= index }.map {
       Standing.Placed(index: $0.index, configuration: $0.configuration)
     }
   }

@@ -57,6 +57,25 @@ struct ControlState: Sendable {
     toldAt = nil
   }
 
+  /// Whether a peer's rows are to replace those in force. Rival histories count revisions on their own, so changes of
+  /// members decide before revisions do.
+  func isOutdated(by other: ControlCopy) -> Bool {
+    guard other.rows != copy.rows, let theirs = try? ControlRows(other.rows),
+      !theirs.lacksChange(of: own.flatMap { try? ControlRows($0.rows) } ?? rows)
+    else { return false }
+    return other.revision > max(copy.revision, own?.revision ?? .zero)
+      || (rows.lacksChange(of: theirs) && !theirs.lacksChange(of: rows))
+  }
+
+  /// Whether the rows in this node's replica are to replace a peer's.
+  var isOutdatedByOwn: Bool {
+    guard let own, problem.isEmpty, own.rows != copy.rows else { return false }
+    // If this node is a rival, it needs the peer's rows until the leader of the other history has dialled it.
+    let isBehind = (try? ControlRows(own.rows))?.lacksChange(of: rows) ?? false
+    if !isBehind, own.revision > copy.revision { return true }
+    return ownAsOf.map { $0 > adopted + .seconds(isBehind ? 3 : 0) } ?? false
+  }
+
   /// The id that the rows give a store; 0, which neither votes nor campaigns, if they give it none.
   func replica(of store: Identifier) -> ReplicaID {
     rows.groups.values.flatMap(\.members).filter { $0.store == store }.map(\.replica).max() ?? ReplicaID(0)

@@ -14,6 +14,8 @@ struct HostedGroup {
   var due = Moment.zero
   var addresses = AddressBook()
   var lineage: Lineage
+  /// When removed nodes last greeted with a log that parts from this one.
+  var refusedRivals: [NodeID: Moment] = [:]
   /// As of the last batch applied.
   var header: StateHeader
   var stateFile: String

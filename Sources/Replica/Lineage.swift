@@ -8,9 +8,7 @@ import QuartetRaft
 struct Lineage: Sendable {
   /// How a peer's log relates to the change.
   enum Kinship: Equatable {
-    /// The change is committed there, or one that may have followed it.
-    case shares
-    /// The change is in its log. A leader of a later term could still replace it there.
+    /// In this term its log has the change, or one that may have followed it.
     case holds(Term)
     /// Its log is a beginning of this replica's, and ends before the change.
     case lags
@@ -21,6 +19,11 @@ struct Lineage: Sendable {
 
     var hasChange: Bool { self != .lags && !isRival }
     var isRival: Bool { self == .parted || self == .strange }
+
+    /// To lose the change and speak again, the peer must first follow a rival in a term of its own.
+    func vouches(for term: Term) -> Bool {
+      if case .holds(let known) = self { term <= known.next } else { false }
+    }
   }
 
   struct Peer: Sendable {
@@ -33,8 +36,8 @@ struct Lineage: Sendable {
     var hasAnswered = false
     /// These messages wait for the answer.
     var held: [Message] = []
-    /// When it was heard first and last as the leader of another history.
-    var leads: (since: Moment, last: Moment)?
+    /// When it showed first and last that another history is being written.
+    var activity: (since: Moment, last: Moment)?
     /// This replica has left a term once because the peer led it too.
     var wasOutbid = false
   }
@@ -45,6 +48,8 @@ struct Lineage: Sendable {
   /// The replicas that were members once and are none now. A group never uses their ids again.
   private var removed: Set<ReplicaID> = []
   private let founders: Configuration
+  /// A peer calls the configuration here committed. A replica whose state file was lost knows it in no other way.
+  var vouched = LogIndex.zero
   var peers: [Peer] = []
 
   init(founders: Configuration) {
@@ -57,7 +62,7 @@ struct Lineage: Sendable {
     // What the log has given up may have been a change, also if the founders vote again.
     var newest = history.first.flatMap { $0.index > .genesis ? $0 : nil }
     var before = founders
-    removed = Set(founders.members.map(\.replica))
+    removed.formUnion(founders.members.map(\.replica))
     for placed in history {
       if !placed.configuration.hasVoters(of: before) { newest = placed }
       before = placed.configuration
@@ -75,12 +80,10 @@ struct Lineage: Sendable {
   ///   - isBeginning: whether this replica's log has the last entry of the peer's.
   ///   - stays: whether the control rows still want a voter.
   func kinship(of standing: Standing, in term: Term, isBeginning: Bool, stays: (Member) -> Bool) -> Kinship {
-    guard let change else { return .shares }
-    if let theirs = standing.configurations.first {
-      if theirs == change { return .shares }
-      if theirs.index > change.index { return mayFollow(theirs.configuration, stays: stays) ? .shares : .strange }
+    guard let change, !standing.configurations.contains(change) else { return .holds(term) }
+    if let theirs = standing.configurations.first, theirs.index > change.index {
+      return mayFollow(theirs.configuration, stays: stays) ? .holds(term) : .strange
     }
-    if standing.configurations.contains(change) { return .holds(term) }
     return isBeginning && standing.last.index < change.index ? .lags : .parted
   }
 

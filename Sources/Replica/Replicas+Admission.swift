@@ -23,9 +23,7 @@ extension Replicas {
       else { return }
       return effects.append(.join(told, copy))
     }
-    guard told == genesis, copy.revision > max(control.copy.revision, control.own?.revision ?? .zero),
-      copy.rows != control.copy.rows, (try? ControlRows(copy.rows))?.lacksChange(of: control.rows) == false
-    else { return }
+    guard told == genesis, control.isOutdated(by: copy) else { return }
     try? adoptControl(copy, at: now, into: &effects)
   }
 

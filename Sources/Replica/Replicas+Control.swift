@@ -80,9 +80,7 @@ extension Replicas {
 
   /// The replica's rows count if they are newer, or if the leader has vouched for them since a peer's copy came.
   private mutating func weighOwnRows(at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard let own = control.own, control.problem.isEmpty, own.rows != control.copy.rows,
-      own.revision > control.copy.revision || control.ownAsOf.map({ $0 > control.adopted }) ?? false
-    else { return }
+    guard control.isOutdatedByOwn, let own = control.own else { return }
     do { try adoptControl(own, at: now, into: &effects) } catch { control.problem = "\(error)" }
   }
 

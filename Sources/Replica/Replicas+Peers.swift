@@ -16,7 +16,10 @@ extension Replicas {
     if let refusal = judge(hello, at: now) {
       links.refuse(hello.node, FailedHandshake(refusal: refusal), at: now)
       effects.append(.note(.peerRefused(hello.node, refusal)))
-      if let rows = farewell(to: hello) { effects.append(.answer(link, rows)) }
+      if let rows = farewell(to: hello) {
+        noteRemovedRival(hello, at: now)
+        effects.append(.answer(link, rows))
+      }
       effects.append(.answer(link, .refused(refusal)))
       effects.append(.closeLink(link))
       return
@@ -126,6 +129,9 @@ extension Replicas {
     // Greetings under way name the earlier start.
     closeAllLinks(into: &effects)
     outbox.removeAll()
+    // A member that still refuses this node says so at the next greeting.
+    rejections = [:]
+    followRejections()
     for slot in groups.indices {
       groups[slot].held.removeAll()
       groups[slot].lineage.peers = []

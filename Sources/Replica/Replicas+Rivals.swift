@@ -14,19 +14,38 @@ extension Replicas {
   /// A rival is reported for so long after it was last heard.
   private static let rivalMemory = Interval.seconds(10)
 
-  /// The peers that lead another history of a keyspace, ascending by group.
+  /// The nodes that have another history of a keyspace, as far as they were heard lately.
   public func rivals(at now: Moment) -> [(node: NodeID, keyspace: String)] {
     groups.indices.flatMap { slot in
-      groups[slot].lineage.peers.filter { isLeadingRival($0, at: now) }.compactMap { peer in
-        node(slot, peer.replica).map { ($0, groups[slot].keyspace) }
+      let linked = groups[slot].lineage.peers.filter { isActiveRival($0, at: now) }.compactMap {
+        node(slot, $0.replica)
       }
+      let refused = groups[slot].refusedRivals.filter { now - $0.value < Self.rivalMemory }.keys
+      return Set(linked + refused).sorted().map { ($0, groups[slot].keyspace) }
     }
   }
 
-  private func isLeadingRival(_ peer: Lineage.Peer, at now: Moment) -> Bool {
-    guard let leads = peer.leads, now - leads.last < Self.rivalMemory else { return false }
+  private func isActiveRival(_ peer: Lineage.Peer, at now: Moment) -> Bool {
+    guard let activity = peer.activity, now - activity.last < Self.rivalMemory else { return false }
     // The control rows that explain a strange configuration may be on their way.
-    return peer.kinship == .parted || leads.last - leads.since > configuration.timing.electionMax * 2
+    return peer.kinship == .parted || activity.last - activity.since > configuration.timing.electionMax * 2
+  }
+
+  /// A removed node is refused at its greeting, so only the ends of its logs show what it has.
+  mutating func noteRemovedRival(_ hello: PeerHello, at now: Moment) {
+    for end in hello.logs {
+      guard let slot = slot(end.group), groups[slot].raft.leader != nil, !groups[slot].raft.isCatchingUp,
+        !isBeginning(slot, end.last)
+      else { continue }
+      groups[slot].refusedRivals[hello.node] = now
+    }
+  }
+
+  /// Whether a log that ends there can be a beginning of this replica's.
+  private func isBeginning(_ slot: Int, _ last: EntryID) -> Bool {
+    let raft = groups[slot].raft
+    let start = raft.firstIndex - 1
+    return last.index < start ? last.term <= raft.term(at: start) ?? .zero : raft.term(at: last.index) == last.term
   }
 
   /// Returns whether the replica may take a message now. If it may not, the message waits until its sender has answered.
@@ -47,15 +66,16 @@ extension Replicas {
       return true
     }
     let place = groups[slot].lineage.place(of: message.from, on: store)
-    let kinship = groups[slot].lineage.peers[place].kinship
-    if kinship == .shares || kinship == .holds(message.term) { return true }
+    if groups[slot].lineage.peers[place].kinship?.vouches(for: message.term) == true { return true }
+    // A peer of protocol 1 cannot be asked.
+    if let node = node(slot, message.from), links.hello(of: node) != nil, links.version(of: node) < 2 { return true }
     groups[slot].lineage.peers[place].held = groups[slot].lineage.peers[place].held.suffix(Self.heldMax - 1) + [message]
     ask(slot, place, after: groups[slot].lineage.peers[place].hasAnswered ? .zero : questionPatience, at: now)
     return false
   }
 
   private mutating func askAgain(_ slot: Int, _ place: Int, at now: Moment) {
-    if groups[slot].lineage.peers[place].kinship != .shares { ask(slot, place, after: .seconds(1), at: now) }
+    if groups[slot].lineage.peers[place].kinship?.hasChange != true { ask(slot, place, after: .seconds(1), at: now) }
   }
 
   private mutating func ask(_ slot: Int, _ place: Int, after pause: Interval, at now: Moment) {
@@ -71,14 +91,25 @@ extension Replicas {
     _ slot: Int, _ standing: Standing, in answer: Message, from store: Identifier, at now: Moment,
     into effects: inout [ReplicaEffect]
   ) {
-    guard groups[slot].voterChange() != nil else { return take(slot, answer, at: now, into: &effects) }
+    if let theirs = standing.configurations.first,
+      groups[slot].raft.configurations(through: theirs.index).last == theirs
+    {
+      groups[slot].lineage.vouched = max(groups[slot].lineage.vouched, theirs.index)
+    }
+    guard groups[slot].voterChange() != nil, !standing.configurations.isEmpty else {
+      return take(slot, answer, at: now, into: &effects)
+    }
     let kinship = kinship(slot, standing, answer.term)
     let place = groups[slot].lineage.place(of: answer.from, on: store)
     let held = groups[slot].lineage.peers[place].held
     groups[slot].lineage.peers[place].held = []
     groups[slot].lineage.peers[place].hasAnswered = true
     groups[slot].lineage.peers[place].kinship = kinship
-    if !kinship.isRival { groups[slot].lineage.peers[place].leads = nil }
+    if kinship.isRival {
+      noteActivity(slot, place, standing, held, at: now, into: &effects)
+    } else {
+      groups[slot].lineage.peers[place].activity = nil
+    }
     let yields = !groups[slot].lineage.canLead(groups[slot].raft.configuration)
     if !kinship.isRival || yields {
       take(slot, answer, at: now, into: &effects)
@@ -101,40 +132,37 @@ extension Replicas {
         wanted(slot, by: message.from, atLeast: index + 1, at: now, into: &effects)
       } else if yields {
         take(slot, message, at: now, into: &effects)
-      } else if kinship.isRival, case .heartbeat(let beat) = message.body,
-        beat.quorumAge < configuration.timing.electionMax
-      {
-        rivalLeads(slot, message, on: store, at: now, into: &effects)
       }
     }
   }
 
   private func kinship(_ slot: Int, _ standing: Standing, _ term: Term) -> Lineage.Kinship {
-    let raft = groups[slot].raft
-    let start = raft.firstIndex - 1
-    let isBeginning =
-      standing.last.index < start
-      ? standing.last.term <= raft.term(at: start) ?? .zero : raft.term(at: standing.last.index) == standing.last.term
     let wanted = groups[slot].goal?.members ?? []
-    return groups[slot].lineage.kinship(of: standing, in: term, isBeginning: isBeginning) { voter in
+    return groups[slot].lineage.kinship(of: standing, in: term, isBeginning: isBeginning(slot, standing.last)) {
+      voter in
       wanted.contains { $0.replica == voter.replica && $0.votes } && !control.departed.contains(voter.store)
     }
   }
 
-  private mutating func rivalLeads(
-    _ slot: Int, _ heartbeat: Message, on store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]
+  /// A deposed leader's log also parts from this one. But it has no newer entries, and no majority confirms it.
+  private mutating func noteActivity(
+    _ slot: Int, _ place: Int, _ standing: Standing, _ held: [Message], at now: Moment,
+    into effects: inout [ReplicaEffect]
   ) {
-    let place = groups[slot].lineage.place(of: heartbeat.from, on: store)
-    let before = groups[slot].lineage.peers[place]
-    groups[slot].lineage.peers[place].leads = (before.leads?.since ?? now, now)
-    guard isLeadingRival(groups[slot].lineage.peers[place], at: now), let rival = destination(slot, heartbeat.from)
-    else { return }
-    if !isLeadingRival(before, at: now) { effects.append(.note(.rivalHeard(groups[slot].group, rival))) }
-    if groups[slot].raft.role == .leader, heartbeat.term == groups[slot].raft.term, !before.wasOutbid {
-      // A leader yields only to a higher term. If both sides changed their voters, trying again would not help.
-      groups[slot].lineage.peers[place].wasOutbid = true
-      step(slot, .leaveTerm, at: now, into: &effects)
+    let (before, raft) = (groups[slot].lineage.peers[place], groups[slot].raft)
+    let leadsIn = held.last { message in
+      if case .heartbeat(let beat) = message.body { beat.quorumAge < configuration.timing.electionMax } else { false }
+    }?.term
+    guard leadsIn != nil || standing.last.term > raft.term(at: raft.lastIndex) ?? .zero else { return }
+    groups[slot].lineage.peers[place].activity = (before.activity?.since ?? now, now)
+    guard isActiveRival(groups[slot].lineage.peers[place], at: now) else { return }
+    if !isActiveRival(before, at: now), let rival = node(slot, before.replica) {
+      effects.append(.note(.rivalHeard(groups[slot].group, rival)))
     }
+    // A leader yields only to a higher term. If both sides changed their voters, trying again would not help.
+    guard raft.role == .leader, leadsIn == raft.term, !before.wasOutbid else { return }
+    groups[slot].lineage.peers[place].wasOutbid = true
+    step(slot, .leaveTerm, at: now, into: &effects)
   }
 
   /// A rival refuses the members that joined after its copy was made, and takes only rows of a revision above its own.
@@ -174,7 +202,8 @@ extension HostedGroup {
   ///
   /// It is mutating, so that asking for each message does not copy the group.
   fileprivate mutating func voterChange() -> LogIndex? {
-    if raft.committedConfigurationIndex != lineage.committed.index { lineage.follow(raft.committedConfigurations) }
+    let index = max(raft.committedConfigurationIndex, lineage.vouched)
+    if index != lineage.committed.index { lineage.follow(raft.configurations(through: index)) }
     return replica == ReplicaID(0) ? nil : lineage.change?.index
   }
 }

@@ -423,6 +423,7 @@ extension Replicas {
     groups[slot].receiving = nil
     groups[slot].contradiction = nil
     groups[slot].lineage.peers = []
+    groups[slot].lineage.vouched = .zero
     groups[slot].firstJob = nextJob
     groups[slot].stateFile = receiving.name
     groups[slot].header = header

@@ -82,7 +82,7 @@ struct RivalTests {
     #expect(bench.replicas.rivals(at: bench.now + .seconds(11)).isEmpty)
   }
 
-  @Test("A peer that has the change gets its vote after one question, and is asked no more")
+  @Test("A peer that has the change gets its vote after one question, and is asked again only two terms later")
   func kin() throws {
     let bench = try grown()
     bench.receive(from: 2, term: 9, vote)
@@ -91,6 +91,9 @@ struct RivalTests {
     bench.forgetFrames()
     bench.receive(from: 2, term: 10, beat)
     #expect(raft(bench).leader == ReplicaID(2) && !bench.messages.contains { $0.body == .question })
+    bench.receive(from: 2, term: 11, beat)
+    answerAsRival(bench, term: 11)
+    #expect(raft(bench).term == Term(10))
   }
 
   @Test("A rival's snapshot is not taken")
@@ -185,6 +188,31 @@ struct RivalTests {
     try tellRows(bench, raft(bench).configuration.members, revision: 5)
     try tellRows(bench, founders(bench).members, revision: 50)
     #expect(bench.replicas.controlRevision == Revision(5))
+    try tellRows(bench, raft(bench).configuration.members + [try member(6)], revision: 3)
+    #expect(bench.replicas.controlRevision == Revision(3), "these have one more")
+  }
+
+  @Test("A replica that has forgotten that the change is committed learns it from a peer")
+  func vouched() throws {
+    let bench = try grown()
+    try bench.restart(isAnswered: false)
+    try #require(raft(bench).commit == .genesis)
+    answer(bench, from: 3, term: 2, [(2, raft(bench).configuration)])
+    bench.receive(from: 2, term: 9, beat)
+    answerAsRival(bench)
+    #expect(raft(bench).term == Term(2) && !bench.replicas.rivals(at: bench.now).isEmpty)
+  }
+
+  @Test("Status names a removed node that greets with entries of its own")
+  func removedRival() throws {
+    let bench = try Bench()
+    let remaining = Array(founders(bench).members.dropLast())
+    bench.receive(from: 2, term: 2, bench.append([bench.change(to: Configuration(members: remaining))], commit: 2))
+    try tellRows(bench, remaining, revision: 5)
+    bench.greet(3, last: 2)
+    #expect(bench.replicas.rivals(at: bench.now).isEmpty)
+    bench.greet(3, last: 9)
+    #expect(bench.replicas.rivals(at: bench.now).map(\.node) == [Bench.nodes[2]])
   }
 
   // MARK: Refusals
@@ -234,11 +262,15 @@ struct RivalTests {
     #expect(!raft(bench).isRejoining)
   }
 
-  @Test("A refusal does not stop a replica that takes part")
+  @Test("A refusal does not stop a replica that takes part, nor does it count when the process begins again")
   func running() throws {
     let bench = try Bench()
     bench.feed(.refusedAsRevoked(by: Bench.nodes[2]))
     bench.elect()
     #expect(raft(bench).role == .leader && bench.replicas.notServing(at: bench.now) == "")
+    bench.call { $0.putBack(at: $1, into: &$2) }
+    bench.greet(2)
+    waitBesideOnePeer(bench)
+    #expect(!raft(bench).isRejoining)
   }
 }

@@ -176,7 +176,7 @@ struct TraceWords {
     case .readmitted(let group, let replica): "\(name(group)) is replica \(replica) from now on"
     case .membersProposed(let group, let next):
       "changes \(group) to " + next.members.map { "\($0.replica) \($0.role) on \($0.node)" }.joined(separator: ", ")
-    case .rivalHeard(let group, let node): "hears that \(node) leads another history of \(group)"
+    case .rivalHeard(let group, let node): "hears that \(node) has another history of \(group)"
     case .putBack: "finds that it was put back, and begins again"
     }
   }
