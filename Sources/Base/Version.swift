@@ -8,9 +8,8 @@ public enum Versions {
   public static let featureLevel: UInt16 = 1
   /// The rules by which commands are evaluated; stamped on each entry so that all replicas use the same.
   public static let evaluation: UInt16 = 1
-  /// The lowest and highest protocol version spoken to peers and clients. Peers of version 2 answer those that have started;
-  /// clients of version 2 are told more of a node's status.
-  public static let protocolRange: ClosedRange<UInt16> = 1...2
+  /// The lowest and highest protocol version spoken to peers and clients. The storage page says what each adds.
+  public static let protocolRange: ClosedRange<UInt16> = 1...3
 
   /// The highest version that both sides speak; nil when they have none in common.
   public static func highest(
