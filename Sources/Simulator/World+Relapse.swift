@@ -69,7 +69,8 @@ extension World {
       guard isOver else { return }
       note("the copies meet the other nodes")
       network.mend(cut)
-      enter(.meets, for: .seconds(30))
+      // In the smallest pieces, the snapshots of all groups take longer than the faults of a world last.
+      enter(.meets, for: plan.knobs.snapshotChunkBytes < 1_000 ? options.faultyTime : .seconds(30))
     case .meets:
       harmBesideRivals(known)
       guard let straggler = known.restored.first(where: { !hasYielded($0) }) else { return endRelapse() }
