@@ -49,9 +49,10 @@ extension ClientMachine {
     nodes[node].wasRefused = false
     nodes[node].wasUnreachable = nodes[node].unreachableLink == link
     nodes[node].leaderless = []
+    nodes[node].listedWhileLeaderless = nil
     nodes[node].isAskedForMap = false
     nodes[node].failures += 1
-    if !nodes[node].isRetired {
+    if nodes[node].wantsConnection {
       let doubled = Self.backOffMin * (1 << Int64(min(nodes[node].failures - 1, 5)))
       let pause = min(doubled, Self.backOffMax)
       agenda.add(.connect(node: node), at: now + generator.interval(pause / 2, pause))
@@ -169,26 +170,28 @@ extension ClientMachine {
   /// The node says who it is. If the map has named it under another address, the entry that is connected stays.
   private mutating func name(_ node: Int, _ name: String, at now: Moment, into effects: inout [ClientEffect]) {
     nodes[node].name = name
+    // It may have connected again, and the name may be free by now.
+    nodes[node].isRetired = false
     for other in nodes.indices where other != node && nodes[other].name == name && !nodes[other].isRetired {
       // Two clusters may use the same names; then they are two nodes.
       guard nodes[other].isForeign == nodes[node].isForeign else { continue }
       let leaving = nodes[other].state == .ready ? node : other
       nodes[leaving].isRetired = true
-      if nodes[leaving].state != .down { drop(leaving, "the same node as another", at: now, into: &effects) }
+      if nodes[leaving].state != .down, !nodes[leaving].wantsConnection {
+        drop(leaving, "the same node as another", at: now, into: &effects)
+      }
       if leaving == node { return }
     }
   }
 
   /// The entry of an address, new if need be, and connecting.
   mutating func node(at address: String, at now: Moment, into effects: inout [ClientEffect]) -> Int {
-    if let known = nodes.firstIndex(where: { $0.address == address }) {
-      guard nodes[known].isRetired else { return known }
-      let name = nodes[known].name
-      return nodes.firstIndex { $0.name == name && !$0.isRetired } ?? known
-    }
-    nodes.append(KnownNode(address: address))
-    connect(nodes.count - 1, at: now, into: &effects)
-    return nodes.count - 1
+    let entry = nodes.firstIndex { $0.address == address } ?? nodes.count
+    let isDialled = entry < nodes.count && nodes[entry].wantsConnection
+    if entry == nodes.count { nodes.append(KnownNode(address: address)) }
+    nodes[entry].isAskedByAddress = true
+    if !isDialled { connect(entry, at: now, into: &effects) }
+    return entry
   }
 
   func node(named name: String) -> Int? {
@@ -207,8 +210,16 @@ extension ClientMachine {
     _ map: ClusterMap, from teller: Int, at now: Moment, into effects: inout [ClientEffect]
   ) {
     guard !nodes[teller].isForeign else { return }
+    let knowsLeader = map.keyspaces.contains { !$0.leader.isEmpty }
+    nodes[teller].listedWhileLeaderless = knowsLeader ? nil : map.nodes.first { $0.name == nodes[teller].name }?.client
     for listed in map.nodes where !listed.client.isEmpty {
       if let known = node(named: listed.name) {
+        // A machine that was replaced may go on answering under its name, cut off from the cluster.
+        if knowsLeader, let own = nodes[known].listedWhileLeaderless, own != listed.client,
+          nodes[known].address != listed.client
+        {
+          drop(known, "the cluster lists it at another address", at: now, into: &effects)
+        }
         nodes[known].noteListed(listed.client)
       } else if let known = nodes.firstIndex(where: { $0.address == listed.client && !$0.isRetired }) {
         if nodes[known].name.isEmpty {

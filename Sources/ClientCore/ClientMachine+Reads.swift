@@ -54,9 +54,7 @@ extension ClientMachine {
         ?? nodes.indices.first { nodes[$0].isUsable }
     case .leader: preconditionFailure("leaders are found elsewhere")
     }
-    guard let node, nodes[node].state == .ready, !nodes[node].isRetired else {
-      return park(id, at: now, into: &effects)
-    }
+    guard let node, nodes[node].state == .ready else { return park(id, at: now, into: &effects) }
     transmit(id, to: node, at: now, into: &effects)
   }
 

@@ -127,7 +127,7 @@ public struct ClientMachine: Sendable {
       calls[id]!.place = .out
       dispatch(id, at: now, into: &effects)
     case .connect(let node):
-      if nodes[node].state == .down, !nodes[node].isRetired { connect(node, at: now, into: &effects) }
+      if nodes[node].state == .down, nodes[node].wantsConnection { connect(node, at: now, into: &effects) }
     case .giveUp(let link): giveUp(link, at: now, into: &effects)
     case .watch(let node): watch(node, at: now, into: &effects)
     case .reach: checkReach(at: now, into: &effects)

@@ -48,8 +48,12 @@ struct KnownNode: Sendable {
   var leaderless: [Int] = []
   /// It belongs to another cluster: it gets nothing but questions about itself.
   var isForeign = false
-  /// Another entry is the same node.
+  /// Another entry has its name, and gets what is meant for that name.
   var isRetired = false
+  /// A caller has asked for whoever answers at its address.
+  var isAskedByAddress = false
+  /// The address that its last map lists for itself, if that map names no leader.
+  var listedWhileLeaderless: String?
 
   init(address: String, name: String = "", nation: String = "") {
     self.address = address
@@ -81,6 +85,8 @@ struct KnownNode: Sendable {
     return true
   }
 
+  /// Two machines may have one name, so an entry that is asked by its address stays connected even if it is retired.
+  var wantsConnection: Bool { !isRetired || isAskedByAddress }
   var isSilent: Bool { state == .ready ? isSuspect : wasUnreachable }
   var isUsable: Bool { state == .ready && !isForeign && !isRetired }
 }

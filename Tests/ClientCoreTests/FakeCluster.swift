@@ -20,6 +20,8 @@ final class FakeCluster {
     /// No peer hears it; clients do.
     var isCutOff = false
     var isUp = true
+    /// The addresses that its maps name, if it has not heard of changes.
+    var frozenListing: [String]?
     /// What came while it was hung.
     var held: [Happening] = []
     /// Writes taken on and not yet told about.
@@ -410,8 +412,8 @@ final class FakeCluster {
       cluster: Self.identity,
       nodes: servers.indices.map {
         ClusterMap.Node(
-          name: servers[$0].name, nation: servers[$0].nation, supplier: "a", client: servers[$0].listed, peer: "",
-          http: "")
+          name: servers[$0].name, nation: servers[$0].nation, supplier: "a",
+          client: servers[server].frozenListing?[$0] ?? servers[$0].listed, peer: "", http: "")
       },
       keyspaces: [
         ClusterMap.Keyspace(
