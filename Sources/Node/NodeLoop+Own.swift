@@ -115,12 +115,21 @@ extension NodeLoop {
     let details = replicas.groupDetails(at: now)
     var peers = replicas.peerStatus(at: now)
     for place in peers.indices { peers[place].roundTrip = roundTrips.to(peers[place].node, at: now) }
+    let members = replicas.knownNodes
+    var facts = replicas.statusFacts
     for place in peers.indices where !peers[place].isConnected {
-      if let problem = self.peers.tlsProblem(with: peers[place].node) { peers[place].refusal = problem }
+      let name = peers[place].node
+      guard let (address, error) = self.peers.tlsProblem(with: name) else { continue }
+      // The settings may still name the address of a revoked machine that the member has replaced.
+      guard error.revokedPart == nil || members.contains(where: { $0.name == name && $0.peer == address }) else { continue }
+      peers[place].refusal = error.description
+      let cause: NodeStatus.TLSFailure.Cause = error.revokedPart.map { $0 == .key ? .revokedKey : .revokedAuthority } ?? .other
+      facts.tlsFailures.append(NodeStatus.TLSFailure(node: name, cause: cause))
     }
     var detail = NodeStatus.Detail(warnings: warnings(groups, details), groups: details)
     detail.controlRevision = replicas.controlRevision
-    detail.members = replicas.knownNodes
+    detail.members = members
+    detail.facts = facts
     return NodeStatus(
       node: node.id.name, nation: node.nation.description, supplier: node.supplier.description,
       version: Versions.program, store: record.store, cluster: record.genesis?.cluster ?? .zero,

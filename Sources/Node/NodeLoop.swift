@@ -362,7 +362,8 @@ final class NodeLoop: ReactorHandler {
   func reply(_ token: ClientToken, _ reply: ClientReply) {
     guard token != RevocationWait.token else { return revocationsRead(reply.body) }
     guard let connection = clients.connection(token.connection) else { return }
-    let reply = clients.version(token.connection) < 2 ? reply.forProtocol1 : reply
+    let version = clients.version(token.connection)
+    let reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : reply
     scratch.removeAll()
     QuartetWire.Frame.append(reply, to: &scratch)
     reactor.send(connection, scratch.bytes)

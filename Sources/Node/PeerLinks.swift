@@ -13,7 +13,7 @@ struct PeerLinks {
     /// When this node greeted it last.
     var greeted = Moment.zero
     /// Why TLS failed on the last link.
-    var tlsFailure: (connection: ConnectionID, reason: String)?
+    var tlsFailure: (connection: ConnectionID, address: String, error: TLSError)?
 
     enum State {
       case idle(until: Moment)
@@ -128,12 +128,14 @@ struct PeerLinks {
   /// - Returns: the node that was dialled.
   mutating func failed(_ connection: ConnectionID, _ error: TLSError) -> NodeID? {
     guard let slot = slot(connection) else { return nil }
-    peers[slot].tlsFailure = (connection, "\(error)")
+    peers[slot].tlsFailure = (connection, peers[slot].addresses[0].text, error)
     if error.isRefusal { peers[slot].backoff = Self.backoffMax }
     return peers[slot].node
   }
 
-  func tlsProblem(with node: String) -> String? { peers.first { $0.node.name == node }?.tlsFailure?.reason }
+  func tlsProblem(with node: String) -> (address: String, error: TLSError)? {
+    peers.first { $0.node.name == node }?.tlsFailure.map { ($0.address, $0.error) }
+  }
 
   func outbound(to node: NodeID) -> ConnectionID? {
     for peer in peers where peer.node == node { if case .up(let connection) = peer.state { return connection } }

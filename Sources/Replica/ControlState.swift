@@ -48,7 +48,10 @@ struct ControlState: Sendable {
   }
 
   mutating func adopt(_ new: ControlCopy, at now: Moment) throws(ControlRows.Unreadable) {
+    let before = rows
     rows = try ControlRows(new.rows)
+    // Where a replaced store answered says nothing of its successor.
+    reached = reached.filter { node, _ in rows.nodes[node]?.replaced ?? [] == before.nodes[node]?.replaced ?? [] }
     copy = new
     adopted = now
     toldAt = nil

@@ -11,6 +11,8 @@ struct MembershipDrive: Sendable {
   /// The commit index half a second to a second ago. In a busy group no follower ever has the newest.
   var recent: (commit: LogIndex, next: LogIndex, at: Moment)?
   var handedOver: Moment?
+  /// Since when the change has waited for a new node that cannot be reached.
+  var unreachedSince: Moment?
   /// How far each learner was when its present snapshot or run of entries began.
   var starts: [ReplicaID: (progress: LearnerProgress, at: Moment)] = [:]
 }
@@ -73,8 +75,15 @@ extension Replicas {
       else { return "the leader waits for the newest rows of 'system'" }
     }
     let next: Configuration
+    let unreachedSince = groups[slot].drive.unreachedSince ?? now
+    groups[slot].drive.unreachedSince = nil
     switch goal.nextStep(from: present, conditions: conditions) {
     case .done: return "the last step is being committed"
+    case .wait(.newcomers(let late)) where late.contains(where: { !$0.condition.isReachable }):
+      groups[slot].drive.unreachedSince = unreachedSince
+      // A healthy new node needs some seconds to get the cluster's record and to link with every member.
+      guard now - unreachedSince < configuration.timing.patience else { return "\(MembershipWait.newcomers(late))" }
+      return "the members connect to \(late.map(\.node.name).joined(separator: ", "))"
     case .wait(let reason): return "\(reason)"
     case .propose(let configuration): next = configuration
     }

@@ -95,9 +95,7 @@ extension Replicas {
     guard genesis != nil else {
       reply(
         keyspace, token,
-        Failure(
-          code: .notServing, outcome: .notApplied,
-          message: "node \(configuration.node) belongs to no cluster yet: run 'quartet cluster init'"),
+        Failure(code: .notServing, outcome: .notApplied, message: blankText),
         into: &effects)
       return nil
     }

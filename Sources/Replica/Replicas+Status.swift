@@ -1,3 +1,4 @@
+import QuartetAdministration
 public import QuartetBase
 import QuartetModel
 import QuartetRaft
@@ -36,6 +37,42 @@ extension Replicas {
         group: groups[slot].group, writeRefusal: writeRefusal(slot, at: now), remembered: groups[slot].header.remembered,
         change: changeText(slot, at: now))
     }
+  }
+
+  /// What programs need to judge this node. The shell adds the failures of TLS.
+  package var statusFacts: NodeStatus.Facts {
+    var facts = NodeStatus.Facts()
+    facts.isDiskFull = disk.isFull
+    facts.isRefusedByCluster = isRefusedByCluster
+    facts.rows.revision = control.copy.revision
+    facts.rows.rows = control.copy.rows.filter { row in
+      switch ControlKey(row.key) {
+      case .node, .goals: true
+      default: false
+      }
+    }
+    facts.replicas = groups.indices.map { slot in
+      let raft = groups[slot].raft
+      let heard = raft.progress.filter { $0.lastContact != nil }.compactMap { raft.configuration.member($0.replica) }
+      return NodeStatus.ReplicaFacts(
+        group: groups[slot].group, serves: whyNotServing(slot) == nil && !disk.isFull,
+        hasLostEntries: raft.hardState.suspended, configurationIndex: raft.committedConfigurationIndex.rawValue,
+        heard: heard.map(\.node.name))
+    }
+    return facts
+  }
+
+  /// Whether this node is blank, and a peer that has a cluster has refused it.
+  var isRefusedByCluster: Bool {
+    genesis == nil && (!disowning.isEmpty || links.refusals.contains { $0.why.refusal == .notAMember })
+  }
+
+  /// What a blank node tells its callers.
+  var blankText: String {
+    let name = configuration.node
+    return isRefusedByCluster
+      ? "node \(name) is blank and has not joined the cluster of its peers: see 'quartet cluster status'"
+      : "node \(name) belongs to no cluster yet: 'quartet cluster status' says what to do"
   }
 
   /// Why new data is refused by the group, as far as this replica knows; empty when it is taken.
@@ -149,7 +186,7 @@ extension Replicas {
       return NodeStatus.Follower(
         node: member.node.name, match: progress.match.rawValue,
         lag: last > progress.match.rawValue ? last - progress.match.rawValue : 0,
-        lastContact: progress.lastContact.map { now - $0 } ?? .zero, fsyncAge: progress.fsyncAge,
+        lastContact: now - progress.contact, fsyncAge: progress.fsyncAge,
         state: progress.state.rawValue)
     }
   }

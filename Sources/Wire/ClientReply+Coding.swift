@@ -4,26 +4,34 @@ import QuartetModel
 /// | bytes | what |
 /// |---|---|
 /// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed |
-/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds |
+/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, or 3 for a status with facts |
 /// | 8 | number of the request |
 /// | … | header: keyspace, revision (8), node, nation, cluster (16), term (8) |
 /// | … | ``fullVersion``: the cluster's time (optional, 8) |
 /// | … | hello: version (2). applied: result (blob), log time (8). The others: their value. done: nothing |
 /// | … | ``fullVersion`` of a status: its detail (optional) |
+/// | … | version 3: the same, and then the facts |
 extension ClientReply: WireForm {
   /// Without anything that protocol 2 adds.
   public static let version: UInt16 = 1
   /// Only clients of protocol 2 are sent it.
   public static let fullVersion: UInt16 = 2
 
-  private var isFull: Bool {
-    if case .status(let status) = body, status.detail != nil { return true }
-    return header.time != nil
+  fileprivate static let factsVersion: UInt16 = 3
+
+  /// The lowest version that holds all of this reply.
+  private var versionNeeded: UInt16 {
+    if case .status(let status) = body, let detail = status.detail {
+      return detail.facts == nil ? Self.fullVersion : Self.factsVersion
+    }
+    return header.time == nil ? Self.version : Self.fullVersion
   }
 
   public func encode(into writer: inout ByteWriter) {
+    let version = versionNeeded
+    let isFull = version >= Self.fullVersion
     writer.u8(body.tag)
-    writer.u16(isFull ? Self.fullVersion : Self.version)
+    writer.u16(version)
     writer.u64(number)
     header.write(to: &writer)
     if isFull {
@@ -42,6 +50,7 @@ extension ClientReply: WireForm {
       if isFull {
         writer.bool(status.detail != nil)
         status.detail?.write(to: &writer)
+        status.detail?.facts?.write(to: &writer)
       }
     case .identity(let identity): identity.write(to: &writer)
     case .done: break
@@ -54,14 +63,14 @@ extension ClientReply: WireForm {
     var reader = ByteReader(bytes)
     let tag = try reader.u8("reply kind")
     let version = try reader.u16("reply version")
-    guard version == Self.version || version == Self.fullVersion else { throw .unknownVersion(version) }
+    guard (Self.version...Self.factsVersion).contains(version) else { throw .unknownVersion(version) }
     number = try reader.u64("reply number")
     header = try ReplyHeader(from: &reader)
-    if version == Self.fullVersion, try reader.bool("whether the reply has a time") {
+    if version >= Self.fullVersion, try reader.bool("whether the reply has a time") {
       header.time = WallTime(milliseconds: try reader.i64("reply's time"))
     }
-    body = try Body(tag: tag, isFull: version == Self.fullVersion, from: &reader)
-    guard isFull == (version == Self.fullVersion) else { throw .invalid(field: "reply version") }
+    body = try Body(tag: tag, version: version, from: &reader)
+    guard version == versionNeeded else { throw .invalid(field: "reply version") }
     try reader.finish()
   }
 }
@@ -83,7 +92,7 @@ extension ClientReply.Body {
     }
   }
 
-  fileprivate init(tag: UInt8, isFull: Bool, from reader: inout ByteReader) throws(DecodeError) {
+  fileprivate init(tag: UInt8, version: UInt16, from reader: inout ByteReader) throws(DecodeError) {
     switch tag {
     case 1: self = .hello(version: try reader.u16("version"))
     case 2:
@@ -93,8 +102,10 @@ extension ClientReply.Body {
     case 4: self = .cluster(try ClusterMap(from: &reader))
     case Self.statusTag:
       var status = try NodeStatus(from: &reader)
-      if isFull, try reader.bool("whether the status has detail") {
-        status.detail = try NodeStatus.Detail(from: &reader)
+      if version >= ClientReply.fullVersion, try reader.bool("whether the status has detail") {
+        var detail = try NodeStatus.Detail(from: &reader)
+        if version >= ClientReply.factsVersion { detail.facts = try NodeStatus.Facts(from: &reader) }
+        status.detail = detail
       }
       self = .status(status)
     case 6: self = .identity(try NodeIdentity(from: &reader))

@@ -13,6 +13,8 @@ extension NodeStatus {
     public var controlRevision = Revision.zero
     /// The nodes that belong to the cluster by these rows, or else by its settings.
     public var members: [ClusterMap.Node] = []
+    /// nil from a node of protocol 2. ``NodeStatus/facts`` has them of any node.
+    package var facts: Facts?
     /// Warnings beyond so many are not sent.
     static let warningsMax = 64
 

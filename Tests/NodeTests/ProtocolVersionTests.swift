@@ -73,7 +73,7 @@ struct ProtocolVersionTests {
     """
 
   @Test(
-    "Each client is answered in the highest version that it knows: a status has its detail from version 2 on",
+    "Each client is answered in the highest version that it knows: a status has its detail from version 2 on, its facts from 3 on",
     arguments: [(1...1, 1), (1...2, 2), (2...9, 3)] as [(ClosedRange<UInt16>, UInt16)])
   func status(_ offered: ClosedRange<UInt16>, _ agreed: UInt16) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
@@ -86,13 +86,14 @@ struct ProtocolVersionTests {
     #expect(greeting.body == .hello(version: agreed))
     let bytes = try client.ask(.status)
     // The version of a reply stands behind its kind.
-    #expect(bytes[1...2] == [UInt8(min(agreed, 2)), 0])
+    #expect(bytes[1...2] == [UInt8(agreed), 0])
     guard case .status(let status) = try ClientReply(decoding: bytes).body else {
       Issue.record("no status")
       return
     }
     #expect(status.node == "solo")
     #expect((status.detail != nil) == (agreed >= 2))
+    #expect((status.detail?.facts != nil) == (agreed >= 3))
   }
 
   @Test("Who has no version in common is told which ones there are")

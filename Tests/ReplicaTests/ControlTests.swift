@@ -156,6 +156,35 @@ struct ControlTests {
     #expect((bench.replicas.configuration(of: Bench.group)?.member(on: new.id) != nil) == allLeave)
   }
 
+  @Test("A new node is called unreachable only after it has had some seconds to connect")
+  func connecting() throws {
+    bench.elect()
+    let new = NodeDescription(id: try #require(NodeID("new-1")), nation: .wales, supplier: try #require(Supplier("N")))
+    bench.feed(.admitted(bench.genesis, try rows { try $0.admit(new, store: newStore) }))
+    bench.replicas.control.own = bench.replicas.control.copy
+    bench.replicas.control.ownAsOf = bench.now + .milliseconds(1)
+    func wait(seconds: Int) -> String {
+      for _ in 0..<seconds * 10 {
+        let raft = bench.replicas.groups[0].raft
+        let reply = AppendReply(round: raft.newestRound, result: .matched(raft.lastIndex), fsyncAge: .zero)
+        for peer in UInt64(2)...3 { bench.receive(from: peer, term: 2, .appendReply(reply)) }
+        bench.wait(.milliseconds(100))
+      }
+      return bench.replicas.groupDetails(at: bench.now)[0].change
+    }
+    #expect(wait(seconds: 3).hasPrefix("the members connect to new-1"))
+    #expect(wait(seconds: 10).hasPrefix("replica 4 on new-1 cannot be reached"))
+  }
+
+  @Test("The address of a replaced store is not dialled for its successor")
+  func addressOfReplacedStore() throws {
+    bench.feed(.reached(LinkID(3), at: "old:1"))
+    bench.feed(.admitted(bench.genesis, try rows(4)))
+    #expect(bench.replicas.peersToDial.last?.addresses == ["wales-1:1", "old:1"])
+    bench.feed(.admitted(bench.genesis, try replacing(third)))
+    #expect(bench.replicas.peersToDial.last?.addresses == ["wales-1:1"])
+  }
+
   @Test("Entries carry the level of the rows, and never one that the program lacks", arguments: [1, 2] as [UInt16])
   func level(program: UInt16) throws {
     bench.replicas.configuration.featureLevel = program

@@ -74,6 +74,15 @@ struct StatusTests {
     let reason = replicas.reasonNotToServe(at: bench.now)
     #expect(reason.hasPrefix("refused by scotland-1, wales-1: the cluster knows england-1 with store "))
     #expect(reason.contains("not with the one in its data directory"))
+    #expect(replicas.statusFacts.isRefusedByCluster)
+    effects = []
+    replicas.handle(
+      .client(ClientToken(connection: 1, number: 1), .transfer(keyspace: "england", to: "")), at: bench.now,
+      into: &effects)
+    guard case .reply(_, let reply)? = effects.last, case .failed(let failure) = reply.body else {
+      throw StorageError.missing
+    }
+    #expect(failure.message.contains("has not joined the cluster of its peers") && !failure.message.contains("init"))
     // Both sides name the one that belongs to no cluster.
     for peer in replicas.peerStatus(at: bench.now) {
       #expect(peer.refusal.hasPrefix("refused by england-1: england-1 belongs to no cluster yet"))

@@ -92,6 +92,7 @@ extension Golden {
           keyspaces: [ClusterMap.Keyspace(name: "wales", group: GroupID(2), leader: "wales-1", term: 7)]))),
     reply("status", .status(status)),
     reply("status", .status(detailedStatus), version: 2),
+    reply("status", .status(statusWithFacts), version: 3),
     reply("identity", .identity(identity)),
     reply("done", .done),
     reply("done", .done, version: 2, time: WallTime(milliseconds: 1_767_225_600_000)),
@@ -125,7 +126,20 @@ extension Golden {
     return status
   }
 
-  private static let status = NodeStatus(
+  private static var statusWithFacts: NodeStatus {
+    var facts = NodeStatus.Facts()
+    facts.isDiskFull = true
+    facts.rows = ControlCopy(revision: Revision(7), rows: [.init(key: Key("c/goals"), value: [0x7B, 0x7D])])
+    facts.replicas = [
+      .init(group: GroupID(2), serves: true, hasLostEntries: false, configurationIndex: 12, heard: ["england-1"])
+    ]
+    facts.tlsFailures = [.init(node: "scotland-1", cause: .revokedAuthority)]
+    var status = detailedStatus
+    status.detail?.facts = facts
+    return status
+  }
+
+  static let status = NodeStatus(
     node: "wales-1", nation: "wales", supplier: "borders", version: "0.1.0", store: otherID, cluster: id, bootCount: 9,
     pid: 4_321, uptime: .seconds(86_400), memory: 1 << 27, diskFree: 1 << 36, diskUsed: 1 << 30, isLowOnSpace: true,
     fsyncAge: .microseconds(100), fsyncWorst: .milliseconds(9), sqliteVersion: "3.40.1", hasWALResetFix: false,

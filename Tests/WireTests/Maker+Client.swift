@@ -163,6 +163,14 @@ extension Maker {
       groups: list { NodeStatus.GroupDetail(group: $0.group(), writeRefusal: $0.text(), remembered: $0.counter(), change: $0.text()) })
     detail.controlRevision = Revision(counter())
     detail.members = list { $0.clusterNode() }
+    guard flag() else { return detail }
+    var facts = NodeStatus.Facts()
+    (facts.isDiskFull, facts.isRefusedByCluster) = (flag(), flag())
+    facts.replicas = list {
+      .init(group: $0.group(), serves: $0.flag(), hasLostEntries: $0.flag(), configurationIndex: $0.counter(), heard: [$0.text()])
+    }
+    facts.tlsFailures = list { .init(node: $0.text(), cause: $0.flag() ? .other : .revokedKey) }
+    detail.facts = facts
     return detail
   }
 

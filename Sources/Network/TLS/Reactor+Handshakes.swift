@@ -113,9 +113,9 @@ extension Reactor {
   }
 
   private func closeIfRevoked(_ connection: Connection) {
-    guard let link = connection.tls, let reason = link.identity?.revocation(among: link.options.credentials.revoked)
+    guard let link = connection.tls, let error = link.identity?.revocationError(among: link.options.credentials.revoked)
     else { return }
-    cutOff(connection, TLSError(reason, isRefusal: true))
+    cutOff(connection, error)
   }
 
   var handshakeDeadline: Moment { handshaking.first?.tls.map { $0.handshakeBegun + handshakeTimeout } ?? .never }

@@ -3,6 +3,13 @@ public struct TLSError: Error, Hashable, Sendable, CustomStringConvertible {
   public let description: String
   /// One side does not accept the other. Trying again with the same files will not help.
   public let isRefusal: Bool
+  /// Set if this side refuses the other because of a revocation.
+  package var revokedPart: RevokedPart?
+
+  package enum RevokedPart: Hashable, Sendable {
+    case key
+    case authority
+  }
 
   public init(_ description: String, isRefusal: Bool = false) {
     self.description = description

@@ -25,4 +25,12 @@ public struct TLSIdentity: Hashable, Sendable {
     if revoked.contains(keyHash) { return "the certificate of \(name) is revoked" }
     return revoked.isDisjoint(with: authorityHashes) ? nil : "the authority of \(name) is revoked"
   }
+
+  /// The same as an error that tells what is revoked.
+  package func revocationError(among revoked: Set<Digest>) -> TLSError? {
+    guard let reason = revocation(among: revoked) else { return nil }
+    var error = TLSError(reason, isRefusal: true)
+    error.revokedPart = revoked.isDisjoint(with: authorityHashes) ? .key : .authority
+    return error
+  }
 }

@@ -15,7 +15,7 @@ final class TLSSession {
   /// The other side, once its certificate was accepted. It has proved that it has the key only when ``handshake()``
   /// has returned true.
   private(set) var identity: TLSIdentity?
-  private var refusal: String?
+  private var refusal: TLSError?
   private var alert: Int32?
   private var firstByte: UInt8?
   private var keyUpdates = 0
@@ -114,7 +114,7 @@ final class TLSSession {
   private func failure() -> TLSError {
     let code = ERR_GET_REASON(ERR_peek_error())
     let words = OpenSSL.takeError()
-    if let refusal { return TLSError(refusal, isRefusal: true) }
+    if let refusal { return refusal }
     if let alert { return TLSAlert.error(alert, own: context.chain) }
     switch code {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
@@ -159,8 +159,9 @@ final class TLSSession {
           code: X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
           reason: "the certificate of \(name) is of another cluster, \(name.cluster)")
       }
-      if let reason = other.revocation(among: options.credentials.revoked) {
-        throw .init(code: X509_V_ERR_CERT_REVOKED, reason: reason)
+      if let error = other.revocationError(among: options.credentials.revoked) {
+        refusal = error
+        throw .init(code: X509_V_ERR_CERT_REVOKED, reason: error.description)
       }
       guard isServer || name.kind == .node else {
         throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: "the certificate is of \(name), not of a node")
@@ -169,7 +170,7 @@ final class TLSSession {
       identity = other
       return true
     } catch {
-      refusal = error.reason
+      refusal = refusal ?? TLSError(error.reason, isRefusal: true)
       X509_STORE_CTX_set_error(chain, error.code)
       return false
     }

@@ -1,0 +1,119 @@
+package import QuartetBase
+
+extension NodeStatus {
+  /// What protocol 3 adds to a node's status, so that programs need not read its sentences.
+  package struct Facts: Hashable, Sendable {
+    package var isDiskFull = false
+    /// The node is blank, and a member of an existing cluster has refused it.
+    package var isRefusedByCluster = false
+    /// The control rows about nodes and goals, as the node knows them.
+    package var rows = ControlCopy()
+    package var replicas: [ReplicaFacts] = []
+    package var tlsFailures: [TLSFailure] = []
+
+    package init() {}
+  }
+
+  package struct ReplicaFacts: Hashable, Sendable {
+    package var group: GroupID
+    package var serves: Bool
+    /// It knows that it lost acknowledged entries. Such a replica never does without voters that are silent.
+    package var hasLostEntries: Bool
+    /// The index of the newest configuration that it knows to be committed. Zero if the node does not tell.
+    package var configurationIndex: UInt64
+    /// At a leader, the followers that have answered in its term.
+    package var heard: [String]
+
+    package init(group: GroupID, serves: Bool, hasLostEntries: Bool, configurationIndex: UInt64, heard: [String]) {
+      self.group = group
+      self.serves = serves
+      self.hasLostEntries = hasLostEntries
+      self.configurationIndex = configurationIndex
+      self.heard = heard
+    }
+  }
+
+  /// TLS failed when this node last dialled a peer. ``Peer/refusal`` has the words.
+  package struct TLSFailure: Hashable, Sendable {
+    package enum Cause: UInt8, Hashable, Sendable, CaseIterable {
+      case other
+      /// The peer's own key is revoked.
+      case revokedKey
+      /// The authority of the peer's supplier is revoked.
+      case revokedAuthority
+    }
+
+    package var node: String
+    package var cause: Cause
+
+    package init(node: String, cause: Cause) {
+      self.node = node
+      self.cause = cause
+    }
+  }
+}
+
+extension ClientReply {
+  /// The same reply for a client of protocol 2, which knows no facts.
+  package var forProtocol2: ClientReply {
+    guard case .status(var status) = body else { return self }
+    var reply = self
+    status.detail?.facts = nil
+    reply.body = .status(status)
+    return reply
+  }
+}
+
+/// Disk full (1), refused by a cluster (1), control rows, replicas (a list), failures of TLS (a list).
+extension NodeStatus.Facts: WirePart {
+  func write(to writer: inout ByteWriter) {
+    writer.bool(isDiskFull)
+    writer.bool(isRefusedByCluster)
+    rows.write(to: &writer)
+    writer.list(replicas)
+    writer.list(tlsFailures)
+  }
+
+  init(from reader: inout ByteReader) throws(DecodeError) {
+    isDiskFull = try reader.bool("facts' full disk")
+    isRefusedByCluster = try reader.bool("facts' refusal by a cluster")
+    rows = try ControlCopy(from: &reader)
+    replicas = try reader.list("facts' replicas", limit: Bounds.groupsMax, each: 18)
+    tlsFailures = try reader.list("facts' failures of TLS", limit: Bounds.nodesMax, each: 5)
+  }
+}
+
+/// Group (4), serves (1), lost entries (1), index of the configuration (8), followers that were heard (names).
+extension NodeStatus.ReplicaFacts: WirePart {
+  func write(to writer: inout ByteWriter) {
+    writer.u32(group.rawValue)
+    writer.bool(serves)
+    writer.bool(hasLostEntries)
+    writer.u64(configurationIndex)
+    writer.names(heard)
+  }
+
+  init(from reader: inout ByteReader) throws(DecodeError) {
+    group = try reader.group("facts' group")
+    serves = try reader.bool("facts' service")
+    hasLostEntries = try reader.bool("facts' lost entries")
+    configurationIndex = try reader.counter("facts' index of the configuration")
+    heard = try reader.names("facts' followers", limit: Limits.membersMax)
+  }
+}
+
+/// Node, cause (1).
+extension NodeStatus.TLSFailure: WirePart {
+  func write(to writer: inout ByteWriter) {
+    writer.text(node)
+    writer.u8(cause.rawValue)
+  }
+
+  init(from reader: inout ByteReader) throws(DecodeError) {
+    node = try reader.name("TLS failure's node")
+    guard let cause = Cause(rawValue: try reader.u8("TLS failure's cause")) else {
+      throw .invalid(field: "TLS failure's cause")
+    }
+    self.cause = cause
+  }
+}
