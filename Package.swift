@@ -191,7 +191,7 @@ let package = Package(
       "CLITests",
       [
         "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Synthetic", "Network", "Topology", "JSON", "Wire",
-        "Model", "Base", "TestSupport",
+        "Model", "Base", "TestSupport", "Administration", "Raft", "Replica", "Rig", "Storage",
       ],
       exclude: ["Golden", "Released.txt"]),
     tests(

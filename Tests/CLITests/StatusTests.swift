@@ -34,8 +34,8 @@ struct MadeUpCluster {
           client: "127.0.0.1:\(7400 + 10 * position)", peer: "127.0.0.1:\(7401 + 10 * position)",
           http: "127.0.0.1:\(7402 + 10 * position)")
         return down.contains(name)
-          ? ClusterView.Node(file: file, status: nil, failure: "connection refused")
-          : ClusterView.Node(file: file, status: status(position))
+          ? NodeAnswer(file: file, status: nil, failure: "connection refused")
+          : NodeAnswer(file: file, status: status(position))
       })
   }
 

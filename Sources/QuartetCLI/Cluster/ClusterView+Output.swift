@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 import QuartetJSON
 import QuartetTopology
@@ -6,11 +7,13 @@ import QuartetWire
 extension ClusterView {
   /// For people.
   var text: String {
-    var lines = [summary, "May be lost now without harm: \(marginLine)", ""]
+    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + [""]
+    let warnings = warnings
+    if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Members are being changed:"] + changes.map { "  \($0)" } + [""] }
     lines += nodeTable.lines
     for keyspace in keyspaces {
-      let leader = keyspace.leader.map { "led by \($0.node.name)" } ?? "no leader"
+      let leader = keyspace.leader.map { "led by \($0.node)" } ?? "no leader"
       lines += ["", "\(keyspace.name): \(leader), term \(keyspace.term); \(keyspace.marginText)"]
       if let group = keyspace.leader?.group, !group.notHome.isEmpty {
         let preferred = group.preferred.isEmpty ? "" : "\(group.preferred.joined(separator: " or ")) should lead: "
@@ -18,8 +21,6 @@ extension ClusterView {
       }
       lines += replicaTable(keyspace).lines.map { "  \($0)" }
     }
-    let warnings = warnings
-    if !warnings.isEmpty { lines += ["", "Look at:"] + warnings.map { "  \($0)" } }
     return lines.joined(separator: "\n") + "\n"
   }
 
@@ -38,7 +39,7 @@ extension ClusterView {
       }
       let leads = leads(node.file.name)
       table.add([
-        node.file.name, node.file.nation, node.file.supplier, status.notServing.isEmpty ? "serving" : "not serving",
+        node.file.name, node.file.nation, node.file.supplier, state(of: node),
         Quantities.text(status.uptime), "\(status.bootCount)", Quantities.text(status.fsyncAge),
         Quantities.text(status.fsyncWorst), Quantities.bytes(status.memory), Quantities.bytes(status.diskUsed),
         Quantities.bytes(status.diskFree), leads.isEmpty ? "-" : leads.joined(separator: " "),
@@ -47,12 +48,19 @@ extension ClusterView {
     return table
   }
 
-  private func replicaTable(_ keyspace: Keyspace) -> TextTable {
+  private func state(of node: NodeAnswer) -> String {
+    guard let status = node.status else { return "unreachable" }
+    if revoked[node.name] != nil { return "revoked" }
+    if !status.notServing.isEmpty { return "not serving" }
+    return keyspaces.contains { $0.isCutOff(node.name) } ? "cut off" : "serving"
+  }
+
+  private func replicaTable(_ keyspace: KeyspaceHealth) -> TextTable {
     var table = TextTable([
       "NODE", "ROLE", ">TERM", ">COMMIT", ">APPLIED", ">LAG", ">LAST CONTACT", ">DURABLE", ">KEYS", "LOG",
     ])
     for node in nodes {
-      guard let replica = keyspace.replicas.first(where: { $0.node.name == node.file.name }) else {
+      guard let replica = keyspace.replicas.first(where: { $0.node == node.file.name }) else {
         let follower = keyspace.leader?.group.followers.first { $0.node == node.file.name }
         table.add(
           [node.file.name, node.status == nil ? "unreachable" : "no replica", "-", "-", "-", follower.map { "\($0.lag)" } ?? "-"]
@@ -71,8 +79,8 @@ extension ClusterView {
   }
 
   /// What is missing here: entries not applied, or not even arrived.
-  private func lag(of replica: Replica, _ keyspace: Keyspace) -> UInt64 {
-    let behind = keyspace.leader?.group.followers.first { $0.node == replica.node.name }?.lag ?? 0
+  private func lag(of replica: KeyspaceHealth.Replica, _ keyspace: KeyspaceHealth) -> UInt64 {
+    let behind = keyspace.leader?.group.followers.first { $0.node == replica.node }?.lag ?? 0
     return max(replica.group.lag, behind)
   }
 
@@ -86,18 +94,19 @@ extension ClusterView {
       "summary": .string(summary),
       "margin": .string(marginLine),
       "writes_possible": .bool(writesPossible),
+      "goals": .array(rows.goals.map { ["goal": .string($0.word), "met": .bool(meets($0))] }),
       "warnings": .array(warnings.map { .string($0) }),
       "nodes": .array(nodes.map { json($0) }),
       "keyspaces": .array(keyspaces.map { json($0) }),
     ]
   }
 
-  private func json(_ node: Node) -> JSONValue {
+  private func json(_ node: NodeAnswer) -> JSONValue {
     var members: [JSONMember] = [
       JSONMember("name", .string(node.file.name)), JSONMember("nation", .string(node.file.nation)),
       JSONMember("supplier", .string(node.file.supplier)), JSONMember("client", .string(node.file.client)),
       JSONMember("peer", .string(node.file.peer)), JSONMember("http", .string(node.file.http)),
-      JSONMember("reachable", .bool(node.status != nil)),
+      JSONMember("reachable", .bool(node.status != nil)), JSONMember("state", .string(state(of: node))),
     ]
     guard let status = node.status else {
       let silence = silence(of: node.file.name)
@@ -132,17 +141,18 @@ extension ClusterView {
     return .object(members)
   }
 
-  private func json(_ keyspace: Keyspace) -> JSONValue {
+  private func json(_ keyspace: KeyspaceHealth) -> JSONValue {
     let margin = keyspace.margin
     return [
       "name": .string(keyspace.name),
-      "leader": keyspace.leader.map { .string($0.node.name) } ?? .null,
+      "leader": keyspace.leader.map { .string($0.node) } ?? .null,
       "term": .integer(keyspace.term),
       "writes_possible": .bool(keyspace.problem == nil),
       "writes_refused": .string(keyspace.problem?.cause ?? ""),
-      "change": .string(change(in: keyspace)),
-      "remembered_requests": remembered(keyspace).map { .integer($0) } ?? .null,
+      "change": .string(keyspace.change),
+      "remembered_requests": keyspace.leader?.detail.map { .integer($0.remembered) } ?? .null,
       "margin": .string(keyspace.marginText),
+      "working": .array(keyspace.working.sorted().map { .string($0) }),
       "may_lose_nodes": .integer(margin.nodes),
       "may_lose_suppliers": .array(margin.suppliers.map { .string($0.name) }),
       "may_not_lose_suppliers": .array(margin.harmfulSuppliers.map { .string($0.name) }),
@@ -152,17 +162,10 @@ extension ClusterView {
     ]
   }
 
-  /// As its leader counts; null of a node of the version before.
-  private func remembered(_ keyspace: Keyspace) -> UInt64? {
-    guard let leader = keyspace.leader else { return nil }
-    return nodes.first { $0.file.name == leader.node.name }?.status?.detail?.groups
-      .first { $0.group == leader.group.group }?.remembered
-  }
-
-  private func json(_ replica: Replica, _ keyspace: Keyspace) -> JSONValue {
+  private func json(_ replica: KeyspaceHealth.Replica, _ keyspace: KeyspaceHealth) -> JSONValue {
     let group = replica.group
     return [
-      "node": .string(replica.node.name), "role": .string(group.role), "group": .integer(group.group.rawValue),
+      "node": .string(replica.node), "role": .string(group.role), "group": .integer(group.group.rawValue),
       "replica": .integer(group.replica.rawValue), "leader": .string(group.leader), "term": .integer(group.term),
       "commit": .integer(group.commit), "applied": .integer(group.applied), "lag": .integer(lag(of: replica, keyspace)),
       "last_index": .integer(group.lastIndex), "first_index": .integer(group.firstIndex),

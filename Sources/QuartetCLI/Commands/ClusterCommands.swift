@@ -23,7 +23,8 @@ enum ClusterCommands {
       node answers.
 
       Every node is asked itself, all at once, for one second at most; one that does not answer is shown as unreachable, \
-      with how long its leaders have not heard of it. The margin counts replicas that are healthy and caught up now.
+      with how long its leaders have not heard of it. The margin counts a replica only if its leader has heard it \
+      lately, and it is in service, caught up and has room.
       """,
     options: [
       OptionSpec("--watch", nil, "Show it again every second until Ctrl-C; with --json one line each."),
@@ -192,6 +193,9 @@ enum ClusterCommands {
     cluster.tls = try invocation.tlsFiles(for: given)?.relative(toFile: LocalFiles.workingDirectory() + "/")
     // Files that cannot be used end with the same exit code as in other commands.
     _ = try cluster.tls.map { try TLSCredentials($0) }
+    let client = try invocation.client(nodes: cluster.nodes.map(\.client), tls: cluster.tls, timeout: timeout)
+    defer { client.close() }
+    try await FoundingCheck.run(cluster.nodes, client)
     let founder = ClusterFounder(nodes: cluster.nodes.map(\.mapNode), timeout: timeout, tls: cluster.tls)
     let genesis = try await founder.found()
     if let path = invocation.text("--write") { try cluster.write(to: path) }

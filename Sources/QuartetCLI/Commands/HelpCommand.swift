@@ -99,13 +99,15 @@ enum HelpCommand {
       kv compact    {"header", "compacted"}
     "previous", "row" are null where there is none.
 
-      cluster status    {"summary", "cluster", "margin", "writes_possible", "nodes": […], "keyspaces": […]}
+      cluster status    {"summary", "cluster", "margin", "writes_possible", "goals": […], "warnings": […],
+                        "nodes": […], "keyspaces": […]}
       cluster verify    {"verified", "keyspaces": [{"name", "revision", "rows", "nodes": [{"name", "verdict", …}]}]}
       cluster init      {"cluster", "epoch", "nodes": […], "keyspaces": […]}
       cluster transfer  {"keyspace", "leader", "term"}
-      cluster replace   {"state", "steps": […], "margin", "members": […]}; also add, remove and apply.
-                        "state" is planned, recorded or done.
-      cluster upgrade   {"feature_level", "raised", "nodes": [{"name", "version", "feature_level"}]}
+      cluster replace   {"state", "steps": […], "margin", "members": […], "not_working": […]}; also add,
+                        remove and apply. "state" is planned, recorded or done.
+      cluster upgrade   {"feature_level", "raised", "margin",
+                        "nodes": [{"name", "version", "feature_level", "may_stop"}]}
       simulate          {"seeds", "failures": [{"seed", "violation", "replay"}], …}
 
     Every change by 'quartet encounter', 'patient', 'dispatch', 'callback', 'appointment', 'prescription':

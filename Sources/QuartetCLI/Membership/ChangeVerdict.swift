@@ -9,9 +9,16 @@ struct ChangeVerdict {
   /// Why each loss must be accepted, by its name.
   private var costs: [String: String] = [:]
   private let members: [NodeDescription]
+  private let outlook: ChangeOutlook
 
   init(_ change: MembershipChange) throws {
     members = change.roster.members.map(\.node)
+    let moved = change.roster.members.filter { row in
+      let old = change.before.nodes[row.node.id]?.node
+      return old?.peerAddress != row.node.peerAddress || old?.clientAddress != row.node.clientAddress
+    }
+    outlook = ChangeOutlook(
+      view: change.record.view, members: change.roster.members, arriving: Set((change.admitted + moved).map(\.store)))
     if let problem = ClusterDescription(nodes: members).problems.first { throw CommandFailure.refused(problem) }
     for keyspace in change.record.view.keyspaces { try forecast(keyspace, change) }
     let before = Electorate(voters: change.before.members.map { Voter($0.node) })
@@ -25,7 +32,7 @@ struct ChangeVerdict {
     }
   }
 
-  private mutating func forecast(_ keyspace: ClusterView.Keyspace, _ change: MembershipChange) throws {
+  private mutating func forecast(_ keyspace: KeyspaceHealth, _ change: MembershipChange) throws {
     // Without a leader the group may need the very store that this change would shut out.
     guard let voters = keyspace.leader?.group.voters else {
       throw CommandFailure(
@@ -40,10 +47,9 @@ struct ChangeVerdict {
           replica: ReplicaID(.max - UInt64(present.count)), node: row.node.id, store: row.store, role: .voter,
           nation: row.node.nation, supplier: row.node.supplier.name))
     }
-    let answering = change.record.view.nodes.compactMap(\.status?.store)
-    let new = change.roster.members.filter { change.before.nodes[$0.node.id]?.store != $0.store }.map(\.store)
     let forecast = Forecast(
-      from: Configuration(members: present), to: try change.roster.goal(of: keyspace.name), ready: Set(answering + new))
+      from: Configuration(members: present), to: try change.roster.goal(of: keyspace.name),
+      ready: outlook.ready(in: keyspace))
     switch forecast.obstacle {
     // Leaders wait for a new node of an earlier change, and status names it.
     case nil, .newcomers: break
@@ -54,12 +60,15 @@ struct ChangeVerdict {
 
   private var electorate: Electorate { Electorate(voters: members.map { Voter($0) }) }
 
-  /// What may be lost afterwards, while all members work.
-  var margin: String { SurvivalMargin(of: electorate, healthy: Set(members.map(\.id))).description }
+  var margin: String { outlook.margin?.text ?? "nothing" }
+  /// The members that do not work, and that the change leaves as they are.
+  var lost: [String] { outlook.lost }
 
-  var outlook: [String] {
+  var lines: [String] {
     let even = "\(members.count) voters bear no more lost nodes than \(members.count - 1); one more would help."
-    return ["May be lost afterwards: \(margin)"] + (members.count.isMultiple(of: 2) ? [even] : [])
+    return ["May be lost afterwards: \(margin)"]
+      + (lost.isEmpty ? [] : ["That is without \(WriteProblem.list(lost)), which the change does not mend."])
+      + (members.count.isMultiple(of: 2) ? [even] : [])
   }
 
   /// The losses to record. Throws unless `list` names every cost.

@@ -13,16 +13,12 @@ struct ChangeWatch {
 
   func run(_ client: QuartetClient, _ first: ClusterView, _ console: Console) async throws {
     var view = first
-    var told: (lines: [String], at: Moment)?
+    var pace = ReportPace(at: Clock.now())
     while true {
       view = await ClusterView.ask(client, ClusterFile(nodes: view.nodes.map(\.file)))
       let lines = waits(view)
       if lines.isEmpty { return }
-      if told == nil { console.say("The nodes go on if you stop watching: 'quartet cluster status' shows the same.") }
-      if told.map({ $0.lines != lines && Clock.now() - $0.at >= .seconds(1) }) ?? true {
-        told = (lines, Clock.now())
-        for line in lines { console.say("  \(line)") }
-      }
+      for line in pace.report(waits: lines, causes: view.revocationWarnings, at: Clock.now()) { console.say(line) }
       if view.changes.isEmpty, view.writesPossible { try await checkStillWanted(client, view) }
       try await Task.sleep(nanoseconds: 200_000_000)
     }
@@ -33,14 +29,14 @@ struct ChangeWatch {
     let wanted = Set(members.map(\.node.id.name))
     let lines = view.byKeyspace { keyspace in
       guard let leader = keyspace.leader else { return "there is no leader" }
-      if case let change = view.change(in: keyspace), !change.isEmpty { return change }
-      let known = view.nodes.first { $0.file.name == leader.node.name }?.status?.detail?.controlRevision ?? .zero
+      if !keyspace.change.isEmpty { return keyspace.change }
+      let known = leader.status.detail?.controlRevision ?? .zero
       return known >= revision && Set(leader.group.voters) == wanted ? "" : "the leader has not begun"
     }
     guard lines.isEmpty else { return lines }
     // A new voter hears of its vote a moment after the leader.
     return view.nodes.filter { node in
-      members.contains { $0.store == node.status?.store }
+      members.contains { $0.store == node.status?.store } && view.isHeard(node.name)
         && node.status?.groups.allSatisfy { $0.voters.contains(node.file.name) } == false
     }.map { "\($0.file.name) has yet to hear that it votes" }
   }

@@ -11,7 +11,17 @@ struct ClusterRecord {
   let view: ClusterView
 
   init(_ client: QuartetClient, _ file: ClusterFile) async throws {
-    let read = try await client.keyspace(ControlKey.keyspace).range(RangeQuery(range: ControlKey.range))
+    let read: Reply<RangeResult>
+    do {
+      read = try await client.keyspace(ControlKey.keyspace).range(RangeQuery(range: ControlKey.range))
+    } catch {
+      // The last refusal may be that of a blank node, which says nothing of the cause.
+      guard CommandFailure(error).exit == .unavailable else { throw error }
+      let view = await ClusterView.ask(client, file)
+      guard view.exit == .unavailable else { throw error }
+      throw CommandFailure(
+        .unavailable, error.code.name, "nothing was changed: this needs a working majority. \(view.summary)")
+    }
     guard !read.value.more else {
       throw CommandFailure.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
     }
@@ -24,8 +34,8 @@ struct ClusterRecord {
       file.nodes.append(ClusterFile.Node(node))
     }
     var view = await ClusterView.ask(client, file)
-    // An election or a transfer is no reason to refuse a command.
-    for _ in 0..<5 where view.keyspaces.contains(where: { $0.leader == nil }) {
+    // An election, a transfer or a restart is no reason to refuse a command.
+    for _ in 0..<5 where Self.isUnsettled(view) {
       try await Task.sleep(nanoseconds: 400_000_000)
       view = await ClusterView.ask(client, file)
     }
@@ -34,6 +44,15 @@ struct ClusterRecord {
       throw CommandFailure(.unavailable, "unavailable", "no node tells its status; try again")
     }
     genesis = try Genesis(decoding: try await client.identity(at: member.file.client).genesis)
+  }
+
+  private static func isUnsettled(_ view: ClusterView) -> Bool {
+    view.keyspaces.contains { keyspace in
+      keyspace.leader == nil
+        || keyspace.voters.subtracting(keyspace.working).contains {
+          keyspace.replica($0) != nil && view.revoked[$0] == nil
+        }
+    }
   }
 
   /// Nodes whose program knows nothing of control rows.

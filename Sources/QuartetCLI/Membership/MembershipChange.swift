@@ -14,14 +14,16 @@ struct MembershipChange {
   var roster: Roster
   var goals: [SurvivalGoal]
 
+  /// - Parameter asksFirst: on a terminal, ask before a node is removed or a goal lowered.
   static func run(
-    _ invocation: Invocation, plan: (inout MembershipChange) async throws -> Void
+    _ invocation: Invocation, asksFirst: Bool = false, plan: (inout MembershipChange) async throws -> Void
   ) async throws -> ExitCode {
     try await invocation.withClient { client, file in
       do {
         var change = try MembershipChange(client, try await ClusterRecord(client, file))
         try await plan(&change)
-        return try await change.carryOut(invocation, file)
+        try await Newcomer.refuseRevoked(change.admitted.map(\.node), Set(change.record.rows.revoked.keys), invocation)
+        return try await change.carryOut(invocation, file, asksFirst: asksFirst)
       } catch let error where error is Roster.Refusal || error is RowError || error is GroupGoal.Fault {
         throw CommandFailure.refused("\(error)")
       }
@@ -42,6 +44,12 @@ struct MembershipChange {
     }
     roster = before
     goals = record.rows.goals
+  }
+
+  /// The blank nodes that join.
+  var admitted: [NodeRow] { roster.members.filter { before.nodes[$0.node.id]?.store != $0.store } }
+  private var removed: [String] {
+    before.members.filter { roster.nodes[$0.node.id]?.state != .member }.map(\.node.id.name)
   }
 
   // MARK: Plans
@@ -119,6 +127,11 @@ struct MembershipChange {
         "\(node.id) is being removed and still votes: keep it running until that has ended, or use another name")
     }
     if let row = roster.nodes[node.id], row.state == .member, new.store == row.store || isHeard(row) {
+      guard record.view.revoked[node.id.name] == nil else {
+        throw CommandFailure.refused(
+          "at \(node.clientAddress) answers the revoked \(node.id) itself: start a blank node on another machine, "
+            + "and give its address")
+      }
       throw CommandFailure.refused(
         "\(node.id) still runs with its old store: stop it, and start the new node with an empty data directory")
     }
@@ -128,13 +141,10 @@ struct MembershipChange {
     try roster.admit(node, store: new.store)
   }
 
-  /// Whether a store answers this command, or has answered a leader just now.
+  /// Whether a store still takes part. One that only answers this command, such as a revoked one, does not.
   private func isHeard(_ row: NodeRow) -> Bool {
     let name = row.node.id.name
-    if let status = record.view.nodes.first(where: { $0.file.name == name })?.status {
-      return status.store == row.store
-    }
-    return record.view.nodes.contains { $0.status?.peers.contains { $0.node == name && $0.isConnected } ?? false }
+    return record.view.node(name)?.status?.store ?? row.store == row.store && record.view.isHeard(name)
   }
 
   // MARK: Carrying it out
@@ -164,18 +174,21 @@ struct MembershipChange {
     "\(node.id) (\(node.nation), supplier \(node.supplier))"
   }
 
-  private func carryOut(_ invocation: Invocation, _ file: ClusterFile) async throws -> ExitCode {
+  private func carryOut(_ invocation: Invocation, _ file: ClusterFile, asksFirst: Bool) async throws -> ExitCode {
     let verdict = try ChangeVerdict(self)
     let steps = steps
     if !invocation.isJSON {
       let plan =
         steps.isEmpty
         ? ["Nothing new: the cluster has these nodes and their present stores on record."] : steps.map { "Plan: \($0)" }
-      for line in plan + verdict.outlook { invocation.console.line(line) }
+      for line in plan + verdict.lines { invocation.console.line(line) }
     }
     let losses = try verdict.accepted(invocation.text("--accept-loss-of") ?? "")
     var state = "planned"
     if !invocation.has("--plan") {
+      if asksFirst {
+        try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals).obtain(invocation.console)
+      }
       var changes = steps.isEmpty && losses.isEmpty ? [] : try roster.changes(accepting: losses)
       if goals != record.rows.goals { changes.append(.goals(goals)) }
       let revision = changes.isEmpty ? .zero : try await record.write(changes, client)
@@ -189,20 +202,23 @@ struct MembershipChange {
       invocation.console.json([
         "state": .string(state), "steps": .array(steps.map { .string($0) }), "margin": .string(verdict.margin),
         "members": .array(roster.members.map { .string($0.node.id.name) }),
+        "not_working": .array(verdict.lost.map { .string($0) }),
       ])
     } else if state == "recorded" {
       invocation.console.line("Recorded. 'quartet cluster status' shows how far the nodes are.")
     } else if state == "done" {
-      for line in closingLines(file) { invocation.console.line(line) }
+      for line in closingLines(file, lost: verdict.lost) { invocation.console.line(line) }
     }
     return .ok
   }
 
-  private func closingLines(_ file: ClusterFile) -> [String] {
-    var lines = ["Done: \(WriteProblem.list(roster.members.map(\.node.id.name))) vote in every keyspace."]
-    for row in before.members where roster.nodes[row.node.id]?.state != .member {
-      lines.append("\(row.node.id) may be switched off. Its disk still holds the data: erase it.")
+  private func closingLines(_ file: ClusterFile, lost: [String]) -> [String] {
+    let working = roster.members.map(\.node.id.name).filter { !lost.contains($0) }
+    var done = "Done: \(WriteProblem.list(working)) \(working.count == 1 ? "votes" : "vote") in every keyspace."
+    if !lost.isEmpty {
+      done += " \(WriteProblem.list(lost)) \(lost.count == 1 ? "is" : "are") still to be replaced or brought back."
     }
+    var lines = [done] + removed.map { "\($0) may be switched off. Its disk still holds the data: erase it." }
     if Set(file.nodes.map(\.client)) != Set(roster.members.map(\.node.clientAddress)) {
       lines.append(
         "Clients learn of this from any node. Update your cluster file and their lists of nodes all the same.")

@@ -64,15 +64,19 @@ enum MembershipCommands {
     "apply", "Make the cluster what a topology file describes",
     discussion: """
       Adds the nodes that are new in the file, replaces those that answer with an empty disk, and removes those that the \
-      file lacks, as one change. It also records addresses, labels and the goals under 'survives'.
+      file lacks, as one change. It also records addresses, labels and the goals under 'survives'. On a terminal it \
+      asks before it removes a node or lowers a goal.
 
       \(common)
       """,
-    arguments: [ArgumentSpec("FILE", "A topology file.")], options: options,
+    arguments: [ArgumentSpec("FILE", "A topology file.")],
+    options: [OptionSpec("--yes", nil, "Do not ask.")] + options,
     examples: [.init("quartet cluster apply nodes.topology --plan", "Show the difference.")],
     action: .asynchronous { invocation in
       let file = try TopologyFile(reading: invocation.required(0))
-      return try await MembershipChange.run(invocation) { try await $0.apply(file) }
+      return try await MembershipChange.run(invocation, asksFirst: !invocation.has("--yes")) {
+        try await $0.apply(file)
+      }
     })
 
   private static func name(_ text: String) throws(CommandFailure) -> NodeID {

@@ -19,9 +19,9 @@ struct Newcomer {
     do {
       status = try await client.status(at: text)
     } catch {
-      throw CommandFailure(
-        .unavailable, "unavailable",
-        "no node answers at \(text): start it there with an empty data directory, then repeat (\(error.message))")
+      let advice = error.code == .unauthorised ? nil : await Self.adviceOnPort(address, client)
+      let start = "no node answers at \(text): start it there with an empty data directory, then repeat"
+      throw CommandFailure(.unavailable, "unavailable", "\(advice ?? start) (\(error.message))")
     }
     guard let detail = status.detail, let id = NodeID(status.node), let nation = Nation(status.nation),
       let supplier = Supplier(status.supplier)
@@ -39,6 +39,36 @@ struct Newcomer {
     store = status.store
     isBlank = status.cluster.isZero
     serves = status.notServing.isEmpty
+  }
+
+  /// Returns nil if nothing listens at the address.
+  private static func adviceOnPort(_ address: Address, _ client: QuartetClient) async -> String? {
+    guard TCPProbe.answers("\(address)", within: .seconds(1)) else { return nil }
+    // Peer and HTTP ports are usually the two above the client port.
+    for distance in UInt16(1)...2 where address.port > distance {
+      guard let below = try? Address(host: address.host, port: address.port - distance),
+        let status = try? await client.status(at: "\(below)", timeout: .seconds(1)),
+        let own = status.detail?.members.first(where: { $0.name == status.node })
+      else { continue }
+      for (kind, listed) in [("peer", own.peer), ("HTTP", own.http)]
+      where (try? Address(parsing: listed))?.port == address.port {
+        return "\(address.port) is the \(kind) port of \(status.node): give its client address, \(below)"
+      }
+    }
+    return "something listens at \(address), but no node answers clients there. If \(address.port) is its peer or "
+      + "HTTP port, give the client port"
+  }
+
+  /// Throws if one of the nodes shows a revoked certificate: the change would wait for it for ever.
+  static func refuseRevoked(_ nodes: [NodeDescription], _ revoked: Set<Digest>, _ invocation: Invocation) async throws {
+    guard !nodes.isEmpty, !revoked.isEmpty, let files = try invocation.tlsFiles(for: try invocation.findCluster())
+    else { return }
+    let addresses = nodes.compactMap { try? Address(parsing: $0.clientAddress) }
+    for case .node(let node) in try await TLSProbe.ask(addresses, as: try TLSCredentials(files), within: .seconds(5)) {
+      guard let error = node.revocationError(among: revoked) else { continue }
+      let cure = error.revokedPart == .key ? "made with --new-key" : "from an authority that is not revoked"
+      throw CommandFailure.refused("\(error), so the members would refuse it: give it a certificate \(cure)")
+    }
   }
 
   func matches(_ other: NodeDescription) -> Bool {

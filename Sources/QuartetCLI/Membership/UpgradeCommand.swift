@@ -10,7 +10,8 @@ enum UpgradeCommand {
     discussion: """
       Nodes write nothing that the program before cannot read until the cluster's feature level is raised. --finish \
       raises it to the highest level that every node can apply. After that no node can go back to an older program. It \
-      is refused (exit code 2) while a node does not answer or still has to be upgraded.
+      is refused (exit code 2) while a node does not answer or still has to be upgraded. The column MAY STOP NOW says \
+      whether writes go on without a node.
       """,
     options: [
       OptionSpec("--finish", nil, "Raise the feature level."), CommandTree.timeoutOption, CommandTree.clusterOption,
@@ -22,13 +23,13 @@ enum UpgradeCommand {
         let before = record.rows.level ?? record.genesis.featureLevel
         let level = invocation.has("--finish") ? max(before, try commonLevel(record.view.nodes)) : before
         if level > before { _ = try await record.write([.level(level)], client) }
-        show(record.view.nodes, level, isRaised: level > before, invocation)
+        show(record.view, level, isRaised: level > before, invocation)
         return .ok
       }
     })
 
   /// The level that all nodes can apply, if all run the same program.
-  static func commonLevel(_ nodes: [ClusterView.Node]) throws(CommandFailure) -> UInt16 {
+  static func commonLevel(_ nodes: [NodeAnswer]) throws(CommandFailure) -> UInt16 {
     let silent = nodes.filter { $0.status == nil }.map(\.file.name)
     guard silent.isEmpty else {
       throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove, then repeat")
@@ -39,26 +40,30 @@ enum UpgradeCommand {
     return highest
   }
 
-  private static func show(_ nodes: [ClusterView.Node], _ level: UInt16, isRaised: Bool, _ invocation: Invocation) {
-    var table = TextTable(["NODE", "VERSION", ">PROTOCOL", ">HIGHEST LEVEL"])
+  private static func show(_ view: ClusterView, _ level: UInt16, isRaised: Bool, _ invocation: Invocation) {
+    var table = TextTable(["NODE", "VERSION", ">PROTOCOL", ">HIGHEST LEVEL", "MAY STOP NOW"])
     var list: [JSONValue] = []
-    for node in nodes {
+    for node in view.nodes {
       let highest = node.status.map { $0.detail?.featureLevel ?? 1 }
+      let version = node.status.map { $0.detail.map { $0.facts == nil ? "2" : "3" } ?? "1" }
+      let mayStop = view.bearsLoss(of: node.name)
       table.add([
-        node.file.name, node.status?.version ?? "unreachable", node.status.map { $0.detail == nil ? "1" : "2" } ?? "-",
-        highest.map { "\($0)" } ?? "-",
+        node.name, node.status?.version ?? "unreachable", version ?? "-", highest.map { "\($0)" } ?? "-",
+        mayStop ? "yes" : "no",
       ])
       list.append([
         "name": .string(node.file.name), "version": node.status.map { .string($0.version) } ?? .null,
-        "feature_level": highest.map { .integer($0) } ?? .null,
+        "feature_level": highest.map { .integer($0) } ?? .null, "may_stop": .bool(mayStop),
       ])
     }
     if invocation.isJSON {
       return invocation.console.json([
-        "feature_level": .integer(level), "raised": .bool(isRaised), "nodes": .array(list),
+        "feature_level": .integer(level), "raised": .bool(isRaised), "margin": .string(view.marginLine),
+        "nodes": .array(list),
       ])
     }
     let end = isRaised ? " now." : invocation.has("--finish") ? ", the highest that the nodes know." : "."
-    for line in ["The cluster is at feature level \(level)\(end)", ""] + table.lines { invocation.console.line(line) }
+    let head = ["The cluster is at feature level \(level)\(end)", "May be lost now without harm: \(view.marginLine)"]
+    for line in head + [""] + table.lines { invocation.console.line(line) }
   }
 }

@@ -1,0 +1,92 @@
+import QuartetAdministration
+import QuartetTopology
+import QuartetWire
+
+/// The first lines of a status: what callers experience, and what may be lost.
+extension ClusterView {
+  /// One line: what callers experience now.
+  var summary: String {
+    let silent = nodes.filter { $0.status == nil }.map(\.name)
+    guard silent.count < nodes.count else { return "No node answers: from here nothing can be read or written." }
+    guard !keyspaces.isEmpty else { return "Nothing can be read or written: " + adviceForBlankNodes(silent: silent) }
+    var problems: [(problem: WriteProblem, names: [String])] = []
+    for keyspace in keyspaces {
+      guard let problem = keyspace.problem else { continue }
+      if let place = problems.firstIndex(where: { $0.problem == problem }) {
+        problems[place].names.append(keyspace.name)
+      } else {
+        problems.append((problem, [keyspace.name]))
+      }
+    }
+    let well = keyspaces.count { $0.problem == nil }
+    if problems.isEmpty { return well == 1 ? "The keyspace takes writes." : "All \(well) keyspaces take writes." }
+    if well == 0, problems.count == 1 { return Self.sentence("No keyspace takes writes", problems[0].problem) }
+    var sentences = problems.map { problem, names in
+      Self.sentence("\(WriteProblem.list(names)) \(names.count == 1 ? "takes" : "take") no writes", problem)
+    }
+    if well > 0 { sentences.append("The other \(well == 1 ? "keyspace takes" : "\(well) keyspaces take") writes.") }
+    return sentences.joined(separator: " ")
+  }
+
+  private func adviceForBlankNodes(silent: [String]) -> String {
+    if nodes.contains(where: { $0.status?.facts.isRefusedByCluster == true }) {
+      return "the nodes that answer are blank, and their peers have a cluster. Name a member in the cluster file."
+    }
+    guard silent.isEmpty else {
+      return "the nodes that answer are blank. Start \(WriteProblem.list(silent)): the cluster's data may be there."
+    }
+    return "no node belongs to a cluster. 'quartet cluster init' founds one."
+  }
+
+  private static func sentence(_ start: String, _ problem: WriteProblem) -> String {
+    "\(start): \(problem.cause)." + (problem.rest.isEmpty ? "" : " \(problem.rest)")
+  }
+
+  /// One sentence: what may be lost now, without harm to any keyspace.
+  var marginLine: String {
+    guard let narrowest else { return "nothing: no node tells of a keyspace" }
+    let isAlike = keyspaces.allSatisfy { $0.marginText == narrowest.marginText }
+    let text = narrowest.problem == nil ? narrowest.marginText : "nothing, while writes are refused"
+    return text + (isAlike ? "" : " (in \(narrowest.name); see the keyspaces)")
+  }
+
+  /// Whether one more node may be lost after a supplier or nation, and whether the recorded goals are met.
+  var goalLines: [String] {
+    let roomy = [SurvivalDimension.supplier, .nation].filter { meets(SurvivalGoal($0, thenOneNodeMore: true)) }
+    let domains = roomy.map(\.description).joined(separator: " or ")
+    let goals = rows.goals.map { "\($0.word) is \(meets($0) ? "met" : "NOT met now")" }
+    return (roomy.isEmpty ? [] : ["After the loss of any one \(domains), one more node may be lost."])
+      + (goals.isEmpty ? [] : ["Goals: \(goals.joined(separator: ", "))"])
+  }
+
+  /// What the leaders say of changes of members.
+  var changes: [String] { byKeyspace(\.change) }
+
+  /// One line for all keyspaces of which the same is said.
+  func byKeyspace(_ text: (KeyspaceHealth) -> String) -> [String] {
+    let texts = keyspaces.map(text)
+    return texts.indices.filter { !texts[$0].isEmpty && texts.firstIndex(of: texts[$0]) == $0 }.map { first in
+      let names = texts.indices.filter { texts[$0] == texts[first] }.map { keyspaces[$0].name }
+      return "\(names.joined(separator: ", ")): \(texts[first])"
+    }
+  }
+
+  /// For the shell: whether callers can write everywhere.
+  var exit: ExitCode {
+    guard nodes.contains(where: { $0.status != nil }) else { return .unreachable }
+    return writesPossible ? .ok : .unavailable
+  }
+}
+
+extension KeyspaceHealth {
+  /// What may be lost of it now.
+  var marginText: String { problem.map { "takes no writes: \($0.cause)" } ?? margin.text }
+
+  /// What the leader says of a change of members; empty when there is none.
+  var change: String { leader?.detail?.change ?? "" }
+}
+
+extension SurvivalMargin {
+  /// The margin of a keyspace that works for now, perhaps with voters that would be no help after a loss.
+  var text: String { writesPossible ? description : "no node: too few voters are healthy, caught up and have room" }
+}

@@ -1,0 +1,92 @@
+import QuartetBase
+import QuartetWire
+
+/// The list "Look at" of a status.
+extension ClusterView {
+  /// What an administrator should look at. Causes come before their effects.
+  var warnings: [String] {
+    rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles) + nodes.flatMap(linkTroubles)
+      + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" }
+  }
+
+  private var rivalWarnings: [String] {
+    byKeyspace { keyspace in
+      keyspace.rivals.map { rival in
+        "\(rival.node) claims to lead under outdated voters (\(rival.group.voters.joined(separator: ", "))). "
+          + "It may run from an old copy of its disk, and writes that it acknowledges may be set aside"
+      }.joined(separator: "; ")
+    }
+  }
+
+  /// One line for each revoked supplier, and for each node with a revoked key.
+  var revocationWarnings: [String] {
+    let suppliers = Dictionary(grouping: nodes.filter { revoked[$0.name] == .revokedAuthority }, by: \.file.supplier)
+    return suppliers.sorted { $0.key < $1.key }.map { supplier, nodes in
+      "supplier \(supplier) is revoked, so the other nodes refuse \(WriteProblem.list(nodes.map(\.name))). "
+        + "Replace or remove \(nodes.count == 1 ? "it" : "them"), or use certificates of a new authority"
+    }
+      + nodes.filter { revoked[$0.name] == .revokedKey }.map {
+        "the certificate of \($0.name) is revoked, so the other nodes refuse it. Give it one made with --new-key"
+      }
+  }
+
+  /// What nodes say themselves, whether they serve or not. What several say is said once.
+  private var nodeWarnings: [String] {
+    var told: [(text: String, names: [String])] = []
+    for node in nodes {
+      for text in node.status?.detail?.warnings ?? [] {
+        if let place = told.firstIndex(where: { $0.text == text }) {
+          told[place].names.append(node.name)
+        } else {
+          told.append((text, [node.name]))
+        }
+      }
+    }
+    return told.map { "\(WriteProblem.list($0.names)): \($0.text)" }
+  }
+
+  private func troubles(of node: NodeAnswer) -> [String] {
+    guard let status = node.status else {
+      let silence = silence(of: node.name).map { " for \(Quantities.text($0))" } ?? ""
+      return ["\(node.name) is unreachable\(silence): \(node.failure)"]
+    }
+    var lines: [String] = []
+    let deaf = keyspaces.filter { $0.isCutOff(node.name) }.map(\.name)
+    if !status.notServing.isEmpty {
+      lines.append("\(node.name) does not serve: \(status.notServing)")
+    } else if !deaf.isEmpty, revoked[node.name] == nil {
+      lines.append("\(node.name) runs, but its leader does not hear it in \(WriteProblem.list(deaf))")
+    }
+    if status.isLowOnSpace {
+      lines.append("\(node.name) is low on disk space: \(Quantities.bytes(status.diskFree)) are free")
+    }
+    if status.fsyncAge > KeyspaceHealth.delayMax {
+      lines.append("\(node.name) has waited \(Quantities.text(status.fsyncAge)) for its disk")
+    }
+    // A node that does not serve has said why it is suspended.
+    for group in status.groups
+    where group.role == "quarantined" || (group.role == "suspended" && status.notServing.isEmpty) {
+      let progress =
+        " (\(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving)) of a new state have come)"
+      lines.append("\(node.name) is \(group.role) in \(group.keyspace)\(group.receiving > 0 ? progress : "")")
+    }
+    return lines
+  }
+
+  private func linkTroubles(of node: NodeAnswer) -> [String] {
+    guard let status = node.status, revoked[node.name] == nil else { return [] }
+    var lines: [String] = []
+    var unlinked: [String] = []
+    for peer in status.peers where revoked[peer.node] == nil {
+      let other = self.node(peer.node)?.status
+      // A node that does not serve tells of refusals in its own line, but not of failures of TLS.
+      let isTold = !status.notServing.isEmpty || other?.notServing.isEmpty == false
+      if peer.refusal.isEmpty {
+        if !peer.isConnected, other != nil { unlinked.append(peer.node) }
+      } else if !isTold || status.facts.tlsFailures.contains(where: { $0.node == peer.node }) {
+        lines.append("\(node.name) and \(peer.node): \(peer.refusal)")
+      }
+    }
+    return lines + (unlinked.isEmpty ? [] : ["\(node.name) has no connection to \(WriteProblem.list(unlinked))"])
+  }
+}

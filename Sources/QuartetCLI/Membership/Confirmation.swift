@@ -1,0 +1,27 @@
+import Glibc
+import QuartetTopology
+
+/// The question that `apply` asks on a terminal. An outdated topology file would otherwise remove nodes for good.
+struct Confirmation {
+  /// What the person must agree to, a line each.
+  let risks: [String]
+
+  init(removed: [String], goalsBefore: [SurvivalGoal], goalsAfter: [SurvivalGoal]) {
+    let lowered = goalsBefore.filter { old in
+      !goalsAfter.contains { $0.dimension == old.dimension && ($0.thenOneNodeMore || !old.thenOneNodeMore) }
+    }
+    risks =
+      (removed.isEmpty ? [] : ["This removes \(WriteProblem.list(removed)). Only an empty disk can come back."])
+      + lowered.map { "This gives up the goal '\($0.word)'." }
+  }
+
+  /// Returns at once if there is nothing to agree to, or nobody to ask.
+  func obtain(_ console: Console) throws(CommandFailure) {
+    guard !risks.isEmpty, console.isInteractive, isatty(STDIN_FILENO) == 1 else { return }
+    for risk in risks { console.say(risk) }
+    console.say(raw: "Go on? [y/N] ")
+    guard ["y", "yes"].contains((readLine() ?? "").trimmed.lowercased()) else {
+      throw CommandFailure(.notApplied, "notConfirmed", "nothing was changed; --yes skips the question")
+    }
+  }
+}
