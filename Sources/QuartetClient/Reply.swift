@@ -38,7 +38,7 @@ public struct StaleReply<Value: Sendable>: Sendable {
   public var staleValue: Value
   public var origin: Origin
   public var age: Interval
-  /// Whether it may be older: the node knew of no leader to ask.
+  /// Whether it may be older: no leader answered the node.
   public var isAgeLeast: Bool
 
   public init(_ staleValue: Value, origin: Origin, age: Interval, isAgeLeast: Bool = false) {

@@ -38,7 +38,7 @@ struct HostedGroup {
   var queuedTokens: [ClientToken] = []
   var proposals = ProposalTable()
   var pace = ProposalPace()
-  var reads = ReadTable()
+  var reads: ReadTable
 
   /// The newest mark handed out, and the newest that is durable.
   var lastMark = WriteMark(0)
@@ -109,6 +109,7 @@ struct HostedGroup {
     self.replica = replica
     self.header = header
     stateFile = record.stateFile
+    reads = ReadTable(agesKeptSince: now)
     weight = LogWeight(first: record.snapshot.mark.index + 1, last: record.last.index, bytes: record.logBytes)
     // The log is cut only below what was durable; of the rest the state store tells when it knows.
     stateDurable = record.snapshot.mark.index

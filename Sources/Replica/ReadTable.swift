@@ -14,6 +14,8 @@ struct ReadTable {
     var arrived: Moment
     /// What the answer will be as fresh as: the moment at which the question was sent whose answer it rests on.
     var basis: Moment = .zero
+    /// What vouches for `basis`.
+    var witness = Witness.leader
     /// Rests on the leader's lease, which is checked again at the answer.
     var byLease = false
     /// What was applied when a reader got it: an answer from an older state is none.
@@ -23,6 +25,16 @@ struct ReadTable {
     var isPinned: Bool { request.query.revision > .zero }
   }
 
+  /// What tells the age of a stale answer.
+  enum Witness: Equatable {
+    /// A leader confirmed the state after the read arrived.
+    case leader
+    /// A leader confirmed the state earlier, and this node's running clock has measured the time since.
+    case runningClock
+    /// No leader has confirmed the state since the start. It holds everything that was committed before this date.
+    case date(WallTime)
+  }
+
   var queued: [Pending] = []
   var asked: [(nonce: ReadNonce, at: Moment, reads: [Pending])] = []
   var waiting: [(index: LogIndex, read: Pending)] = []
@@ -30,6 +42,8 @@ struct ReadTable {
   /// Answered "ask again"; they go out with the next tick or leader.
   var retrying: [Pending] = []
   var freshness = FreshnessMarks()
+  /// When `freshness` began to be kept.
+  var agesKeptSince: Moment
   var counter: UInt64 = 0
 
   var count: Int {
@@ -48,7 +62,8 @@ struct ReadTable {
   }
 
   /// Forgets how old the state is: this node's clock has lost time since.
-  mutating func forgetAges() {
+  mutating func forgetAges(at now: Moment) {
+    agesKeptSince = now
     freshness = FreshnessMarks()
     retrying += asked.flatMap(\.reads)
     asked = []

@@ -126,7 +126,7 @@ extension Replicas {
     outbox.removeAll()
     for slot in groups.indices {
       groups[slot].held.removeAll()
-      groups[slot].reads.forgetAges()
+      groups[slot].reads.forgetAges(at: now)
     }
     stepAll(event, at: now, into: &effects)
   }

@@ -21,9 +21,12 @@ extension Replicas {
     if case .stale(let maxAge, let notBefore) = request.consistency, knowsAges(slot), let basis = basis(slot, at: now),
       now - basis <= maxAge, groups[slot].revision >= notBefore
     {
-      pending.basis = basis
+      (pending.basis, pending.witness) = (basis, .runningClock)
       run(slot, pending, into: &effects)
       return
+    }
+    if !expectsLeader(slot, at: now), let dated = unconfirmed(slot, pending, at: now) {
+      return run(slot, dated, into: &effects)
     }
     groups[slot].reads.queued.append(pending)
   }
@@ -64,9 +67,9 @@ extension Replicas {
     configuration.timing.trustsClock || groups[slot].raft.leader == nil
   }
 
-  /// Without a leader the own clock alone tells how old the state is.
-  private func isAgeLeast(_ slot: Int) -> Bool {
-    !configuration.timing.trustsClock && groups[slot].raft.leader == nil
+  /// After a start, a leader that is about to be heard gives a better answer than the date of the state.
+  private func expectsLeader(_ slot: Int, at now: Moment) -> Bool {
+    groups[slot].raft.leader != nil || now - groups[slot].reads.agesKeptSince <= configuration.readWaitMax
   }
 
   /// The moment as of which this replica's applied state was the newest; nil when nothing vouches for it.
@@ -113,7 +116,7 @@ extension Replicas {
       let asked = question.at
       groups[slot].reads.freshness.confirm(index, asked: asked, applied: groups[slot].applied)
       for var read in question.reads {
-        read.basis = asked
+        (read.basis, read.witness) = (asked, .leader)
         read.byLease = byLease
         if groups[slot].applied >= index {
           run(slot, read, into: &effects)
@@ -197,16 +200,14 @@ extension Replicas {
       }
       answer(slot, read.client, revision: revision, .read(ReadResult(value: value, staleness: nil)), into: &effects)
     case .stale(let maxAge, let notBefore):
-      let age = now - read.basis
+      let staleness = staleness(of: read, at: now)
       // An answer as of an earlier revision carries that one; what must not be before is the state that gave it.
       let seen = read.isPinned ? groups[slot].revision : revision
-      guard age <= maxAge, seen >= notBefore else {
+      guard staleness.age <= maxAge, seen >= notBefore else {
         askAgain(slot, read, isOverdue, at: now, into: &effects)
         return
       }
-      answer(
-        slot, read.client, revision: revision,
-        .read(ReadResult(value: value, staleness: Staleness(age: age, isLeast: isAgeLeast(slot)))), into: &effects)
+      answer(slot, read.client, revision: revision, .read(ReadResult(value: value, staleness: staleness)), into: &effects)
     }
   }
 
@@ -239,13 +240,10 @@ extension Replicas {
   mutating func retryReads(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard !groups[slot].reads.isIdle else { return }
     groups[slot].reads.giveUpQuestions(at: now, limit: patience(withQuestionsOf: slot))
-    for var read in groups[slot].reads.takeOverdue(at: now, limit: configuration.readWaitMax) {
-      // Whom this replica believes to lead may be gone: then its own clock has to tell.
-      if case .stale(let maxAge, let notBefore) = read.request.consistency, !knowsAges(slot),
-        let basis = basis(slot, at: now), now - basis <= maxAge, groups[slot].revision >= notBefore
-      {
-        read.basis = basis
-        run(slot, read, into: &effects)
+    for read in groups[slot].reads.takeOverdue(at: now, limit: configuration.readWaitMax) {
+      // The leader may be gone, whether or not this replica still believes in it.
+      if let own = unconfirmed(slot, read, at: now) {
+        run(slot, own, into: &effects)
         continue
       }
       reply(slot, read.client, overdue(slot, read, at: now), into: &effects)
@@ -261,9 +259,6 @@ extension Replicas {
         code: .unavailable, outcome: .notApplied,
         message: "no leader with a majority answered within \(configuration.readWaitMax)")
     }
-    let age = basis(slot, at: now).map { "\((now - $0).milliseconds) ms old" } ?? "of unknown age"
-    return Failure(
-      code: .tooStale, outcome: .notApplied,
-      message: "the newest state here is \(age), and no leader answered: allow a greater age, or ask another node")
+    return Failure(code: .tooStale, outcome: .notApplied, message: whyTooStale(slot, read, at: now))
   }
 }

@@ -116,8 +116,7 @@ extension Replicas {
       let group = groups[slot]
       guard whyNotServing(slot) == nil else { return false }
       if group.raft.leader != nil { return group.applied + 4_096 >= group.raft.commit }
-      // Until it has heard a leader since its start nothing says how old its state is, and it answers nobody.
-      return group.reads.freshness.basis(applied: group.applied) != nil
+      return group.reads.freshness.basis(applied: group.applied) != nil || servesByDate(slot, at: now)
     }
   }
 

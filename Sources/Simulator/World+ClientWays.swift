@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetReplica
 import QuartetWire
 
 /// How clients reach nodes: each stands beside a node, and what cuts that node's links cuts the client's.
@@ -46,6 +47,9 @@ extension World {
   /// in the node's last turn.
   func basis(of reply: ClientReply, at node: Int) -> Moment {
     guard case .read(let result) = reply.body, let staleness = result.staleness else { return now }
-    return nodes[node].clock.moment(of: nodes[node].turnReading - staleness.age)
+    guard staleness.isByDate else { return nodes[node].clock.moment(of: nodes[node].turnReading - staleness.age) }
+    // An age by date promises something only while every wall clock is right. Dates are rounded to milliseconds.
+    guard checks.faults[FaultKind.wallClock.rawIndex] == 0, let date = nodes[node].replicas?.wallTime else { return .zero }
+    return now - .milliseconds(wallTime(node).milliseconds - date.milliseconds + 2) - staleness.age
   }
 }

@@ -123,9 +123,15 @@ public struct Staleness: Hashable, Sendable {
   /// Nobody could be asked, and the clock that tells the age may have stood still: it is as old at least. Told to clients of
   /// protocol 2.
   public var isLeast: Bool
+  /// Whether the age was worked out from the date of the newest write. Only the answering node knows this: it is not sent.
+  package private(set) var isByDate = false
   public init(age: Interval, isLeast: Bool = false) {
     self.age = age
     self.isLeast = isLeast
+  }
+  package init(byDate age: Interval) {
+    self.init(age: age, isLeast: true)
+    isByDate = true
   }
 }
 

@@ -53,6 +53,10 @@ extension ClientReply {
     case .status(var status) where status.detail != nil:
       status.detail = nil
       reply.body = .status(status)
+    case .read(let result) where result.staleness?.isByDate == true:
+      // Such an age may be wrong by any amount, and protocol 1 cannot say so.
+      let message = "the age of the state here is not certain, and no leader answered: use a newer client"
+      reply.body = .failed(Failure(code: .tooStale, outcome: .notApplied, message: message))
     case .read(var result) where result.staleness?.isLeast == true:
       result.staleness?.isLeast = false
       reply.body = .read(result)

@@ -299,7 +299,7 @@ struct ReplicasTests {
 
   @Test("Reads that a reader thread has count until it has done them, though their client is gone")
   func readsOfAGoneClient() {
-    var table = ReadTable()
+    var table = ReadTable(agesKeptSince: .zero)
     let read = ReadTable.Pending(
       client: client, request: ReadRequest(consistency: .linearizable, query: .outcome(.zero)), arrived: .zero)
     table.running.append((1, read))

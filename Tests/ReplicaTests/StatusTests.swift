@@ -32,7 +32,7 @@ struct StatusTests {
     #expect(!bench.replicas.isReady(at: bench.now))
     #expect(bench.replicas.servesReads(at: bench.now))
     #expect(bench.replicas.groupDetails(at: bench.now)[0].writeRefusal == "no leader is known")
-    // After a start nothing says how old its state is.
+    // Just after a start it waits for a leader.
     try bench.restart()
     #expect(!bench.replicas.servesReads(at: bench.now))
   }

@@ -224,7 +224,7 @@ struct TraceWords {
     switch reply {
     case .hello: "hello"
     case .applied: "applied"
-    case .read(let result): result.staleness.map { "read, \($0.age) old" } ?? "read"
+    case .read(let result): result.staleness.map { "read, \($0.age) old\($0.isByDate ? " by its date" : "")" } ?? "read"
     case .cluster: "the cluster's map"
     case .status: "status"
     case .identity: "identity"

@@ -1,0 +1,93 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetWire
+
+/// The age of a replica's state when no leader answers.
+extension Replicas {
+  /// A clock that stands before the date of the state tells nothing. Then only reads that allow this age are answered.
+  private static let unknownAgeAllowance = Interval.seconds(24 * 3_600)
+  /// Thirty years. A greater age would not fit into an answer.
+  private static let ageMillisecondsMax: Int64 = 30 * 365 * 24 * 3_600_000
+
+  /// Returns a stale read with the basis that this replica can give it alone, or nil if that does not meet its bounds.
+  func unconfirmed(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> ReadTable.Pending? {
+    guard case .stale(let maxAge, let notBefore) = read.request.consistency, groups[slot].revision >= notBefore,
+      let read = withOwnBasis(slot, read, at: now), staleness(of: read, at: now).age <= maxAge,
+      !isClockBehind(read.witness) || maxAge >= Self.unknownAgeAllowance
+    else { return nil }
+    return read
+  }
+
+  private func withOwnBasis(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> ReadTable.Pending? {
+    var read = read
+    if let basis = basis(slot, at: now) {
+      (read.basis, read.witness) = (basis, .runningClock)
+    } else if let date = dateOfState(slot) {
+      (read.basis, read.witness) = (groups[slot].reads.agesKeptSince, .date(date))
+    } else {
+      return nil
+    }
+    return read
+  }
+
+  /// The age that an answer to `read` has now.
+  func staleness(of read: ReadTable.Pending, at now: Moment) -> Staleness {
+    let age = now - read.basis
+    switch read.witness {
+    case .leader: return Staleness(age: age)
+    case .runningClock: return Staleness(age: age, isLeast: !configuration.timing.trustsClock)
+    case .date(let date): return Staleness(byDate: max(age, time(since: date)))
+    }
+  }
+
+  /// Whether a replica that no leader has confirmed since its start counts as ready for stale reads. It first waits as
+  /// long as a start may take, so that whoever waits for a restarted node does not go on too early.
+  func servesByDate(_ slot: Int, at now: Moment) -> Bool {
+    now - groups[slot].reads.agesKeptSince > configuration.timing.patience && dateOfState(slot) != nil
+  }
+
+  /// The state holds everything that was committed before this date. Returns nil if nothing was ever applied: such a
+  /// replica would deny keys that the others have.
+  private func dateOfState(_ slot: Int) -> WallTime? {
+    var index = groups[slot].applied
+    guard index > .genesis, let genesis else { return nil }
+    // Entries that are not applied say nothing about the state. Only commands have a date.
+    while let entry = groups[slot].raft.entries(from: index, through: index, bytesMax: .max).first {
+      if entry.header.wallTime != .zero { return entry.header.wallTime }
+      index = index - 1
+    }
+    // Log time passes only while the group has a leader, so this date is early rather than late.
+    let lived = groups[slot].header.logTime.nanoseconds / 1_000_000
+    return WallTime(milliseconds: genesis.createdAt.milliseconds &+ lived)
+  }
+
+  /// Negative if this node's clock stands before `date`.
+  private func time(since date: WallTime) -> Interval {
+    let (difference, overflow) = wallTime.milliseconds.subtractingReportingOverflow(date.milliseconds)
+    let limit = Self.ageMillisecondsMax
+    return .milliseconds(overflow ? limit : min(max(difference, -limit), limit))
+  }
+
+  private func isClockBehind(_ witness: ReadTable.Witness) -> Bool {
+    guard case .date(let date) = witness else { return false }
+    return time(since: date).milliseconds < -ClusterClock.tolerance
+  }
+
+  /// The message of a stale read that is refused.
+  func whyTooStale(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> String {
+    if case .stale(_, let notBefore) = read.request.consistency, groups[slot].revision < notBefore {
+      return "this replica has not reached revision \(notBefore), and no leader answered: ask another node"
+    }
+    guard let read = withOwnBasis(slot, read, at: now) else {
+      return "this replica has no data yet, and no leader answered: ask another node"
+    }
+    if isClockBehind(read.witness) {
+      return "this node's clock stands before the date of its newest write, and no leader answered: set the clock, "
+        + "allow an age of 24 hours or more, or ask another node"
+    }
+    let staleness = staleness(of: read, at: now)
+    return "the newest state here is \(staleness.isLeast ? "at least " : "")\(staleness.age.milliseconds) ms old, "
+      + "and no leader answered: allow a greater age, or ask another node"
+  }
+}
