@@ -77,6 +77,9 @@ enum FHIRCommands {
     discussion: """
       Each nation's keyspace is written as of one revision, whatever is written meanwhile; the revisions stand in the report \
       on standard error. Resources entered in error are among them. What was imported comes out as it went in.
+
+      An export needs a majority, unless --max-age is given. Then each keyspace comes from one node's own state, and the \
+      report names the node and says how old that state was when its export began. Newer writes are missing.
       """,
     options: [
       OptionSpec("--type", "TYPE[,TYPE…]", "Only these types. Default all."),
@@ -84,14 +87,17 @@ enum FHIRCommands {
       OptionSpec("--patient", "ID", "Only this Patient and what refers to it; ID or SOURCE/ID."),
       OptionSpec("--encounter", "ID", "Only this Encounter and what refers to it; ID or SOURCE/ID."),
       OptionSpec("--revision", "REV", "As it was at this revision; with --nation, as each keyspace has its own.", .wholeNumber),
+      OptionSpec("--max-age", "TIME", "Take one node's own state if it is no older. Works without a majority.", .duration),
+      OptionSpec("--node", "NAME", "With --max-age: ask this node only."),
       OptionSpec("--out", "FILE", "Where to write. Default standard output."), IndexKeyFile.option,
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet fhir export --out all.ndjson", "Everything, of all four nations."),
       .init("quartet fhir export --type Patient,Encounter --nation wales", "To standard output."),
+      .init("quartet fhir export --max-age 30d --node wales-1 --out all.ndjson", "What a surviving node has."),
     ],
-    action: .asynchronous { try await runExport($0) })
+    action: .asynchronous { try await FHIRExport($0).run() })
 
   // MARK: Import
 
@@ -180,92 +186,6 @@ enum FHIRCommands {
       throw .usage("--source names \(names.count) sources for \(files) files: give one for all, or one for each")
     }
     return names
-  }
-
-  // MARK: Export
-
-  private static func runExport(_ invocation: Invocation) async throws -> ExitCode {
-    let nation = try nation(invocation)
-    let revision = try invocation.integer("--revision", in: 1...UInt64.max).map { Revision($0) } ?? .zero
-    if revision != .zero, nation == nil { throw CommandFailure.usage("--revision goes with --nation") }
-    var selection = Exporter<Keyspace>.Selection()
-    selection.types = try types(invocation)
-    let types = selection
-    let file = try OutputFile(invocation.text("--out"))
-    let timeout = try invocation.timeout()
-    let console = invocation.console
-    let keys = try IndexKeyFile(invocation)
-    let exported = try await invocation.withClient { client, _ in
-      let store = EncounterStore(client, secrets: keys.keys)
-      var chosen = types
-      chosen.patient = try await reference(R4.Patient.type, "--patient", in: store, at: nation, invocation)
-      chosen.encounter = try await reference(R4.Encounter.type, "--encounter", in: store, at: nation, invocation)
-      var exported: [Exporter<Keyspace>.Exported] = []
-      var before = 0
-      for nation in nation.map({ [$0] }) ?? Nation.allCases {
-        let done = before
-        let exporter = Exporter<Keyspace>(
-          selection: chosen, timeout: timeout, write: { try file.write($0) },
-          onProgress: { console.progress("\(done + $0) resources", isMilestone: false) })
-        let one = try await exporter.export(client.keyspace(nation.description), asOf: revision)
-        before += one.count
-        exported.append(one)
-      }
-      return exported
-    }
-    try file.finish()
-    report(exported, invocation)
-    return .ok
-  }
-
-  /// The record that an option names, as others refer to it.
-  private static func reference(
-    _ type: String, _ option: String, in store: EncounterStore<Keyspace>, at nation: Nation?, _ invocation: Invocation
-  ) async throws(CommandFailure) -> String? {
-    guard let word = invocation.text(option) else { return nil }
-    let timeout = try invocation.timeout()
-    guard var called = ResourceWord(word, type: type) else { throw .usage("\(option) takes the id of one \(type)") }
-    called.nation = called.nation ?? nation
-    do throws(EncounterError) {
-      return "\(type)/\(try await called.find(type, in: store, timeout: timeout))"
-    } catch {
-      // Others may refer to what was never stored.
-      guard error.code == .notFound, called.source == nil else { throw CommandFailure(error) }
-      return "\(type)/\(called.id)"
-    }
-  }
-
-  /// Beside the data: on standard error, or where nothing else is with --out.
-  private static func report(_ exported: [Exporter<Keyspace>.Exported], _ invocation: Invocation) {
-    let count = exported.reduce(0) { $0 + $1.count }
-    guard invocation.isJSON else {
-      let places = exported.map { "\($0.keyspace) \($0.count) at revision \($0.revision)" }
-      invocation.console.progress("\(count) resources: \(places.joined(separator: ", "))", isMilestone: true)
-      return
-    }
-    let json: JSONValue = [
-      "exported": .integer(count),
-      "keyspaces": .array(
-        exported.map {
-          [
-            "name": .string($0.keyspace), "exported": .integer($0.count), "revision": .integer($0.revision.rawValue),
-          ]
-        }),
-    ]
-    if invocation.text("--out") == nil { invocation.console.say(json.text()) } else { invocation.console.json(json) }
-  }
-
-  private static func types(_ invocation: Invocation) throws(CommandFailure) -> [String]? {
-    guard let text = invocation.text("--type") else { return nil }
-    let types = text.split(separator: ",").map { word in
-      ValueKind.word(String(word), of: ResourceValidator.resourceTypes) ?? String(word)
-    }
-    for type in types where !ResourceValidator.resourceTypes.contains(type) {
-      let nearest = Spelling.nearest(to: type, in: ResourceValidator.resourceTypes)
-      throw .usage("'\(type)' is no type of R4\(nearest.map { ": did you mean '\($0)'?" } ?? "")")
-    }
-    guard !types.isEmpty else { throw .usage("--type takes types of R4, with commas between them") }
-    return Array(Set(types))
   }
 }
 

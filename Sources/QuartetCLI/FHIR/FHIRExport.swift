@@ -1,0 +1,166 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetFHIR
+import QuartetImport
+import QuartetJSON
+
+/// Runs `quartet fhir export`.
+struct FHIRExport {
+  /// What was written of one keyspace.
+  private struct Part {
+    var keyspace: String
+    var revision: Revision
+    var count: Int
+    /// Nil unless one node's own state was taken.
+    var stale: StaleKeyspace<Keyspace>.Pinned?
+  }
+
+  private let invocation: Invocation
+  private let nation: Nation?
+  private let revision: Revision
+  private let types: [String]?
+  private let maxAge: Interval?
+  private let timeout: Interval
+
+  init(_ invocation: Invocation) throws(CommandFailure) {
+    self.invocation = invocation
+    nation = try FHIRCommands.nation(invocation)
+    revision = try invocation.integer("--revision", in: 1...UInt64.max).map { Revision($0) } ?? .zero
+    types = try Self.types(invocation)
+    maxAge = try invocation.interval("--max-age")
+    timeout = try invocation.timeout()
+    if revision != .zero, nation == nil { throw .usage("--revision goes with --nation") }
+    if maxAge == nil, invocation.text("--node") != nil { throw .usage("--node goes with --max-age") }
+  }
+
+  func run() async throws -> ExitCode {
+    let file = try OutputFile(invocation.text("--out"))
+    let keys = try IndexKeyFile(invocation).keys
+    let parts: [Part]
+    do {
+      parts = try await invocation.withClient { client, _ in try await export(from: client, keys, to: file) }
+    } catch {
+      var failure = CommandFailure(error)
+      if maxAge == nil, failure.exit == .unavailable {
+        failure.message += "; without a majority, --max-age exports what one node has"
+      }
+      throw failure
+    }
+    try file.finish()
+    report(parts)
+    return .ok
+  }
+
+  private func export(from client: QuartetClient, _ keys: IndexKeys, to file: OutputFile) async throws -> [Part] {
+    let nations = nation.map { [$0] } ?? Nation.allCases
+    var parts: [Part] = []
+    guard let maxAge else {
+      let selection = try await selection(in: EncounterStore(client, secrets: keys))
+      for nation in nations {
+        parts.append(try await write(client.keyspace("\(nation)"), asOf: revision, selection, to: file, after: parts))
+      }
+      return parts
+    }
+    let node = invocation.text("--node")
+    let keyspace: @Sendable (Nation) -> StaleKeyspace<Keyspace> = {
+      StaleKeyspace(store: client.keyspace("\($0)"), maxAge: maxAge, node: node)
+    }
+    // A keyspace that is too old is found before anything is written.
+    var states: [StaleKeyspace<Keyspace>.Pinned] = []
+    for nation in nations {
+      do throws(QuartetError) {
+        states.append(try await keyspace(nation).pin(notBefore: revision, timeout: timeout))
+      } catch {
+        var failure = CommandFailure(error)
+        failure.message = "keyspace \(nation): \(failure.message)"
+        throw failure
+      }
+    }
+    let selection = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
+    for state in states {
+      let asOf = revision == .zero ? state.revision : revision
+      var part = try await write(state.keyspace, asOf: asOf, selection, to: file, after: parts)
+      part.stale = state
+      parts.append(part)
+    }
+    return parts
+  }
+
+  private func write<Store>(
+    _ store: Store, asOf revision: Revision, _ selection: Exporter<Store>.Selection, to file: OutputFile,
+    after parts: [Part]
+  ) async throws -> Part {
+    let before = parts.reduce(0) { $0 + $1.count }
+    let exporter = Exporter<Store>(
+      selection: selection, timeout: timeout, write: { try file.write($0) },
+      onProgress: { invocation.console.progress("\(before + $0) resources", isMilestone: false) })
+    let exported = try await exporter.export(store, asOf: revision)
+    return Part(keyspace: exported.keyspace, revision: exported.revision, count: exported.count)
+  }
+
+  private func selection<Store>(
+    in store: EncounterStore<Store>
+  ) async throws(CommandFailure) -> Exporter<Store>.Selection {
+    var selection = Exporter<Store>.Selection()
+    selection.types = types
+    selection.patient = try await reference(R4.Patient.type, "--patient", in: store)
+    selection.encounter = try await reference(R4.Encounter.type, "--encounter", in: store)
+    return selection
+  }
+
+  /// The record that an option names, as others refer to it.
+  private func reference<Store>(
+    _ type: String, _ option: String, in store: EncounterStore<Store>
+  ) async throws(CommandFailure) -> String? {
+    guard let word = invocation.text(option) else { return nil }
+    guard var called = ResourceWord(word, type: type) else { throw .usage("\(option) takes the id of one \(type)") }
+    called.nation = called.nation ?? nation
+    do throws(EncounterError) {
+      return "\(type)/\(try await called.find(type, in: store, timeout: timeout))"
+    } catch {
+      // Others may refer to what was never stored.
+      guard error.code == .notFound, called.source == nil else { throw CommandFailure(error) }
+      return "\(type)/\(called.id)"
+    }
+  }
+
+  /// The report goes to standard error. As JSON it goes to standard output if the data does not.
+  private func report(_ parts: [Part]) {
+    let count = parts.reduce(0) { $0 + $1.count }
+    guard invocation.isJSON else {
+      let places = parts.map(Self.text).joined(separator: ", ")
+      return invocation.console.progress("\(count) resources: \(places)", isMilestone: true)
+    }
+    let json: JSONValue = ["exported": .integer(count), "keyspaces": .array(parts.map(Self.json))]
+    if invocation.text("--out") == nil { invocation.console.say(json.text()) } else { invocation.console.json(json) }
+  }
+
+  private static func text(_ part: Part) -> String {
+    let age = part.stale.map {
+      " (\($0.node), as of \($0.isAgeLeast ? "at least" : "at most") \(Quantities.text($0.age)) ago)"
+    }
+    return "\(part.keyspace) \(part.count) at revision \(part.revision)\(age ?? "")"
+  }
+
+  private static func json(_ part: Part) -> JSONValue {
+    .object(present: [
+      "name": .string(part.keyspace), "exported": .integer(part.count), "revision": .integer(part.revision.rawValue),
+      "node": part.stale.map { .string($0.node) }, "age_ms": part.stale.map { .integer($0.age.milliseconds) },
+      "age_is_least": part.stale.map { .bool($0.isAgeLeast) },
+    ])
+  }
+
+  private static func types(_ invocation: Invocation) throws(CommandFailure) -> [String]? {
+    guard let text = invocation.text("--type") else { return nil }
+    let types = text.split(separator: ",").map { word in
+      ValueKind.word(String(word), of: ResourceValidator.resourceTypes) ?? String(word)
+    }
+    for type in types where !ResourceValidator.resourceTypes.contains(type) {
+      let nearest = Spelling.nearest(to: type, in: ResourceValidator.resourceTypes)
+      throw .usage("'\(type)' is no type of R4\(nearest.map { ": did you mean '\($0)'?" } ?? "")")
+    }
+    guard !types.isEmpty else { throw .usage("--type takes types of R4, with commas between them") }
+    return Array(Set(types))
+  }
+}

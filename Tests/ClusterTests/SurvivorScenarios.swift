@@ -1,0 +1,37 @@
+import QuartetBase
+import QuartetJSON
+import Testing
+
+extension ClusterScenarios {
+  @Suite("A node that has lost its majority", .serialized)
+  struct Survivor {
+    @Test("After a restart it gives its patients to an export, and says how old they are", .timeLimit(.minutes(3)))
+    func export() async throws {
+      try await LabCluster.with { lab in
+        let file = "\(lab.directory)/patients.ndjson"
+        // More than one page of an export.
+        let patients = (1...210).map { #"{"resourceType":"Patient","id":"p\#($0)","active":true}"# }
+        try LabFiles.write(patients.joined(separator: "\n"), to: file)
+        try await lab.does("fhir", "import", file, "--nation", "wales", "--source", "gp")
+        let whole = try await lab.does("fhir", "export")
+        try await lab.untilCaughtUp()
+        let survivor = lab.nodes[0]
+        try await lab.kill(lab.nodes.dropFirst().map(\.name))
+        _ = try await lab.stop(survivor.name)
+        try lab.start(survivor.name)
+
+        let stale = try await lab.quartet("fhir", "export", "--max-age", "1h", "--timeout", "30s", "--json")
+        #expect(stale.code == 0 && stale.text == whole, "\(stale.errors)")
+        let wales = try JSONValue(parsing: stale.errors)["keyspaces"]?.array?.first { $0["name"] == "wales" }
+        #expect(wales?["exported"]?.int64 == 210 && wales?["node"]?.string == survivor.name)
+        #expect(wales?["age_is_least"] == true && wales?["age_ms"]?.int64 ?? 0 >= 1_000)
+
+        let one = try await lab.quartet(
+          "fhir", "export", "--max-age", "1h", "--node", survivor.name, "--patient", "gp/p7")
+        #expect(one.text.split(separator: "\n").count == 1 && one.errors.contains("as of at least"), "\(one.errors)")
+        let young = try await lab.quartet("fhir", "export", "--max-age", "500ms")
+        #expect(young.code != 0 && young.output.isEmpty && young.errors.contains("tooStale"), "\(young.errors)")
+      }
+    }
+  }
+}
