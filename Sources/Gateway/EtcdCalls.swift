@@ -228,7 +228,7 @@ struct EtcdCalls: Sendable {
   /// - Parameter notBefore: no node is asked that has yet to see this revision.
   private func read(
     _ query: ReadRequest.Query, serializable: Bool, notBefore: Revision
-  ) async throws(GatewayError) -> (ReadResult.Value, Origin, Interval?) {
+  ) async throws(GatewayError) -> (ReadResult.Value, Origin, Staleness?) {
     let options = ReadOptions(timeout: deadline.remaining)
     do {
       guard serializable else {
@@ -237,7 +237,7 @@ struct EtcdCalls: Sendable {
       }
       let bound = StaleBound(maxAge: headers.maxAge, notBefore: notBefore)
       let reply = try await store.readStale(query, within: bound, options: options)
-      return (reply.staleValue, reply.origin, reply.age)
+      return (reply.staleValue, reply.origin, Staleness(age: reply.age, isLeast: reply.isAgeLeast))
     } catch {
       throw GatewayError(error)
     }

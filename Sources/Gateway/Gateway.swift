@@ -84,6 +84,7 @@ public final class Gateway: Sendable {
     } else {
       guard match.route.isOpen || request.local?.isLoopback ?? true else { return exchange.respond(.plaintext()) }
     }
+    guard !request.isFromForeignPage else { return exchange.respond(.foreignOrigin()) }
     guard match.route.takes(request.method) else {
       return exchange.respond(.wrongMethod(allow: match.route.allow))
     }
@@ -91,7 +92,7 @@ public final class Gateway: Sendable {
     case .server: exchange.respond(HTTPResponse(.noContent, headers: ["allow": match.route.allow]))
     case .root: exchange.respond(.text(.ok, RouteMatch.index))
     case .version: exchange.respond(.json(.ok, EtcdAnswer.version.serialized()))
-    case .livez: Task { exchange.respond(Readiness.live(await probe.ask(within: limits.aliveWithin))) }
+    case .livez: probe.ask(within: limits.aliveWithin) { exchange.respond(Readiness.live($0)) }
     case .readyz: answerReadiness(exchange)
     case .metrics: Task { exchange.respond(metricsPage(await probe.ask(within: limits.aliveWithin))) }
     case .unknown: exchange.respond(.unknownPath())
@@ -137,7 +138,8 @@ public final class Gateway: Sendable {
     if match.route == .outcome {
       return try await calls.outcome(of: try CallHeaders.identifier("the request's id", match.argument)).serialized()
     }
-    var reader = try MessageReader(body: request.body)
+    var reader = try MessageReader(
+      body: request.body, tooMany: match.route == .transaction ? EtcdText.tooManyOperations : EtcdText.tooLarge)
     switch match.route {
     case .put: return try await calls.put(try EtcdPut(from: &reader)).serialized()
     case .range: return try await calls.range(try EtcdRange(from: &reader))
@@ -178,8 +180,7 @@ public final class Gateway: Sendable {
     let asksForWrites = Readiness.writes(exchange.request)
     let judge = asksForWrites ? Readiness.writable : Readiness.ready
     guard Readiness.syncs(exchange.request) else {
-      Task { exchange.respond(judge(await probe.ask(within: limits.aliveWithin))) }
-      return
+      return probe.ask(within: limits.aliveWithin) { exchange.respond(judge($0)) }
     }
     let deadline: Deadline
     do {

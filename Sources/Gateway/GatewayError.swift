@@ -79,6 +79,12 @@ struct GatewayError: Error, Hashable, Sendable {
       "without a client certificate only /livez and /readyz are served: 'quartet cert service' makes one")
   }
 
+  static func foreignOrigin() -> GatewayError {
+    GatewayError(
+      .permissionDenied, reason: "foreignOrigin", error: EtcdText.permissionDenied,
+      "requests from web pages are not served: send the request from a program, without an Origin header")
+  }
+
   static func wrongMethod(allow: String) -> GatewayError {
     GatewayError(
       .unimplemented, reason: "wrongMethod", "this path takes \(allow)", status: .methodNotAllowed,

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetJSON
 import QuartetModel
+import QuartetWire
 import QuartetClient
 
 /// One page of a range, with where it comes from.
@@ -8,7 +9,7 @@ struct RangePage: Sendable {
   var result: RangeResult
   var origin: Origin
   /// Of a page that may be stale.
-  var age: Interval?
+  var age: Staleness?
 }
 
 /// A range gathered page by page, all of one revision: what to ask next, and what has come.

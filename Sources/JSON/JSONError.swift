@@ -53,9 +53,12 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
   public let line: Int
   /// From 1, in bytes from the start of the line.
   public let column: Int
+  /// Whether ``JSONLimits/valuesMax`` was exceeded. The reason is then ``Reason/tooLarge(limit:)`` with that limit.
+  public let hasTooManyValues: Bool
 
-  init(_ reason: Reason, at offset: Int, of bytes: [UInt8]) {
+  init(_ reason: Reason, at offset: Int, of bytes: [UInt8], hasTooManyValues: Bool = false) {
     self.reason = reason
+    self.hasTooManyValues = hasTooManyValues
     self.offset = offset
     var line = 1
     var lineStart = 0
@@ -67,7 +70,13 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     column = offset - lineStart + 1
   }
 
-  public var description: String { "\(reason) (line \(line), column \(column), byte \(offset))" }
+  /// What is wrong, without the place.
+  public var problem: String {
+    guard hasTooManyValues, case .tooLarge(let limit) = reason else { return reason.description }
+    return "the text has more than \(limit) values"
+  }
+
+  public var description: String { "\(problem) (line \(line), column \(column), byte \(offset))" }
 }
 
 /// What a parser accepts before it refuses.
@@ -76,10 +85,20 @@ public struct JSONLimits: Hashable, Sendable {
   public var bytesMax: Int
   /// Arrays and objects around a value. Bounds the stack that parsing, writing and freeing take.
   public var depthMax: Int
+  /// Values in the whole text, arrays and objects too. Bounds memory: two bytes of text can make a value of 32.
+  public var valuesMax = Int.max
 
   /// 16 MiB holds the largest bundle that a transaction's limits let through many times over; FHIR nests below 40 deep.
   public init(bytesMax: Int = 16 << 20, depthMax: Int = 128) {
     self.bytesMax = bytesMax
     self.depthMax = depthMax
   }
+
+  public init(bytesMax: Int = 16 << 20, depthMax: Int = 128, valuesMax: Int) {
+    self.init(bytesMax: bytesMax, depthMax: depthMax)
+    self.valuesMax = valuesMax
+  }
+
+  /// For a text that comes from outside. FHIR has about 25 bytes for each value, so 16 MiB of it fit.
+  package static let input = JSONLimits(valuesMax: 1_000_000)
 }

@@ -18,6 +18,7 @@ struct JSONParser {
   private let limits: JSONLimits
   private var position = 0
   private var depth = 0
+  private var values = 0
   /// Taken out and put back by each string with escapes, so that they share one allocation.
   private var scratch: [UInt8] = []
 
@@ -56,6 +57,10 @@ struct JSONParser {
   }
 
   private mutating func value() throws(JSONError) -> JSONValue {
+    guard values < limits.valuesMax else {
+      throw JSONError(.tooLarge(limit: limits.valuesMax), at: position, of: bytes, hasTooManyValues: true)
+    }
+    values += 1
     switch try peek() {
     case UInt8(ascii: "{"): return try nested { (parser) throws(JSONError) in try parser.object() }
     case UInt8(ascii: "["): return try nested { (parser) throws(JSONError) in try parser.array() }

@@ -49,7 +49,6 @@ private func refusal(_ body: () throws -> some Any) -> GatewayError? {
   func numbersAndBytes() throws {
     #expect(try range(#"{"key":"Zm9v","limit":"5","revision":7}"#).query.limit == 5)
     #expect(try range(#"{"key":"Zm9v","limit":5,"revision":"7"}"#).revision == Revision(7))
-    #expect(try range(#"{"key":"Zm9v","limit":-5,"revision":"-7"}"#).revision == .zero)
     #expect(try range(#"{"key":"Zm9v","limit":-5}"#).limit == 0)
     for text in ["-_8=", "+/8=", "-_8", "+/8", #"-_\r\n8=\n"#, #"+\n/8"#] {
       #expect(try put(#"{"key":"\#(text)"}"#).key == Key([0xFB, 0xFF]))
@@ -122,6 +121,7 @@ private func refusal(_ body: () throws -> some Any) -> GatewayError? {
         "field 'sort_order' must be one of NONE, ASCEND, DESCEND, or its number"
       ),
       (#"{"key":"Zm9v","sort_order":3}"#, "field 'sort_order' must be one of NONE, ASCEND, DESCEND, or its number"),
+      (#"{"key":"Zm9v","revision":-1}"#, "field 'revision' must not be negative"),
       (#"{"key":"Zm9v","min_mod_revision":-1}"#, "field 'min_mod_revision' must not be negative"),
       (#"[]"#, "the body must be a JSON object"),
     ])

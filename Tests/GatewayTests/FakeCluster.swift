@@ -161,7 +161,7 @@ private struct FakeStore: KeyValueStore {
     try cluster.perform(
       FakeCluster.Call(kind: .stale(bound.maxAge, notBefore: bound.notBefore), query: query, read: options))
     let (value, origin) = try await cluster.read(query)
-    return StaleReply(value, origin: origin, age: .milliseconds(42))
+    return StaleReply(value, origin: origin, age: .milliseconds(42), isAgeLeast: bound.maxAge > .seconds(60))
   }
 
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {

@@ -13,12 +13,13 @@ enum EtcdAnswer {
   /// `member_id` the first 64 bits of the SHA-256 of the answering node's name.
   ///
   /// - Parameter age: of an answer that may be stale.
-  static func header(_ origin: Origin, age: Interval? = nil) -> JSONValue {
+  static func header(_ origin: Origin, age: Staleness? = nil) -> JSONValue {
     .object(present: [
       "cluster_id": number(clusterID(origin.cluster)), "member_id": number(memberID(origin.node)),
       "revision": number(origin.revision.rawValue), "raft_term": number(origin.term),
       "keyspace": text(origin.keyspace), "node": text(origin.node), "nation": text(origin.nation),
-      "stale": flag(age != nil), "age_ms": age.map { .protobuf($0.milliseconds) },
+      "stale": flag(age != nil), "age_ms": age.map { .protobuf($0.age.milliseconds) },
+      "age_is_least": flag(age?.isLeast ?? false),
     ])
   }
 

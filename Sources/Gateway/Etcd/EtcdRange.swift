@@ -47,7 +47,7 @@ struct EtcdRange: Hashable, Sendable {
   init(from reader: inout MessageReader) throws(GatewayError) {
     range = try KeyRange(etcd: &reader)
     limit = Int(max(try reader.int64("limit") ?? 0, 0))
-    revision = Revision(UInt64(max(try reader.int64("revision") ?? 0, 0)))
+    revision = Revision(try reader.uint64("revision") ?? 0)
     order = try reader.choice("sort_order", error: EtcdText.invalidSortOption)
     target = try reader.choice("sort_target", error: EtcdText.invalidSortOption)
     serializable = try reader.bool("serializable")

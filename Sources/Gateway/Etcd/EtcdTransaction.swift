@@ -125,6 +125,10 @@ extension Operation {
     guard !request.isFinishedHere else {
       throw .unimplemented("field '\(reader.name(of: "sort_target"))': within a transaction ranges sort by KEY only")
     }
-    return .range(request.query)
+    var query = request.query
+    // etcd finds no keys in a range that ends before it starts. The store refuses such a range, so it is asked for the
+    // empty key, which cannot exist.
+    if query.range.isEmpty { query.range = KeyRange(only: Key([])) }
+    return .range(query)
   }
 }

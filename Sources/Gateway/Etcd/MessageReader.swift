@@ -8,6 +8,9 @@ struct MessageReader {
   private let members: [JSONMember]
   private var taken: [Bool]
 
+  /// The largest transaction has fewer than 6,000 values.
+  private static let limits = JSONLimits(depthMax: 32, valuesMax: 10_000)
+
   init(_ value: JSONValue, path: String = "") throws(GatewayError) {
     guard let members = value.members else {
       throw .invalid("\(path.isEmpty ? "the body" : "field '\(path)'") must be a JSON object")
@@ -18,15 +21,18 @@ struct MessageReader {
   }
 
   /// The body of a request. An empty one is the message without fields, as it is for grpc-gateway.
-  init(body: [UInt8]) throws(GatewayError) {
+  ///
+  /// - Parameter tooMany: etcd's words for a body with too many values.
+  init(body: [UInt8], tooMany: String = EtcdText.tooLarge) throws(GatewayError) {
     guard !body.isEmpty else {
       try self.init(.object([]))
       return
     }
     let value: JSONValue
     do {
-      value = try JSONValue(parsing: body, limits: JSONLimits(depthMax: 32))
+      value = try JSONValue(parsing: body, limits: Self.limits)
     } catch {
+      guard !error.hasTooManyValues else { throw .invalid("the body is too large: \(error.problem)", error: tooMany) }
       throw .invalid("the body is no JSON: \(error)")
     }
     try self.init(value)

@@ -14,7 +14,7 @@ final class StatusProbe: Sendable {
   typealias Source = @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
 
   private struct Waiter {
-    let continuation: CheckedContinuation<Answer?, Never>
+    let answer: @Sendable (Answer?) -> Void
     let timer: Task<Void, Never>
   }
 
@@ -40,23 +40,28 @@ final class StatusProbe: Sendable {
 
   /// The node's status; nil if it does not come within `limit`.
   func ask(within limit: Interval) async -> Answer? {
-    await withCheckedContinuation { continuation in
-      let asks = state.withLock { state in
-        let id = state.nextWaiter
-        state.nextWaiter += 1
-        let timer = Task { [weak self] in
-          // Cancelled when the answer comes; then giving up finds nobody.
-          try? await Task.sleep(for: .nanoseconds(limit.nanoseconds))
-          self?.giveUp(id)
-        }
-        state.waiters[id] = Waiter(continuation: continuation, timer: timer)
-        let now = Clock.now()
-        if let askedAt = state.askedAt, now - askedAt < patience { return false }
-        state.askedAt = now
-        return true
+    await withCheckedContinuation { continuation in ask(within: limit) { continuation.resume(returning: $0) } }
+  }
+
+  /// The same without a task, so that the status does not wait for threads that are busy with other requests.
+  ///
+  /// - Parameter answer: called once, usually on the node's reactor. It must be quick.
+  func ask(within limit: Interval, answer: @escaping @Sendable (Answer?) -> Void) {
+    let asks = state.withLock { state in
+      let id = state.nextWaiter
+      state.nextWaiter += 1
+      let timer = Task { [weak self] in
+        // Cancelled when the answer comes; then giving up finds nobody.
+        try? await Task.sleep(for: .nanoseconds(limit.nanoseconds))
+        self?.giveUp(id)
       }
-      if asks { source { [weak self] status, isReady in self?.deliver(Answer(status: status, isReady: isReady)) } }
+      state.waiters[id] = Waiter(answer: answer, timer: timer)
+      let now = Clock.now()
+      if let askedAt = state.askedAt, now - askedAt < patience { return false }
+      state.askedAt = now
+      return true
     }
+    if asks { source { [weak self] status, isReady in self?.deliver(Answer(status: status, isReady: isReady)) } }
   }
 
   private func deliver(_ answer: Answer) {
@@ -68,12 +73,12 @@ final class StatusProbe: Sendable {
     }
     for waiter in waiters.values {
       waiter.timer.cancel()
-      waiter.continuation.resume(returning: answer)
+      waiter.answer(answer)
     }
   }
 
   private func giveUp(_ id: UInt64) {
     let waiter = state.withLock { $0.waiters.removeValue(forKey: id) }
-    waiter?.continuation.resume(returning: nil)
+    waiter?.answer(nil)
   }
 }

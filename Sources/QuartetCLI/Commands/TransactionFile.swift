@@ -7,7 +7,7 @@ enum TransactionFile {
   static func parse(_ bytes: [UInt8]) throws(CommandFailure) -> Transaction {
     let value: JSONValue
     do {
-      value = try JSONValue(parsing: bytes)
+      value = try JSONValue(parsing: bytes, limits: .input)
     } catch {
       throw .badData("the transaction is no JSON: \(error)")
     }

@@ -203,9 +203,9 @@ struct EncounterDesk: Sendable {
     guard let path = invocation.text(option) else { return nil }
     do {
       let bytes = try path == "-" ? LocalFiles.standardInput() : LocalFiles.contents(of: path)
-      return try JSONValue(parsing: bytes)
+      return try JSONValue(parsing: bytes, limits: .input)
     } catch let error as JSONError {
-      throw .badData("\(path): line \(error.line) is no JSON")
+      throw .badData("\(path): line \(error.line) is no JSON: \(error.problem)")
     } catch {
       throw CommandFailure(error)
     }
