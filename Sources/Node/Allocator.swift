@@ -1,4 +1,5 @@
 internal import CQuartetLinux
+import Glibc
 
 /// The C library's allocator, as a process that is nothing but a node wants it.
 public enum Allocator {
@@ -10,5 +11,13 @@ public enum Allocator {
   public static func keepMemory() {
     _ = mallopt(M_MMAP_THRESHOLD, 32 << 20)
     _ = mallopt(M_TRIM_THRESHOLD, 64 << 20)
+  }
+
+  /// Keeps the allocator within a limit on address space (`ulimit -v`, `LimitAS=`). It would otherwise reserve 64 MiB for
+  /// each thread, which leaves nothing for data. Call it before the first thread starts.
+  public static func respectAddressLimit() {
+    var limit = rlimit()
+    guard getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit) == 0, limit.rlim_cur < 16 << 30 else { return }
+    _ = mallopt(M_ARENA_MAX, Int32(limit.rlim_cur >> 29) + 1)
   }
 }

@@ -1,9 +1,11 @@
 import Glibc
 import QuartetCLI
+import QuartetNode
 
 @main
 struct Main {
   static func main() {
+    Allocator.respectAddressLimit()
     guard let words = CommandLineTool.ownWords else {
       Console.standard.say("quartet: a word is not UTF-8: give such keys with --hex-keys, and values with --file")
       exit(ExitCode.usage.number)
