@@ -74,6 +74,7 @@ let package = Package(
     .systemLibrary(name: "CQuartetOpenSSL", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CQuartetTLS", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CQuartetSQLite", providers: [.apt(["libsqlite3-dev"])]),
+    .systemLibrary(name: "CQuartetZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CQuartetLinux"),
 
     // base
@@ -106,7 +107,7 @@ let package = Package(
     // domain
     library("Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient"], beside, hasPage: true),
     // files of FHIR into the store and out of it
-    library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient"], beside),
+    library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside),
     // edge
     library("Gateway", ["Base", "Model", "Wire", "JSON", "HTTP", "QuartetClient"], hasPage: true),
     library(

@@ -1,4 +1,4 @@
-# Sourced by cluster/up and Tests/run: the two system libraries that Quartet is built on, and the tools that are named.
+# Sourced by cluster/up and Tests/run: the system libraries that Quartet is built on, and the tools that are named.
 
 # What Tests/Machines/net needs.
 machine_tools=(ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter)
@@ -11,6 +11,7 @@ install_prerequisites() {
   local missing=()
   [ -e /usr/include/sqlite3.h ] || missing+=(libsqlite3-dev)
   [ -e /usr/include/openssl/sha.h ] || missing+=(libssl-dev)
+  [ -e /usr/include/zlib.h ] || missing+=(zlib1g-dev)
   local tool
   # A tool whose package has another name is given as TOOL:PACKAGE.
   for tool in "$@"; do

@@ -65,8 +65,13 @@ public struct BundleScanner: Sendable {
   private let bytesMax: Int
   private var fault: Fault?
   private var line = 1
-  /// The brackets that are open.
-  private var open: [UInt8] = []
+  /// The brackets that are open are the first ``depth`` of these. Deeper nesting ends the reading. An entry that is only a
+  /// little too deep for the parser is still given, so that it is refused alone.
+  private var open = [UInt8](repeating: 0, count: 1_024)
+  private var depth = 0
+  /// Bytes of the outermost object itself that are no blanks. A Bundle has some hundred.
+  private var outerBytes = 0
+  private static let outerBytesMax = 64 << 10
   private var isInText = false
   private var isEscaped = false
   private var isOver = false
@@ -95,7 +100,13 @@ public struct BundleScanner: Sendable {
     var scan = Scan()
     do throws(Fault) {
       guard fault == nil else { return Scan(fault: fault) }
-      for byte in bytes { try take(byte, &scan.entries) }
+      var position = 0
+      while position < bytes.count {
+        let end = skipInner(bytes, from: position)
+        try keep(bytes[position..<min(end + 1, bytes.count)])
+        if end < bytes.count { try take(bytes[end], &scan.entries) }
+        position = end + 1
+      }
     } catch {
       fault = error
     }
@@ -106,38 +117,80 @@ public struct BundleScanner: Sendable {
   /// Tells that the text ends here.
   public func finish() throws(Fault) {
     if let fault { throw fault }
-    guard isOver else { throw open.isEmpty && !isInText ? .notAnObject(line: line) : .endOfText(line: line) }
+    guard isOver else { throw depth == 0 && !isInText ? .notAnObject(line: line) : .endOfText(line: line) }
     do throws(JSONError) {
-      _ = try JSONValue(parsing: rest, limits: JSONLimits(bytesMax: bytesMax))
+      _ = try JSONValue(parsing: rest, limits: JSONLimits(bytesMax: bytesMax, valuesMax: JSONLimits.input.valuesMax))
     } catch {
+      guard !error.hasTooManyValues else { throw .tooLarge(line: line) }
       throw .malformed(line: error.line < entriesLine ? error.line : error.line + linesInEntries, error.reason)
     }
   }
 
+  /// Passes over white space, and over what stands deeper than the members and entries of the outermost object. Returns
+  /// the position of the first byte that ``take(_:_:)`` must see.
+  ///
+  /// Nearly every byte goes through this loop, also in builds without optimisation. So it calls no function.
+  private mutating func skipInner(_ bytes: [UInt8], from start: Int) -> Int {
+    let floor = isInEntries ? 3 : 2
+    let (count, depthMax, isTextWanted) = (bytes.count, open.count, text != nil)
+    var (position, lines, depth, isInText, isEscaped) = (start, 0, self.depth, self.isInText, self.isEscaped)
+    bytes.withUnsafeBufferPointer { bytes in
+      open.withUnsafeMutableBufferPointer { open in
+        guard !isTextWanted, let bytes = bytes.baseAddress, let open = open.baseAddress else { return }
+        while position < count {
+          let byte = bytes[position]
+          if isInText {
+            if isEscaped {
+              isEscaped = false
+            } else if byte == 0x5C {
+              isEscaped = true
+            } else if byte == 0x22 {
+              isInText = false
+            }
+          } else if depth < floor {
+            guard byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09 else { return }
+          } else if byte == 0x22 {
+            isInText = true
+          } else if byte == 0x5B || byte == 0x7B {
+            guard depth < depthMax else { return }
+            open[depth] = byte
+            depth += 1
+          } else if byte == 0x5D || byte == 0x7D {
+            // In ASCII each closing bracket stands two places after its opening one.
+            guard depth > floor, open[depth - 1] + 2 == byte else { return }
+            depth -= 1
+          }
+          if byte == 0x0A { lines += 1 }
+          position += 1
+        }
+      }
+    }
+    (self.depth, self.isInText, self.isEscaped) = (depth, isInText, isEscaped)
+    line += lines
+    if isInEntries { linesInEntries += lines }
+    return position
+  }
+
   private mutating func take(_ byte: UInt8, _ entries: inout [Entry]) throws(Fault) {
     if byte == 0x0A { line += 1 }
-    if entry != nil { keep(byte) }
-    if isInEntries {
-      if byte == 0x0A { linesInEntries += 1 }
-    } else {
-      guard rest.count < bytesMax else { throw .tooLarge(line: line) }
-      rest.append(byte)
+    if !isInEntries {
+      outerBytes += 1
+      guard outerBytes <= Self.outerBytesMax else { throw .tooLarge(line: line) }
     }
     if isInText {
       takeInText(byte)
       return
     }
     switch byte {
-    case 0x20, 0x0A, 0x0D, 0x09: break
-    case UInt8(ascii: "{"), UInt8(ascii: "["): try takeOpening(byte)
-    case UInt8(ascii: "}"), UInt8(ascii: "]"): try takeClosing(byte, &entries)
-    case UInt8(ascii: ","): try takeComma()
+    case 0x7B, 0x5B: try takeOpening(byte)
+    case 0x7D, 0x5D: try takeClosing(byte, &entries)
+    case 0x2C: try takeComma()
     default:
-      guard !open.isEmpty else { throw isOver ? .trailing(line: line) : .notAnObject(line: line) }
-      if isInEntries, open.count == 2 { throw .entryNotAnObject(line: line) }
+      guard depth > 0 else { throw isOver ? .trailing(line: line) : .notAnObject(line: line) }
+      if isInEntries { throw .entryNotAnObject(line: line) }
       guard byte == UInt8(ascii: "\"") else { return }
       isInText = true
-      if open.count == 1 { text = [] }
+      text = []
     }
   }
 
@@ -152,8 +205,12 @@ public struct BundleScanner: Sendable {
       text = nil
       return
     }
-    // Nothing that is looked for is long.
-    if let count = text?.count, count < 256 { text?.append(byte) }
+    text?.append(byte)
+    // Nothing that is looked for is long, so the rest is passed over.
+    if let text, text.count == 256 {
+      endText(String(decoding: text, as: UTF8.self))
+      self.text = nil
+    }
   }
 
   private mutating func endText(_ text: String) {
@@ -165,7 +222,7 @@ public struct BundleScanner: Sendable {
   }
 
   private mutating func takeComma() throws(Fault) {
-    switch open.count {
+    switch depth {
     case 0: throw isOver ? .trailing(line: line) : .notAnObject(line: line)
     case 1: name = nil
     case 2 where isInEntries:
@@ -176,47 +233,50 @@ public struct BundleScanner: Sendable {
   }
 
   private mutating func takeOpening(_ byte: UInt8) throws(Fault) {
-    if open.isEmpty, isOver || byte != UInt8(ascii: "{") { throw isOver ? .trailing(line: line) : .notAnObject(line: line) }
-    if isInEntries, open.count == 2 {
+    guard depth < open.count else { throw .malformed(line: line, .tooDeep(limit: JSONLimits.input.depthMax)) }
+    if depth == 0, isOver || byte != UInt8(ascii: "{") { throw isOver ? .trailing(line: line) : .notAnObject(line: line) }
+    if isInEntries, depth == 2 {
       guard byte == UInt8(ascii: "{") else { throw .entryNotAnObject(line: line) }
       guard place != .afterEntry else { throw .separator(line: line) }
       entry = [byte]
       entryLine = line
       isOversize = false
     }
-    if open.count == 1, byte == UInt8(ascii: "["), name == "entry" {
+    if depth == 1, byte == UInt8(ascii: "["), name == "entry" {
       isInEntries = true
       place = .first
       if entriesLine == .max { entriesLine = line }
     }
-    open.append(byte)
+    open[depth] = byte
+    depth += 1
   }
 
   private mutating func takeClosing(_ byte: UInt8, _ entries: inout [Entry]) throws(Fault) {
-    guard let opening = open.last else { throw isOver ? .trailing(line: line) : .notAnObject(line: line) }
-    guard (opening == UInt8(ascii: "{")) == (byte == UInt8(ascii: "}")) else { throw .bracket(line: line) }
-    open.removeLast()
-    if isInEntries, open.count == 2, let bytes = entry {
+    guard depth > 0 else { throw isOver ? .trailing(line: line) : .notAnObject(line: line) }
+    guard (open[depth - 1] == UInt8(ascii: "{")) == (byte == UInt8(ascii: "}")) else { throw .bracket(line: line) }
+    depth -= 1
+    if isInEntries, depth == 2, let bytes = entry {
       entries.append(Entry(index: count, line: entryLine, bytes: isOversize ? nil : bytes))
       count += 1
       entry = nil
       place = .afterEntry
-    } else if isInEntries, open.count == 1 {
+    } else if isInEntries, depth == 1 {
       guard place != .afterComma else { throw .separator(line: line) }
       isInEntries = false
       rest.append(byte)
-    } else if open.isEmpty {
+    } else if depth == 0 {
       isOver = true
     }
   }
 
-  private mutating func keep(_ byte: UInt8) {
-    guard let count = entry?.count else { return }
-    if count >= bytesMax {
-      isOversize = true
-      entry = []
-    } else if !isOversize {
-      entry?.append(byte)
+  /// Adds bytes to the entry that is being read, or to what stands around the entries.
+  private mutating func keep(_ bytes: ArraySlice<UInt8>) throws(Fault) {
+    guard isInEntries else {
+      guard rest.count + bytes.count <= bytesMax else { throw .tooLarge(line: line) }
+      return rest.append(contentsOf: bytes)
     }
+    guard let count = entry?.count, !isOversize else { return }
+    isOversize = count + bytes.count > bytesMax
+    if isOversize { entry = [] } else { entry?.append(contentsOf: bytes) }
   }
 }

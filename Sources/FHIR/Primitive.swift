@@ -49,9 +49,14 @@ enum Primitive: String, Sendable, CaseIterable {
     }
   }
 
+  /// R4 allows a text of nothing but white space, and advises against it.
+  func isBlank(_ value: JSONValue) -> Bool {
+    (self == .string || self == .markdown) && value.string?.utf8.allSatisfy(Self.isSpace) == true
+  }
+
   private func hasForm(_ text: String.UTF8View) -> Bool {
     switch self {
-    case .string, .markdown: return text.contains { !Self.isSpace($0) }
+    case .string, .markdown: return true
     case .code: return Self.isCode(text)
     case .id: return (1...64).contains(text.count) && text.allSatisfy(Self.isOfID)
     case .xhtml: return text.first { !Self.isSpace($0) } == UInt8(ascii: "<")

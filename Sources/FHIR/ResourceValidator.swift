@@ -21,6 +21,8 @@ public struct ResourceValidator: Sendable {
   public var identifierSeverity: ValidationIssue.Severity
   /// No more issues than this are gathered of one resource.
   public var issuesMax: Int
+  /// Whether an unknown name is told with the nearest known one. The search costs more than all other checks.
+  public var suggestsNames = true
 
   public init(
     form: Form = .whole, takesUnknownTypes: Bool = false, identifierSeverity: ValidationIssue.Severity = .warning,
@@ -65,6 +67,7 @@ struct Walk {
   private(set) var issues: [ValidationIssue] = []
   private(set) var stu3: ValidationIssue?
   private(set) var missesAtTop = false
+  private var hasError = false
   private var path: [Step] = []
   /// Lists around the place: a partial body gives whole elements of lists.
   private var lists = 0
@@ -91,13 +94,19 @@ struct Walk {
   }
 
   private mutating func say(_ problem: ValidationIssue.Problem, _ severity: ValidationIssue.Severity = .error) {
-    let isFull = issues.count >= rules.issuesMax
     if case .stu3 = problem {
       if stu3 == nil { stu3 = ValidationIssue(path: place, problem: problem, severity: severity) }
     } else if !isFull {
       issues.append(ValidationIssue(path: place, problem: problem, severity: severity))
+    } else if severity == .error, !hasError {
+      // Many warnings must not hide an error.
+      issues = issues.dropLast() + [ValidationIssue(path: place, problem: problem, severity: severity)]
     }
+    if severity == .error { hasError = true }
   }
+
+  private var isFull: Bool { issues.count >= rules.issuesMax }
+  private var suggestsNames: Bool { rules.suggestsNames && !(isFull && hasError) }
 
   private mutating func within(_ name: String, _ body: (inout Self) -> Void) {
     path.append(.name(name))
@@ -127,7 +136,8 @@ struct Walk {
     }
     if STU3.standard.types.contains(name) { return say(.stu3(what: "the type '\(name)'")) }
     guard rules.takesUnknownTypes, !name.isEmpty, let common = schema.place("DomainResource") else {
-      return say(.unknownType(name, nearest: Spelling.nearest(to: name, in: ResourceValidator.resourceTypes)))
+      let nearest = suggestsNames ? Spelling.nearest(to: name, in: ResourceValidator.resourceTypes) : nil
+      return say(.unknownType(name, nearest: nearest))
     }
     let known = members.filter { $0.name == "resourceType" || schema.shapes[common].members[$0.name] != nil }
     object(known, common, isResource: true)
@@ -183,6 +193,10 @@ struct Walk {
       say(.stu3(what: "'\(shown)' in \(shape.name)"))
       return []
     }
+    guard suggestsNames else {
+      say(.unknownElement(shown, nearest: nil))
+      return []
+    }
     let names = shape.members.keys.sorted()
     // A difference in capitals alone is nearer than any other.
     let nearest =
@@ -215,6 +229,7 @@ struct Walk {
     switch content {
     case .primitive(let primitive, let codes):
       if let fault = primitive.fault(of: value) { return say(fault) }
+      if primitive.isBlank(value) { say(.blank, .warning) }
       if let codes, let text = value.string, !codes.set.contains(text) { say(.notACode(of: codes.list)) }
     case .object(let place):
       guard let members = value.members else { return say(.wrongKind("an object")) }

@@ -33,6 +33,8 @@ public struct ValidationIssue: Error, Hashable, Sendable, CustomStringConvertibl
     case wrongKind(String)
     /// A text, list or object with nothing in it.
     case empty
+    /// A text of nothing but white space.
+    case blank
     /// `null` where none can be: it holds a place in a list of primitives whose extensions stand beside it.
     case null
     /// A second type for the one value that is allowed.
@@ -64,6 +66,7 @@ public struct ValidationIssue: Error, Hashable, Sendable, CustomStringConvertibl
     case .isAList: "isAList"
     case .wrongKind: "wrongKind"
     case .empty: "empty"
+    case .blank: "blank"
     case .null: "null"
     case .secondChoice: "secondChoice"
     case .formTold: "format"
@@ -89,6 +92,7 @@ public struct ValidationIssue: Error, Hashable, Sendable, CustomStringConvertibl
     case .isAList: return "must not be a list"
     case .wrongKind(let words): return "must be \(words)"
     case .empty: return "is empty"
+    case .blank: return "has nothing but blanks"
     case .null: return "is null"
     case .secondChoice(let other): return "stands beside '\(other)': only one of them can be given"
     case .formTold(let words): return "is not \(words)"

@@ -18,4 +18,10 @@ public protocol ImportStream: AnyObject {
 public enum ImportLimits {
   /// The largest line, entry or single resource. Stored resources are limited to far less.
   public static let textBytesMax = 16 << 20
+  /// Beyond ``textBytesMax``, a gzip file may unpack to this many times its size. Real data reaches a tenth of that.
+  public static let unpackingFactorMax = 200
+  /// An input is read no further when more of its lines and entries than this were of no use, unless the import has found
+  /// one usable resource for every ``uselessPerUsable`` of them. Refused and repeated ones are of no use.
+  public static let uselessMax = 5_000
+  public static let uselessPerUsable = 10
 }

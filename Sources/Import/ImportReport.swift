@@ -30,8 +30,10 @@ public struct ImportReport: Sendable {
     if let nation { byNation[nation, default: 0] += 1 }
   }
 
-  mutating func refuse(_ refusal: ImportRefusal) {
+  /// - Parameter isAlwaysListed: for a refusal that says that more was left out than is counted.
+  mutating func refuse(_ refusal: ImportRefusal, isAlwaysListed: Bool = false) {
     refused += 1
+    if isAlwaysListed, refusals.count == Self.listedMax { refusals.removeLast() }
     if refusals.count < Self.listedMax { refusals.append(refusal) }
   }
 

@@ -178,7 +178,7 @@ public struct Importer<Store: KeyValueStore> {
     of text: InputReader.Text, _ map: Survey.InputMap, _ input: any ImportInput
   ) throws(ImportError) -> [ImportEntry?] {
     guard let bytes = text.bytes,
-      let json = try? JSONValue(parsing: bytes, limits: JSONLimits(bytesMax: ImportLimits.textBytesMax))
+      let json = try? JSONValue(parsing: bytes, limits: .input)
     else { throw .unreadable("'\(input.name)' has changed while it was read: import it again") }
     let place = ImportPlace(source: input.name, line: text.line, entry: "")
     func entry(_ json: JSONValue, _ number: Int) -> ImportEntry? {

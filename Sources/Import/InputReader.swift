@@ -36,19 +36,48 @@ struct InputReader {
     lines = LineReader(stream)
   }
 
-  /// Finds out the form of an input. `resourceType` may stand at the end of a text, so this reads all of it.
-  ///
-  /// - Returns: the form, the type of its bundle, and a message if it is not FHIR in JSON.
-  static func look(at input: any ImportInput) throws(ImportError) -> (form: Form, bundleType: String?, foreign: String?)
-  {
+  /// What an input is.
+  enum Look {
+    case readable(Form, bundleType: String? = nil)
+    /// Nothing of it is read.
+    case refused(code: String, reason: String)
+  }
+
+  var isUTF16: Bool { stream.isUTF16 }
+
+  /// No entry with a resource is shorter.
+  private static let entryBytesMin = 32
+
+  /// Finds out the form of an input. `resourceType` may stand at the end of a text, so this may read all of it.
+  static func look(at input: any ImportInput) throws(ImportError) -> Look {
+    guard try !TextStream.unpacksTooFar(input) else {
+      return .refused(
+        code: "tooLarge",
+        reason: "it unpacks to more than \(ImportLimits.unpackingFactorMax) times its size, so it is not read: "
+          + "if you trust it, unpack it and import the result")
+    }
     let stream = try TextStream(input)
     let isOfLines = input.isOfLines ? true : try stream.form() == .lines
     let start = try stream.peek(lines: 10, limit: 256 << 10)
-    if let reason = ForeignFormat.reason(start) { return (.whole, nil, reason) }
-    if isOfLines { return (.lines, nil, nil) }
+    if let reason = ForeignFormat.reason(start) { return .refused(code: "format", reason: reason) }
+    if isOfLines { return .readable(.lines) }
     var scanner = BundleScanner(bytesMax: ImportLimits.textBytesMax)
-    while let part = try stream.next(), scanner.feed(part).fault == nil {}
-    return (scanner.header["resourceType"] == "Bundle" ? .bundle : .whole, scanner.header["type"], nil)
+    var count = 0
+    while let part = try stream.next() {
+      let fault = scanner.feed(part).fault
+      count += part.count
+      if let type = scanner.header["resourceType"], type != "Bundle" || scanner.header["type"] != nil { break }
+      if case .malformed(let line, let reason)? = fault {
+        return .refused(code: "json", reason: "\(reason) (line \(line))")
+      }
+      if fault != nil { break }
+      if scanner.count > max(ImportLimits.uselessMax, count / entryBytesMin) {
+        return .refused(
+          code: "tooManyRefused",
+          reason: "more than \(ImportLimits.uselessMax) entries are too short to hold resources, so it is not read")
+      }
+    }
+    return .readable(scanner.header["resourceType"] == "Bundle" ? .bundle : .whole, bundleType: scanner.header["type"])
   }
 
   /// The next text; nil at the end, or behind a ``fault``.
@@ -68,7 +97,7 @@ struct InputReader {
       bytes += part
       if bytes.count > ImportLimits.textBytesMax { return Text(line: 1, entry: nil, bytes: nil) }
     }
-    return bytes.contains { $0 > 0x20 } ? Text(line: 1, entry: nil, bytes: bytes) : nil
+    return bytes.isBlank ? nil : Text(line: 1, entry: nil, bytes: bytes)
   }
 
   private mutating func nextEntry() throws(ImportError) -> Text? {

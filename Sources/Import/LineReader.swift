@@ -1,5 +1,3 @@
-import Glibc
-
 /// The lines of a stream, without their ends.
 struct LineReader {
   struct Line {
@@ -20,17 +18,20 @@ struct LineReader {
   /// The next line that is not blank.
   mutating func next() throws(ImportError) -> Line? {
     while let line = try nextOfAny() {
-      if line.bytes?.allSatisfy({ $0 <= 0x20 }) ?? false { continue }
+      if line.bytes?.isBlank ?? false { continue }
       return line
     }
     return nil
   }
 
   private mutating func nextOfAny() throws(ImportError) -> Line? {
+    let blank = buffer.endOfRun(from: position)
+    number += blank.lines
+    position = blank.lineStart
     var searched = position
     var isOversize = false
     while true {
-      if let end = Self.lineEnd(in: buffer, from: searched) {
+      if let end = buffer.lineEnd(from: searched) {
         number += 1
         let bytes = buffer[position..<end]
         position = end + 1
@@ -51,16 +52,6 @@ struct LineReader {
       position = 0
       searched = buffer.count
       if let chunk = try stream.next() { buffer += chunk } else { isAtEnd = true }
-    }
-  }
-
-  /// An import reads each input several times, and this is most of the work.
-  private static func lineEnd(in buffer: [UInt8], from start: Int) -> Int? {
-    buffer.withUnsafeBytes { bytes in
-      guard start < bytes.count, let base = bytes.baseAddress,
-        let found = memchr(base + start, 0x0A, bytes.count - start)
-      else { return nil }
-      return UnsafeRawPointer(found) - base
     }
   }
 }

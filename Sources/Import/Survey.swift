@@ -32,7 +32,7 @@ struct Survey {
   private(set) var digest = Digest.zero
 
   private let options: ImportOptions
-  private let validator: ResourceValidator
+  private var validator: ResourceValidator
   private let homes: ContentHome
   /// Warnings about valid resources. Those of refused resources are dropped later.
   /// Only as many are kept as a report lists.
@@ -44,6 +44,12 @@ struct Survey {
   private var foreign: (first: ImportRefusal, count: Int)?
   /// The size of the catalogue before the current resource.
   private var newest = 0
+  /// Resources of all inputs that are valid and new, and lines or entries of the current input that gave none.
+  private var usable = 0
+  private var useless = 0
+  /// Says where the reading of the current input was given up.
+  private var stop: ImportRefusal?
+  private var isUTF16 = false
   private let onRefusal: (ImportRefusal) -> Void
 
   init(_ options: ImportOptions, report: ImportReport, onRefusal: @escaping (ImportRefusal) -> Void) {
@@ -68,9 +74,13 @@ struct Survey {
   /// - Parameter sourceName: the source whose ids the input uses; nil if it is not known.
   mutating func take(_ input: any ImportInput, from sourceName: String?) throws(ImportError) {
     catalogue.inputs.append(input.name)
-    let (form, bundleType, reason) = try InputReader.look(at: input)
     let start = ImportPlace(source: input.name, line: 1, entry: "")
-    if let reason { return refuse(ImportRefusal(start, 1, "format", reason)) }
+    let form: InputReader.Form
+    let bundleType: String?
+    switch try InputReader.look(at: input) {
+    case .readable(let found, let type): (form, bundleType) = (found, type)
+    case .refused(let code, let reason): return refuse(ImportRefusal(start, 1, code, reason))
+    }
     let source = sourceName.map { catalogue.source(named: $0) } ?? 0
     var map = InputMap(form: form, number: catalogue.inputs.count - 1, source: source)
     if form == .bundle {
@@ -79,34 +89,53 @@ struct Survey {
       map.bundle = catalogue.bundles.count - 1
     }
     var reader = try InputReader(input, as: form)
-    while let text = try reader.next() {
-      map.texts.append(map.nodes.count)
+    (useless, stop, isUTF16) = (0, nil, reader.isUTF16)
+    while stop == nil, let text = try reader.next() {
+      let place = ImportPlace(source: input.name, line: text.line, entry: text.entry.map { "entry[\($0)]" } ?? "")
+      guard !stops(at: place, map.texts.count + 1) else { break }
+      let before = map.nodes.count
+      map.texts.append(before)
       report.read += 1
-      take(text, of: input, &map)
+      take(text, at: place, &map)
+      if map.nodes.count == before { useless += 1 }
     }
-    if let fault = reader.fault {
+    if stop == nil, let fault = reader.fault {
       let place = ImportPlace(source: input.name, line: fault.line, entry: "")
-      found.append(ImportRefusal(place, map.texts.count + 1, "json", fault.reason))
+      stop = ImportRefusal(place, map.texts.count + 1, "json", fault.reason)
     }
     if form == .bundle { endBundle(map.nodes[...], start, 1) }
     endInput()
+    if let stop {
+      report.refuse(stop, isAlwaysListed: true)
+      onRefusal(stop)
+    }
     map.texts.append(map.nodes.count)
     maps.append(map)
     places.append(map.number)
   }
 
-  private mutating func take(_ text: InputReader.Text, of input: any ImportInput, _ map: inout InputMap) {
+  /// Whether so much of the input was of no use that it is not read from `place` on.
+  private mutating func stops(at place: ImportPlace, _ order: Int) -> Bool {
+    guard useless > max(ImportLimits.uselessMax, usable * ImportLimits.uselessPerUsable) else { return false }
+    let reason =
+      "\(useless) lines or entries were refused or repeated, and \(usable) were usable: the file is not read from here on"
+    stop = ImportRefusal(place, order, "tooManyRefused", reason)
+    return true
+  }
+
+  private mutating func take(_ text: InputReader.Text, at place: ImportPlace, _ map: inout InputMap) {
     let order = map.texts.count
-    var place = ImportPlace(source: input.name, line: text.line, entry: text.entry.map { "entry[\($0)]" } ?? "")
+    var place = place
     guard let bytes = text.bytes else { return found.append(ImportRefusal(place, order, "tooLarge", Self.tooLong)) }
     let own = Digest(of: bytes)
     digest = Self.chain(digest, own)
     let json: JSONValue
     do throws(JSONError) {
-      json = try JSONValue(parsing: bytes, limits: JSONLimits(bytesMax: ImportLimits.textBytesMax))
+      json = try JSONValue(parsing: bytes, limits: .input)
     } catch {
       place.line += error.line - 1
-      found.append(ImportRefusal(place, order, "json", "\(error.reason) (column \(error.column))"))
+      let problem = isUTF16 && error.reason == .badUTF8 ? "the string is not valid UTF-16" : error.problem
+      found.append(ImportRefusal(place, order, "json", "\(problem) (column \(error.column))"))
       if map.form != .bundle { settle() }
       return
     }
@@ -124,6 +153,7 @@ struct Survey {
     let first = map.nodes.count
     for (number, entry) in (json["entry"]?.array ?? []).enumerated() {
       place.entry = "entry[\(number)]"
+      if stops(at: place, order) { break }
       add(take(entry, number, place, order, map, catalogue.bundles.count - 1), place, order, &map)
     }
     place.entry = ""
@@ -135,6 +165,7 @@ struct Survey {
       map.repeats.insert(map.nodes.count)
       repeats.append((node, place, order))
     }
+    if node >= newest, catalogue.nodes[node].refusal == nil { usable += 1 } else { useless += 1 }
     newest = max(newest, node + 1)
     map.nodes.append(node)
   }
@@ -225,6 +256,8 @@ struct Survey {
 
   private mutating func take(_ entry: ImportEntry, _ map: InputMap, _ bundle: Int?) -> Int {
     let resource = entry.resource
+    // Where nearly everything is refused, the first hints are enough.
+    validator.suggestsNames = useless < 50 + usable
     let verdict = validator.validate(resource)
     var refusal: ImportRefusal?
     var warned: [ImportRefusal] = []

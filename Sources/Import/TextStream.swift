@@ -12,11 +12,15 @@ final class TextStream {
   private let stream: any ImportStream
   /// Bytes that were looked at and not consumed.
   private var ahead: [UInt8] = []
+  /// How many of them ``next()`` has given out.
+  private var given = 0
+
+  var isUTF16: Bool { stream is UTF16Stream }
 
   init(_ input: any ImportInput) throws(ImportError) {
     var stream: any ImportStream = ReplayStream(try input.open())
     if GzipStream.begins(try Self.start(of: stream)) {
-      stream = ReplayStream(GzipStream(stream, name: input.name))
+      stream = ReplayStream(try GzipStream(stream, name: input.name))
     }
     let start = try Self.start(of: stream)
     if let order = UTF16Stream.order(of: start) { stream = UTF16Stream(stream, order) }
@@ -24,6 +28,20 @@ final class TextStream {
     guard let first = try stream.next() else { return }
     let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
     ahead = first.starts(with: mark) ? Array(first.dropFirst(mark.count)) : first
+  }
+
+  /// Whether the input is a gzip file that unpacks to far more than real data does. zlib is much quicker than
+  /// everything that follows it, so this is asked first.
+  static func unpacksTooFar(_ input: any ImportInput) throws(ImportError) -> Bool {
+    let packed = ReplayStream(try input.open())
+    guard GzipStream.begins(try packed.peek(2)) else { return false }
+    let stream = try GzipStream(packed, name: input.name)
+    var count = 0
+    while let part = try stream.next() {
+      count += part.count
+      if count > max(ImportLimits.textBytesMax, stream.packedBytes * ImportLimits.unpackingFactorMax) { return true }
+    }
+    return false
   }
 
   /// The first bytes, without consuming them.
@@ -34,28 +52,32 @@ final class TextStream {
 
   /// Nil at the end.
   func next() throws(ImportError) -> [UInt8]? {
-    if !ahead.isEmpty {
-      defer { ahead = [] }
-      return ahead
+    guard given < ahead.count else {
+      (ahead, given) = ([], 0)
+      return try stream.next()
     }
-    return try stream.next()
+    // Small parts let a reader stop early.
+    let part = ahead[given...].prefix(64 << 10)
+    given += part.count
+    return Array(part)
   }
 
-  /// The first lines that are not blank, without consuming them. The last one may be cut at `limit` bytes in total.
+  /// The first lines that are not blank, without their indentation and without consuming them. The last one may be cut at
+  /// `limit` bytes in total. Call it before ``next()``.
   func peek(lines count: Int, limit: Int) throws(ImportError) -> [[UInt8]] {
     var lines: [[UInt8]] = []
     var start = 0
     var searched = 0
     while lines.count < count {
-      if let end = ahead[searched...].firstIndex(of: 0x0A) {
-        if ahead[start..<end].contains(where: { $0 > 0x20 }) { lines.append(Array(ahead[start..<end])) }
+      start = ahead.endOfRun(from: start).end
+      if let end = ahead.lineEnd(from: max(start, searched)), end < limit {
+        lines.append(Array(ahead[start..<end]))
         start = end + 1
-        searched = start
         continue
       }
       searched = ahead.count
       guard ahead.count < limit, let chunk = try stream.next() else {
-        if ahead[start...].contains(where: { $0 > 0x20 }) { lines.append(Array(ahead[start...])) }
+        if start < min(ahead.count, limit) { lines.append(Array(ahead[start..<min(ahead.count, limit)])) }
         break
       }
       ahead += chunk
@@ -69,8 +91,8 @@ final class TextStream {
     let lines = try peek(lines: 2, limit: ImportLimits.textBytesMax)
     guard lines.count == 2 else { return .document }
     let end = LineEnd(lines[0])
-    if end.isClosed, lines[0].first(where: { $0 > 0x20 }) == UInt8(ascii: "{") { return .lines }
-    guard end.isClosed || !end.takesAnObject, let json = try? JSONValue(parsing: lines[1]),
+    if end.isClosed, lines[0].first == UInt8(ascii: "{") { return .lines }
+    guard end.isClosed || !end.takesAnObject, let json = try? JSONValue(parsing: lines[1], limits: .input),
       json["resourceType"]?.string != nil
     else {
       return .document
@@ -84,27 +106,34 @@ final class TextStream {
     private var isInText = false
     private var last: UInt8 = 0
 
+    /// The line may have megabytes, so the loop uses a pointer and numbers: they are quick without optimisation too.
     init(_ line: [UInt8]) {
-      var isEscaped = false
-      for byte in line where byte > 0x20 || isInText {
-        last = byte
-        if isInText {
-          if isEscaped {
-            isEscaped = false
-          } else if byte == UInt8(ascii: "\\") {
-            isEscaped = true
-          } else if byte == UInt8(ascii: "\"") {
-            isInText = false
+      var (position, depth, isEscaped, isInText, last) = (0, 0, false, false, UInt8(0))
+      let count = line.count
+      open = [UInt8](unsafeUninitializedCapacity: count) { buffer, openCount in
+        line.withUnsafeBufferPointer { [open = buffer.baseAddress] line in
+          guard let bytes = line.baseAddress, let open else { return }
+          while position < count {
+            let byte = bytes[position]
+            position += 1
+            if byte > 0x20 { last = byte }
+            if isEscaped {
+              isEscaped = false
+            } else if byte == 0x22 {
+              isInText = !isInText
+            } else if isInText {
+              isEscaped = byte == 0x5C
+            } else if byte == 0x5B || byte == 0x7B {
+              open[depth] = byte
+              depth += 1
+            } else if byte == 0x5D || byte == 0x7D, depth > 0 {
+              depth -= 1
+            }
           }
-          continue
         }
-        switch byte {
-        case UInt8(ascii: "\""): isInText = true
-        case UInt8(ascii: "{"), UInt8(ascii: "["): open.append(byte)
-        case UInt8(ascii: "}"), UInt8(ascii: "]"): _ = open.popLast()
-        default: break
-        }
+        openCount = depth
       }
+      (self.isInText, self.last) = (isInText, last)
     }
 
     var isClosed: Bool { open.isEmpty && !isInText }

@@ -1,4 +1,5 @@
-/// Converts UTF-16, which PowerShell and Windows' editor write, to UTF-8. Invalid units become U+FFFD.
+/// Converts UTF-16, which PowerShell and Windows' editor write, to UTF-8. Half a unit or half a surrogate pair
+/// becomes a byte that UTF-8 does not have, so that the parser refuses the text.
 final class UTF16Stream: ImportStream {
   enum Order: Hashable {
     case littleEndian
@@ -10,6 +11,8 @@ final class UTF16Stream: ImportStream {
   /// Half a unit and half a surrogate pair from the end of the last part.
   private var half: UInt8?
   private var surrogate: UInt16?
+
+  private static let invalid: UInt8 = 0xFF
 
   init(_ stream: any ImportStream, _ order: Order) {
     self.stream = stream
@@ -35,12 +38,36 @@ final class UTF16Stream: ImportStream {
       guard let part = try stream.next() else {
         let isCut = half != nil || surrogate != nil
         (half, surrogate) = (nil, nil)
-        return isCut ? Array("\u{FFFD}".utf8) : nil
+        return isCut ? [Self.invalid] : nil
       }
       text.reserveCapacity(part.count)
-      for byte in part { take(byte, &text) }
+      var position = 0
+      while position < part.count {
+        if half == nil, surrogate == nil { position = takeASCII(part, from: position, &text) }
+        if position < part.count { take(part[position], &text) }
+        position += 1
+      }
     }
     return text
+  }
+
+  /// Converts a run of ASCII at once, and returns where it ends. Byte by byte this is slow without optimisation.
+  private func takeASCII(_ part: [UInt8], from start: Int, _ text: inout [UInt8]) -> Int {
+    let (low, high, last) = order == .littleEndian ? (0, 1, part.count - 1) : (1, 0, part.count - 1)
+    var position = start
+    part.withUnsafeBufferPointer { part in
+      guard let bytes = part.baseAddress else { return }
+      while position < last, bytes[position + high] == 0, bytes[position + low] < 0x80 { position += 2 }
+      let count = (position - start) / 2
+      text += [UInt8](unsafeUninitializedCapacity: count) { buffer, done in
+        guard let ascii = buffer.baseAddress else { return }
+        while done < count {
+          ascii[done] = bytes[start + 2 * done + low]
+          done += 1
+        }
+      }
+    }
+    return position
   }
 
   private func take(_ byte: UInt8, _ text: inout [UInt8]) {
@@ -55,12 +82,14 @@ final class UTF16Stream: ImportStream {
       if UTF16.isTrailSurrogate(unit) {
         return append(0x1_0000 + (UInt32(high) - 0xD800) << 10 + UInt32(unit) - 0xDC00, &text)
       }
-      append(0xFFFD, &text)
+      text.append(Self.invalid)
     }
     if UTF16.isLeadSurrogate(unit) { surrogate = unit } else { append(UInt32(unit), &text) }
   }
 
   private func append(_ code: UInt32, _ text: inout [UInt8]) {
-    if let bytes = UTF8.encode(Unicode.Scalar(code) ?? "\u{FFFD}") { text.append(contentsOf: bytes) }
+    if code < 0x80 { return text.append(UInt8(code)) }
+    guard let bytes = Unicode.Scalar(code).flatMap(UTF8.encode) else { return text.append(Self.invalid) }
+    text.append(contentsOf: bytes)
   }
 }

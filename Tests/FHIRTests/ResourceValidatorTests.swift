@@ -24,6 +24,19 @@ private func patient(_ members: String) throws -> [String] {
     #expect(Set(needed).isSubset(of: ResourceValidator.resourceTypes))
   }
 
+  @Test("A text of blanks is a warning, and many warnings hide no error")
+  func blanks() throws {
+    func report(_ members: String) throws -> ResourceValidator.Report {
+      ResourceValidator().validate(try JSONValue(parsing: #"{"resourceType":"Patient",\#(members)}"#))
+    }
+    let one = try report(#""address":[{"line":["1 High St"," \t"]}]"#)
+    #expect(one.isValid && one.issues.map(\.description) == ["Patient.address[0].line[1]: has nothing but blanks"])
+    let many = #""address":[{"line":[\#(String(repeating: #"" ","#, count: 40))"x"]}]"#
+    #expect(try report(many).isValid)
+    #expect(try report(many + #","gender":"m""#).errors.map(\.path) == ["Patient.gender"])
+    #expect(try !report(#""id":" ""#).isValid)
+  }
+
   @Test("A right resource has no issues")
   func right() throws {
     #expect(
@@ -232,7 +245,7 @@ private func patient(_ members: String) throws -> [String] {
     "Others are not",
     arguments: [
       ("Boolean", [#""true""#, "1"]), ("Integer", ["1.0", "2147483648", #""1""#]), ("UnsignedInt", ["-1"]),
-      ("PositiveInt", ["0"]), ("Decimal", [#""1""#]), ("String", [#""""#, #"" ""#, "1"]), ("Code", [#"" a""#, #""a  b""#, #""a ""#]),
+      ("PositiveInt", ["0"]), ("Decimal", [#""1""#]), ("String", [#""""#, "1"]), ("Code", [#"" a""#, #""a  b""#, #""a ""#]),
       ("Id", [#""a b""#, #""a_b""#]), ("Uri", [#""a b""#]), ("Oid", [#""1.2""#, #""urn:oid:1""#, #""urn:oid:3.1""#, #""urn:oid:1.02""#]),
       ("Uuid", [#""c757873d-ec9a-4326-a141-556f43239520""#, #""urn:uuid:c757873d""#]),
       ("Date", [#""2023-02-29""#, #""2024-13""#, #""24-01-01""#, #""2026-01-10T15:00:00Z""#, #""0000""#]),

@@ -40,7 +40,7 @@ import Testing
   private static func unpacked(_ bytes: [UInt8], partBytes: Int = 1_000) throws -> [UInt8] {
     var input = TextInput("packed.gz", bytes)
     input.partBytes = partBytes
-    let stream = GzipStream(try input.open(), name: input.name)
+    let stream = try GzipStream(try input.open(), name: input.name)
     var text: [UInt8] = []
     while let part = try stream.next() { text += part }
     return text
@@ -76,6 +76,54 @@ import Testing
       if (try? Self.unpacked(damaged)) != nil { #expect(place < 20) }
       #expect(throws: ImportError.self) { try Self.unpacked(Array(packed.prefix(place))) }
     }
+  }
+
+  @Test("After a member of a gzip file come zeros, another member or the end, and nothing else")
+  func gzipMembers() throws {
+    let member = try Self.packed("stored")
+    for partBytes in [1, 1_000] {
+      #expect(try Self.unpacked(member + [0, 0, 0] + member + [0], partBytes: partBytes).count == 600)
+    }
+    for (place, bit) in [(0, 1), (1, 1), (2, 1), (3, 0x20), (3, 0x80)] as [(Int, UInt8)] {
+      var damaged = member
+      damaged[place] ^= bit
+      #expect(throws: ImportError.self) { try Self.unpacked(member + damaged + member) }
+    }
+    for tail in [Array("{}\n".utf8), [0, 0, 0, 1], [0x1F]] {
+      #expect(throws: ImportError.self) { try Self.unpacked(member + tail) }
+    }
+  }
+
+  @Test("A file that unpacks to far too much is refused whole, and the other files go in")
+  func gzipBomb() async throws {
+    // Each member holds 1 MiB of '['.
+    let bomb = Array(repeatElement(try Self.packed("brackets"), count: 1_024).joined())
+    let report = try await Shelf().take(TextInput("bomb.gz", bomb), TextInput("one.json", Self.patient))
+    #expect(report.reasons == ["bomb.gz:1 tooLarge"] && report.stored == 1)
+  }
+
+  @Test(
+    "A line with broken UTF-16 is refused, and the others go in",
+    arguments: [[0xD800], [0xDC00], [0xD800, 0xD800]] as [[UInt16]])
+  func brokenUTF16(units: [UInt16]) async throws {
+    let text = Self.patient.replacing("Mockley", with: "Mock~ley") + "\n" + Person.ben.patient("q") + "\n"
+    let bytes = text.utf16.flatMap { $0 == 0x7E ? units : [$0] }.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
+    let report = try await Shelf().take(TextInput("windows.ndjson", bytes))
+    #expect(report.reasons == ["windows.ndjson:1 json"] && report.stored == 1)
+    #expect(report.refusals.first?.issues[0].reason.contains("UTF-16") == true)
+    // Half a unit at the end.
+    #expect(try await Shelf().take(TextInput("cut.ndjson", bytes + [0x7B])).refused == 2)
+  }
+
+  @Test("A patient with texts of blanks is stored as it is, with warnings")
+  func blanks() async throws {
+    let shelf = Shelf()
+    let members = #""given":[" "]}],"address":[{"line":["1 High St"," "],"postalCode":" "}]"#
+    let patient = Self.patient.replacing("Mockley", with: " ").replacing(#""given":["Alex"]}]"#, with: members)
+    let report = try await shelf.take(TextInput("one.json", patient))
+    #expect(report.isAllIn && report.warnings == 4)
+    #expect(try shelf.resources()[0].json["address"]?[0]?["line"]?[1] == " ")
+    #expect(try await shelf.faults().isEmpty)
   }
 
   @Test("A packed file is imported as what is in it")

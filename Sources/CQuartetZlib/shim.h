@@ -1,0 +1,10 @@
+#ifndef QUARTET_CZLIB_SHIM_H
+#define QUARTET_CZLIB_SHIM_H
+/* If this header is not found: apt-get install zlib1g-dev (cluster/up does it for you). */
+#include <zlib.h>
+
+/* inflateInit2 is a macro, which Swift does not import. Adding 16 to the window's bits selects the gzip format. */
+static inline int quartet_begin_gunzip(z_stream *stream) {
+  return inflateInit2(stream, MAX_WBITS + 16);
+}
+#endif
