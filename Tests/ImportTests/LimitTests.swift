@@ -23,7 +23,9 @@ import Testing
 
   @Test("Empty entries before the type of a bundle are not read to their end")
   func typeLast() async throws {
-    let text = #"{"entry":[\#(Self.junk){}],"resourceType":"Bundle","type":"batch"}"#
+    // The type must stand well behind the first part that is read.
+    let junk = String(repeating: Self.junk, count: 10)
+    let text = #"{"entry":[\#(junk){}],"resourceType":"Bundle","type":"batch"}"#
     #expect(try await Shelf().take(TextInput("x.json", text)).reasons == ["x.json:1 tooManyRefused"])
   }
 
