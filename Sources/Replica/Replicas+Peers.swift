@@ -135,7 +135,7 @@ extension Replicas {
     for slot in groups.indices {
       groups[slot].held.removeAll()
       groups[slot].lineage.peers = []
-      groups[slot].reads.forgetAges()
+      groups[slot].reads.forgetAges(at: now)
     }
     stepAll(event, at: now, into: &effects)
   }

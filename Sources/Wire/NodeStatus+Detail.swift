@@ -13,6 +13,8 @@ extension NodeStatus {
     public var controlRevision = Revision.zero
     /// The nodes that belong to the cluster by these rows, or else by its settings.
     public var members: [ClusterMap.Node] = []
+    /// nil from a node of protocol 2. ``NodeStatus/facts`` has them of any node.
+    package var facts: Facts?
     /// Warnings beyond so many are not sent.
     static let warningsMax = 64
 
@@ -51,6 +53,10 @@ extension ClientReply {
     case .status(var status) where status.detail != nil:
       status.detail = nil
       reply.body = .status(status)
+    case .read(let result) where result.staleness?.isByDate == true:
+      // Such an age may be wrong by any amount, and protocol 1 cannot say so.
+      let message = "the age of the state here is not certain, and no leader answered: use a newer client"
+      reply.body = .failed(Failure(code: .tooStale, outcome: .notApplied, message: message))
     case .read(var result) where result.staleness?.isLeast == true:
       result.staleness?.isLeast = false
       reply.body = .read(result)

@@ -3,13 +3,14 @@ public struct TLSError: Error, Hashable, Sendable, CustomStringConvertible {
   public let description: String
   /// One side does not accept the other. Trying again with the same files will not help.
   public let isRefusal: Bool
-  /// Whose certificate is revoked, if that is the cause.
-  package var revoked: Side?
+  /// The other side has proved who it is, and calls this side's certificate revoked.
+  package var isOwnRevoked = false
+  /// Set if this side refuses the other because of a revocation.
+  package var revokedPart: RevokedPart?
 
-  package enum Side: Hashable, Sendable {
-    /// The other side says so, and has proved who it is.
-    case own
-    case other
+  package enum RevokedPart: Hashable, Sendable {
+    case key
+    case authority
   }
 
   public init(_ description: String, isRefusal: Bool = false) {

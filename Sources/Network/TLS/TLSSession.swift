@@ -120,7 +120,7 @@ final class TLSSession {
     if let alert {
       var error = TLSAlert.error(alert, own: context.chain)
       // Anybody can send an alert before the handshake is complete.
-      if alert == SSL3_AD_CERTIFICATE_REVOKED, isComplete { error.revoked = .own }
+      error.isOwnRevoked = alert == SSL3_AD_CERTIFICATE_REVOKED && isComplete
       return error
     }
     switch code {
@@ -166,8 +166,9 @@ final class TLSSession {
           code: X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
           reason: "the certificate of \(name) is of another cluster, \(name.cluster)")
       }
-      if let reason = other.revocation(among: options.credentials.revoked) {
-        throw .init(code: X509_V_ERR_CERT_REVOKED, reason: reason)
+      if let error = other.revocationError(among: options.credentials.revoked) {
+        refusal = error
+        throw .init(code: X509_V_ERR_CERT_REVOKED, reason: error.description)
       }
       guard isServer || name.kind == .node else {
         throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: "the certificate is of \(name), not of a node")
@@ -176,8 +177,7 @@ final class TLSSession {
       identity = other
       return true
     } catch {
-      refusal = TLSError(error.reason, isRefusal: true)
-      if error.code == X509_V_ERR_CERT_REVOKED { refusal?.revoked = .other }
+      refusal = refusal ?? TLSError(error.reason, isRefusal: true)
       X509_STORE_CTX_set_error(chain, error.code)
       return false
     }
