@@ -112,6 +112,24 @@ extension MadeUpCluster {
     #expect(!view.summary.contains("init") && view.summary.contains("Start england-1"))
   }
 
+  @Test("A rival's members are not shown for their higher revision; if both sides changed theirs, status says so")
+  func rivalMembers() throws {
+    func view(rivalsRemove: Bool) throws -> ClusterView {
+      try MadeUpCluster().view { status, facts in
+        let isRival = status.node.hasPrefix("england")
+        var rows = Array(try MadeUpCluster.rows().prefix(isRival ? 3 : 5))
+        if isRival, rivalsRemove { rows[2] = try rows[2].with(state: .removed) }
+        status.detail?.controlRevision = Revision(isRival ? 50 : 5)
+        status.detail?.members = [.init(name: status.node, nation: "", supplier: "", client: "", peer: "", http: "")]
+        facts.rows.rows = rows.map { .init(key: ControlKey.node($0.node.id).key, value: $0.bytes) }
+      }
+    }
+    let oneChanged = try view(rivalsRemove: false)
+    #expect(oneChanged.rows.nodes.count == 5 && oneChanged.dissenters.isEmpty)
+    let warning = try #require(try view(rivalsRemove: true).warnings.first)
+    #expect(warning.hasPrefix("a rival history with other members runs on scotland-1, wales-1 and northern-ireland-1."))
+  }
+
   @Test("Goals are shown with whether they are met now")
   func goals() {
     func lines(down: Set<String>) -> [String] {

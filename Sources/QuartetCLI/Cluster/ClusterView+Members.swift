@@ -20,7 +20,10 @@ extension ClusterView {
       return node
     }
     let others = members.filter { member in !kept.contains { $0.name == member.name } }
-    return ClusterView(nodes: kept + (await answers(client, others.map { ClusterFile.Node($0) })))
+    var view = ClusterView(nodes: kept + (await answers(client, others.map { ClusterFile.Node($0) })))
+    // The side that is shown may not count them as members.
+    if !first.dissenters.isEmpty { view.dissenters = first.dissenters }
+    return view
   }
 
   /// Asks every node at once; each has a second.

@@ -5,8 +5,17 @@ import QuartetWire
 extension ClusterView {
   /// What an administrator should look at. Causes come before their effects.
   var warnings: [String] {
-    rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles) + nodes.flatMap(linkTroubles)
+    dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles) + nodes.flatMap(linkTroubles)
       + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" }
+  }
+
+  private var dissentWarnings: [String] {
+    guard !dissenters.isEmpty else { return [] }
+    return [
+      "a rival history with other members runs on \(WriteProblem.list(dissenters)). Both sides have changed their "
+        + "members, so neither yields, and this status shows only one. Stop the nodes of the side that you give up: see "
+        + "'Rival histories' in RECOVERY.md"
+    ]
   }
 
   private var rivalWarnings: [String] {

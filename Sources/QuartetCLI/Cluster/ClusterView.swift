@@ -33,6 +33,8 @@ struct ClusterView: Sendable {
   let bestInformed: NodeStatus?
   /// Its rows about nodes and goals. Nodes of protocol 2 tell none.
   let rows: ControlRows
+  /// The nodes that follow a leader and have a change of members that these rows lack.
+  var dissenters: [String]
 
   init(nodes answers: [NodeAnswer]) {
     let revoked = Self.revocations(answers)
@@ -43,11 +45,15 @@ struct ClusterView: Sendable {
     func rank(_ status: NodeStatus) -> (Revision, Int, Int) {
       (status.detail?.controlRevision ?? .zero, -(status.detail?.members.count ?? 0), status.facts.rows.rows.count)
     }
-    bestInformed = informed.max { rank($0) < rank($1) }
-    let items = (bestInformed?.facts.rows.rows ?? []).map {
-      KeyValue(key: $0.key, value: Value($0.value), createRevision: .zero, modRevision: .zero, version: 1)
-    }
-    let rows = (try? ControlRows(items)) ?? ControlRows()
+    // Restored copies count revisions on their own, so changes of members decide first.
+    let told = informed.map { (status: $0, rows: $0.controlRows) }
+    let led = told.filter { $0.status.groups.contains { $0.keyspace == ControlKey.keyspace && !$0.leader.isEmpty } }
+    let best = told.filter { one in
+      !led.contains { one.rows.lacksChange(of: $0.rows) && !$0.rows.lacksChange(of: one.rows) }
+    }.max { rank($0.status) < rank($1.status) }
+    let rows = best?.rows ?? ControlRows()
+    bestInformed = best?.status
+    dissenters = led.filter { rows.lacksChange(of: $0.rows) }.map(\.status.node)
     nodes = answers.map { answer in
       var node = answer
       node.row = NodeID(node.name).flatMap { rows.nodes[$0] }
@@ -106,4 +112,13 @@ struct ClusterView: Sendable {
 
   /// Whether every keyspace could bear now the losses that `goal` names.
   func meets(_ goal: SurvivalGoal) -> Bool { writesPossible && keyspaces.allSatisfy { $0.meets(goal) } }
+}
+
+extension NodeStatus {
+  fileprivate var controlRows: ControlRows {
+    let items = facts.rows.rows.map {
+      KeyValue(key: $0.key, value: Value($0.value), createRevision: .zero, modRevision: .zero, version: 1)
+    }
+    return (try? ControlRows(items)) ?? ControlRows()
+  }
 }

@@ -38,7 +38,7 @@ struct VerifyReport: Sendable {
     case .ok:
       guard !mended.isEmpty else { return "every node holds the same in every keyspace" }
       let list = mended.map { "\($0.node) (\($0.keyspace))" }.joined(separator: ", ")
-      return "every node holds the same now; found damaged since it started and rebuilt from the others: \(list); look at its disk"
+      return "every node holds the same now; rebuilt from the others since it started: \(list); its log says why"
     case .partly:
       return "what was verified is equal; not verified: " + names { !$0.isVerified }
     default:
