@@ -90,8 +90,8 @@ struct QuartetCluster {
   }
 
   private init(file path: String, directory: String, isOwn: Bool) throws {
-    guard let text = System.text(path) else { throw Problem("cannot read \(path); is 'quartet dev' running?") }
-    let document = try JSONValue(parsing: Array(text.utf8))
+    guard let file = try? SmallFile(path) else { throw Problem("cannot read \(path); is 'quartet dev' running?") }
+    let document = try JSONValue(clusterFile: file.bytes)
     tls = try TLSFiles(inClusterFile: document)?.relative(toFile: path)
     nodes = []
     for node in document["nodes"]?.array ?? [] {

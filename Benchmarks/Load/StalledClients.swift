@@ -51,18 +51,20 @@ final class StalledClients: Sendable {
 
   /// A connection with little room for answers; -1 when there is none.
   private static func connect(_ address: Address, _ greeting: [UInt8]) -> Int32 {
-    var to = sockaddr_in()
-    to.sin_family = sa_family_t(AF_INET)
-    to.sin_port = address.port.bigEndian
-    guard inet_pton(AF_INET, address.host == "localhost" ? "127.0.0.1" : address.host, &to.sin_addr) == 1 else { return -1 }
-    let made = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+    for to in ((try? address.resolve()) ?? []).compactMap({ $0.socketAddress() }) {
+      let made = connect(to: to, greeting)
+      if made >= 0 { return made }
+    }
+    return -1
+  }
+
+  private static func connect(to: SocketAddress, _ greeting: [UInt8]) -> Int32 {
+    let made = socket(to.family, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
     guard made >= 0 else { return -1 }
     var room: Int32 = 4_096
     setsockopt(made, SOL_SOCKET, SO_RCVBUF, &room, socklen_t(MemoryLayout<Int32>.size))
-    let isConnected = withUnsafePointer(to: to) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-        Glibc.connect(made, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-      }
+    let isConnected = to.bytes.withUnsafeBytes {
+      Glibc.connect(made, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count)) == 0
     }
     guard isConnected, fcntl(made, F_SETFL, O_NONBLOCK) == 0, send(made, greeting) == greeting.count else {
       close(made)

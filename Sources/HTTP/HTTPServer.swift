@@ -50,15 +50,16 @@ public final class HTTPServer: Sendable {
   }
 
   /// Serves from now on.
+  /// - Parameter report: told where it listens, or why it does not yet listen at a host name.
   /// - Returns: the address, with the port that the system chose if 0 was asked for.
   /// - Throws: ``NetworkError`` if the address cannot be had, or the server was started before.
-  public func start() throws(NetworkError) -> Address {
+  public func start(report: @escaping ListenReport = { _ in }) throws(NetworkError) -> Address {
     try state.withLock { state throws(NetworkError) in
       guard case .new = state else { throw .invalidState("an HTTP server starts once") }
       let reactor = try Reactor()
       let options = ConnectionOptions(
         outputBytesMax: limits.outputBytesMax, outputBytesLow: limits.outputBytesLow, keepsOpenAfterEnd: true)
-      let (listener, actual) = try reactor.listen(on: address, options: options, tls: tls?.options)
+      let (listener, actual) = try reactor.listen(on: address, options: options, tls: tls?.options, report: report)
       let control = ServerControl(waking: reactor.waker)
       let loop = ServerLoop(reactor, listener, limits, tls, control, refusing, handler)
       let thread = try WorkerThread(name: "http") { reactor.run(loop) }

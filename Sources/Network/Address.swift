@@ -1,12 +1,12 @@
 import CQuartetLinux
 import Glibc
+import QuartetBase
 
-/// A TCP address: a literal IPv4 or IPv6 address, or `localhost`, and a port.
+/// A TCP address: a host name or a literal IPv4 or IPv6 address, and a port.
 ///
-/// Names are not looked up: a resolver blocks, and a store that must run when its supplier's DNS is down does not lean
-/// on it.
+/// Nothing is looked up here. A ``Reactor`` resolves a name when it dials or listens.
 public struct Address: Hashable, Sendable, CustomStringConvertible {
-  /// `127.0.0.1`, `::1`, or `localhost`, which means 127.0.0.1.
+  /// `127.0.0.1`, `::1`, `wales-1.example`, or `localhost`, which always means 127.0.0.1.
   public let host: String
   public let port: UInt16
 
@@ -16,24 +16,14 @@ public struct Address: Hashable, Sendable, CustomStringConvertible {
     guard socketAddress() != nil else { throw .invalidAddress(description) }
   }
 
-  /// Parses `127.0.0.1:7400`, `[::1]:7400` or `localhost:7400`.
+  /// Parses `127.0.0.1:7400`, `[::1]:7400` or `wales-1.example:7400`.
   public init(parsing text: String) throws(NetworkError) {
-    guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")) else { throw .invalidAddress(text) }
-    let digits = text[text.index(after: colon)...]
-    guard digits.utf8.allSatisfy({ $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }), let port = UInt16(digits)
-    else {
-      throw .invalidAddress(text)
-    }
-    var host = text[..<colon]
-    if host.utf8.first == UInt8(ascii: "["), host.utf8.last == UInt8(ascii: "]"), host.utf8.count > 2 {
-      host = host.dropFirst().dropLast()
-      guard host.utf8.contains(UInt8(ascii: ":")) else { throw .invalidAddress(text) }
-    } else if host.utf8.contains(UInt8(ascii: ":")) {
-      throw .invalidAddress(text)
-    }
-    self.init(uncheckedHost: String(host), port: port)
-    guard socketAddress() != nil else { throw .invalidAddress(text) }
+    guard let parsed = HostAndPort(text) else { throw .invalidAddress(text) }
+    self.init(uncheckedHost: parsed.host, port: parsed.port)
   }
+
+  /// The same host with another port.
+  public func with(port: UInt16) -> Address { Address(uncheckedHost: host, port: port) }
 
   /// `127.0.0.1` with `port`; port 0 lets the system choose one.
   public static func loopback(port: UInt16) -> Address { Address(uncheckedHost: "127.0.0.1", port: port) }
@@ -46,19 +36,24 @@ public struct Address: Hashable, Sendable, CustomStringConvertible {
   public var description: String { host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
   /// True for addresses that never leave this machine: the only ones on which plaintext may be served.
-  public var isLoopback: Bool {
-    // A listener on [::] names its IPv4 connections so.
-    host == "localhost" || host == "::1" || host.utf8.starts(with: "127.".utf8)
-      || host.utf8.starts(with: "::ffff:127.".utf8)
-  }
+  /// False for a host name, which may resolve to anything.
+  public var isLoopback: Bool { HostAndPort.isLoopback(host) }
+
+  /// A literal address as the system writes it.
+  package var canonical: Address { socketAddress().map { Address($0) } ?? self }
+
+  /// Whether the host has to be resolved.
+  public var isName: Bool { HostAndPort.isName(host) }
 }
 
 /// A `sockaddr` of either family with its length.
-struct SocketAddress {
+package struct SocketAddress {
   var storage = sockaddr_storage()
   var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
 
-  var family: Int32 { Int32(storage.ss_family) }
+  package var family: Int32 { Int32(storage.ss_family) }
+
+  package var bytes: [UInt8] { withUnsafeBytes(of: storage) { Array($0.prefix(Int(length))) } }
 
   func withPointer<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
     withUnsafePointer(to: storage) { pointer in
@@ -76,7 +71,8 @@ struct SocketAddress {
 }
 
 extension Address {
-  func socketAddress() -> SocketAddress? {
+  /// nil of a host name.
+  package func socketAddress() -> SocketAddress? {
     var result = SocketAddress()
     var four = sockaddr_in()
     if inet_pton(AF_INET, host == "localhost" ? "127.0.0.1" : host, &four.sin_addr) == 1 {

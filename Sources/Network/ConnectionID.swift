@@ -23,4 +23,4 @@ public struct ListenerID: Hashable, Sendable, CustomStringConvertible {
 }
 
 private let serial = Atomic<UInt64>(0)
-private func nextSerial() -> UInt64 { serial.wrappingAdd(1, ordering: .relaxed).newValue }
+func nextSerial() -> UInt64 { serial.wrappingAdd(1, ordering: .relaxed).newValue }

@@ -15,6 +15,8 @@ public struct ConnectionOptions: Hashable, Sendable {
   /// idle connection included, before the connection is closed as broken. nil: as long as the kernel likes, which after
   /// a network that was cut for a minute is another minute of silence (its tries are ever further apart).
   public var unacknowledgedMax: Interval?
+  /// Whether only loopback addresses are dialled or listened at. For a host name, what it resolves to counts.
+  public var isLoopbackOnly = false
 
   /// `outputBytesLow` is a quarter of `outputBytesMax` if not given.
   public init(
@@ -28,5 +30,12 @@ public struct ConnectionOptions: Hashable, Sendable {
     self.inputBytesMax = inputBytesMax
     self.keepsOpenAfterEnd = keepsOpenAfterEnd
     self.unacknowledgedMax = unacknowledgedMax
+  }
+
+  /// The same with ``isLoopbackOnly`` set.
+  public func loopbackOnly(if condition: Bool) -> ConnectionOptions {
+    var options = self
+    options.isLoopbackOnly = condition
+    return options
   }
 }

@@ -1,9 +1,11 @@
 import QuartetBase
 import Glibc
 
-/// A listening socket of a reactor.
+/// The listening sockets of one address. A host name may have several, or none yet.
 struct Listener {
-  let descriptor: Int32
+  var descriptors: [Int32] = []
+  /// Set until it listens at a host name.
+  var awaited: AwaitedName?
   let options: ConnectionOptions
   let tls: TLSOptions?
   var handshakeCount = 0
@@ -49,38 +51,62 @@ extension Reactor {
   ///   - backlog: connections that may wait to be accepted (the kernel bounds it by net.core.somaxconn).
   ///   - options: of every accepted connection.
   ///   - tls: with it a connection is told as `accepted` after its handshake.
-  /// - Returns: the listener and the address that it really has.
+  ///   - report: told where it listens, or why it does not yet. A host name is resolved in the background, again and
+  ///     again until this machine has one of its addresses. Then it is called on the reactor's thread.
+  /// - Returns: the listener and the address that it really has. A host name is returned as it is, and needs a port.
   public func listen(
-    on address: Address, backlog: Int32 = 1_024, options: ConnectionOptions, tls: TLSOptions? = nil
+    on address: Address, backlog: Int32 = 1_024, options: ConnectionOptions, tls: TLSOptions? = nil,
+    report: @escaping ListenReport = { _ in }
   ) throws(NetworkError) -> (ListenerID, Address) {
     if let tls { try prepareHandshakes(tls) }
-    let (descriptor, actual) = try Socket.listen(on: address, backlog: backlog)
     let id = ListenerID()
+    var listener = Listener(options: options, tls: tls)
+    var actual = address
+    if address.isName {
+      guard address.port != 0 else { throw .invalidAddress(address.description) }
+      listener.awaited = AwaitedName(address: address, backlog: backlog, report: report)
+    } else {
+      guard address.isLoopback || !options.isLoopbackOnly else { throw .invalidState("it is not on loopback") }
+      actual = try addSocket(at: address, backlog: backlog, to: &listener, id)
+      report(.success([actual]))
+    }
+    listeners[id] = listener
+    return (id, actual)
+  }
+
+  func addSocket(
+    at address: Address, backlog: Int32, to listener: inout Listener, _ id: ListenerID
+  ) throws(NetworkError) -> Address {
+    let (descriptor, actual) = try Socket.listen(on: address, backlog: backlog)
     let code = poller.add(descriptor, .readable, tag: id.raw | Self.listenerTag)
     guard code == 0 else {
       _ = Glibc.close(descriptor)
       throw .system(call: "epoll_ctl", code: code)
     }
-    listeners[id] = Listener(descriptor: descriptor, options: options, tls: tls)
-    return (id, actual)
+    listener.descriptors.append(descriptor)
+    return actual
   }
 
   /// Accepts no more on `listener`; its connections stay.
   public func close(_ listener: ListenerID) {
     guard let gone = listeners.removeValue(forKey: listener) else { return }
-    _ = Glibc.close(gone.descriptor)
+    for descriptor in gone.descriptors { _ = Glibc.close(descriptor) }
     for connection in handshaking where connection.tls?.listener == listener { tearDown(connection, .local) }
   }
 
   /// Accepts what waits; true if more may wait.
   func acceptAll(_ id: ListenerID) -> Bool {
+    (listeners[id]?.descriptors ?? []).count { acceptAll(id, at: $0) } > 0
+  }
+
+  private func acceptAll(_ id: ListenerID, at descriptor: Int32) -> Bool {
     guard let listener = listeners[id], listener.pausedUntil == .never else { return false }
     for _ in 0..<Self.acceptsMax {
       guard makeRoomForHandshake(on: id) else {
         pause(id)
         return false
       }
-      let (made, peer) = Socket.accept(listener.descriptor)
+      let (made, peer) = Socket.accept(descriptor)
       if made >= 0 {
         Socket.setNoDelay(made)
         guard let connection = adopt(made, listener.options, state: .open) else { continue }
@@ -100,7 +126,7 @@ extension Reactor {
         // That connection's own trouble (accept(2)); the next may be well.
         continue
       case EMFILE, ENFILE:
-        if refuseOne(of: listener) { continue }
+        if refuseOne(at: descriptor) { continue }
         pause(id)
         return false
       default:
@@ -112,10 +138,10 @@ extension Reactor {
   }
 
   /// Takes one waiting connection and closes it at once, so that its peer learns that it is not served.
-  private func refuseOne(of listener: Listener) -> Bool {
+  private func refuseOne(at descriptor: Int32) -> Bool {
     var refused = false
     let lent = reserve.lend {
-      let (made, _) = Socket.accept(listener.descriptor)
+      let (made, _) = Socket.accept(descriptor)
       guard made >= 0 else { return }
       _ = Glibc.close(made)
       refused = true
@@ -126,12 +152,12 @@ extension Reactor {
   private func pause(_ id: ListenerID) {
     guard let listener = listeners[id] else { return }
     listeners[id]?.pausedUntil = Clock.now() + Self.acceptBackOff
-    poller.change(listener.descriptor, [], tag: id.raw | Self.listenerTag)
+    for descriptor in listener.descriptors { poller.change(descriptor, [], tag: id.raw | Self.listenerTag) }
   }
 
   func resume(_ id: ListenerID) {
     guard let listener = listeners[id] else { return }
     listeners[id]?.pausedUntil = .never
-    poller.change(listener.descriptor, .readable, tag: id.raw | Self.listenerTag)
+    for descriptor in listener.descriptors { poller.change(descriptor, .readable, tag: id.raw | Self.listenerTag) }
   }
 }

@@ -3,7 +3,7 @@ public import QuartetBase
 
 /// Why a listener or a reactor could not be made.
 public enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The text is no address that this system takes: `1.2.3.4:port`, `[::1]:port` or `localhost:port`.
+  /// The text is no address that this system takes: `1.2.3.4:port`, `[::1]:port` or `name:port`.
   case invalidAddress(String)
   /// The operating system refused `call` with `code` (errno).
   case system(call: StaticText, code: Int32)
@@ -12,7 +12,9 @@ public enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
 
   public var description: String {
     switch self {
-    case .invalidAddress(let text): "'\(text)' is not an address like 127.0.0.1:7400, [::1]:7400 or localhost:7400"
+    case .invalidAddress(let text):
+      (TypedText.oddCharacter(in: text.unicodeScalars).map { "a text with \($0)" } ?? "'\(text)'")
+        + " is not an address like wales-1.example:7400, 127.0.0.1:7400 or [::1]:7400"
     case .system(let call, let code): "\(call) failed: \(errnoText(code))"
     case .invalidState(let what): "\(what)"
     }
@@ -50,6 +52,8 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     switch self {
     case .local: "closed here"
     case .ended: "ended by the peer"
+    // TCP_USER_TIMEOUT also ends the link to a live peer whose window stays closed (tcp(7)).
+    case .broken(ETIMEDOUT): "timed out: the peer's machine does not answer, or the peer runs and does not read"
     case .broken(let code): "broken: \(errnoText(code))"
     case .connectFailed(let code): "could not connect: \(errnoText(code))"
     case .outputOverflow: "the peer reads too slowly"

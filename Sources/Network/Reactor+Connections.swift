@@ -4,29 +4,28 @@ import Glibc
 extension Reactor {
   /// Starts connecting to `address`. Success is told as `connected`, failure as `closed`; bytes sent before wait.
   /// There is no time-out but the kernel's (about two minutes): close what takes too long.
+  /// A host name is resolved anew, and all its addresses are tried.
   /// - Parameter tls: with it `connected` means that the other side's certificate is accepted. Whether it accepts ours
   ///   shows only by its first answer.
   public func connect(to address: Address, options: ConnectionOptions, tls: TLSOptions? = nil) -> ConnectionID {
     if let tls, (try? prepareHandshakes(tls)) == nil { return failedConnection(EAGAIN) }
-    guard let target = address.socketAddress() else { return failedConnection(EAFNOSUPPORT) }
-    let made = Socket.make(family: target.family)
-    guard made >= 0 else { return failedConnection(-made) }
-    Socket.setNoDelay(made)
-    let result = Socket.connect(made, to: target)
-    guard result == 0 || result == EINPROGRESS else {
-      _ = Glibc.close(made)
-      return failedConnection(result)
+    if address.isName { return dial(name: address, options: options, tls: tls) }
+    guard address.isLoopback || !options.isLoopbackOnly else {
+      let id = failedConnection(EACCES)
+      undialledNews.append((id, .notLoopback(host: address.host)))
+      return id
     }
-    guard let connection = adopt(made, options, state: result == 0 ? .open : .connecting) else {
+    let made = Socket.dial(address)
+    guard made >= 0 else { return failedConnection(-made) }
+    guard let connection = adopt(made, options, state: .connecting) else {
       return failedConnection(ENOMEM)
     }
     connection.dialled = address
     connection.tls = tls.map { TLSLink($0, peer: address, listener: nil) }
-    if result == 0 { finishConnecting(connection) }
     return connection.id
   }
 
-  private func failedConnection(_ code: Int32) -> ConnectionID {
+  func failedConnection(_ code: Int32) -> ConnectionID {
     let id = ConnectionID(slot: 0)
     closedNews.append((id, .connectFailed(code: code)))
     return id
@@ -48,8 +47,7 @@ extension Reactor {
       _ = Glibc.close(descriptor)
       return nil
     }
-    Socket.setUnsentMax(descriptor)
-    if let longest = options.unacknowledgedMax { Socket.setUnacknowledgedMax(descriptor, longest) }
+    Socket.apply(options, to: descriptor)
     let connection = Connection(id: ConnectionID(slot: slot), options: options, descriptor: descriptor, state: state)
     connection.registered = connection.interest
     guard poller.add(descriptor, connection.registered, tag: connection.id.raw) == 0 else {
@@ -62,7 +60,7 @@ extension Reactor {
     return connection
   }
 
-  private func newSlot() -> Int? {
+  func newSlot() -> Int? {
     guard slots.count < ConnectionID.slotsMax else { return nil }
     slots.append(nil)
     return slots.count - 1
@@ -173,7 +171,7 @@ extension Reactor {
     if connection.state == .handshaking, let link = connection.tls { noteClosedInHandshake(connection, link, reason) }
     let reason = connection.tls?.hasFailed == true ? .broken(code: EPROTO) : reason
     connection.state = .closed
-    _ = Glibc.close(connection.descriptor)
+    if connection.descriptor >= 0 { _ = Glibc.close(connection.descriptor) } else { endDial(of: connection) }
     connection.descriptor = -1
     dropOutput(of: connection)
     slots[connection.id.slot] = nil
@@ -192,6 +190,7 @@ extension Reactor {
   func expire() {
     for (id, listener) in listeners where listener.pausedUntil <= now { resume(id) }
     expireHandshakes()
+    tendNames()
     guard closingDue <= now else { return }
     for connection in closing where connection.closeDeadline <= now {
       tearDown(connection, connection.state == .flushing ? .flushTimedOut : .local)
@@ -205,7 +204,7 @@ extension Reactor {
 
   /// When ``expire()`` has something to do.
   var ownDeadline: Moment {
-    var deadline = min(closingDue, handshakeDeadline)
+    var deadline = min(closingDue, handshakeDeadline, namesDeadline)
     for listener in listeners.values { deadline = min(deadline, listener.pausedUntil) }
     return closedNews.isEmpty ? deadline : .zero
   }

@@ -41,6 +41,11 @@ public final class Reactor {
   var drainedNews: [Connection] = []
   var closedNews: [(id: ConnectionID, reason: CloseReason)] = []
   var failureNews: [(id: ConnectionID, peer: Address, listener: ListenerID?, error: TLSError)] = []
+  var undialledNews: [(id: ConnectionID, problem: AddressProblem)] = []
+
+  var resolver: Resolver
+  /// Connections to host names that have no socket yet.
+  var dials: [NameDial] = []
 
   /// Made when TLS is first used.
   var handshakes: Handshakes?
@@ -55,18 +60,20 @@ public final class Reactor {
   private var hasRun = false
 
   static let listenerTag: UInt64 = 1 << 63
+  static let attemptTag: UInt64 = 1 << 62
   static let wakerTag = UInt64.max
 
   public init() throws(NetworkError) {
     poller = try Poller()
     waker = try Waker()
+    resolver = Resolver(waking: waker)
     let code = poller.add(waker.descriptor, .readable, tag: Self.wakerTag)
     guard code == 0 else { throw .system(call: "epoll_ctl", code: code) }
   }
 
   deinit {
     for case let connection? in slots where connection.descriptor >= 0 { _ = Glibc.close(connection.descriptor) }
-    for listener in listeners.values { _ = Glibc.close(listener.descriptor) }
+    for descriptor in listeners.values.flatMap(\.descriptors) { _ = Glibc.close(descriptor) }
   }
 
   /// Wakes the reactor; other threads use ``waker``.
@@ -87,6 +94,7 @@ public final class Reactor {
       waker.noteAwake()
       // Again, as what came meanwhile brings no further turn.
       takeHandshakeNews()
+      takeLookups()
       deadline = handler.turn(at: now)
       expire()
       flush()
@@ -135,6 +143,10 @@ public final class Reactor {
       return false
     }
     if tag & Self.listenerTag != 0 { return acceptAll(ListenerID(raw: tag & ~Self.listenerTag)) }
+    if tag & Self.attemptTag != 0 {
+      finishAttempt(tag)
+      return false
+    }
     guard let connection = find(ConnectionID(raw: tag)) else { return false }
     if connection.state == .connecting {
       finishConnecting(connection)
@@ -169,6 +181,7 @@ public final class Reactor {
     }
     while !closedNews.isEmpty || !failureNews.isEmpty {
       for (id, peer, listener, error) in take(&failureNews) { handler.failed(id, with: peer, on: listener, error: error) }
+      for (id, problem) in take(&undialledNews) { handler.cannotDial(id, problem: problem) }
       for (id, reason) in take(&closedNews) { handler.closed(id, reason: reason) }
     }
   }

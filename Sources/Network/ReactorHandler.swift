@@ -23,6 +23,9 @@ public protocol ReactorHandler: AnyObject {
   /// - Parameter listener: nil of a connection that was dialled.
   func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError)
 
+  /// A dial found no address to try; `closed` follows.
+  func cannotDial(_ connection: ConnectionID, problem: AddressProblem)
+
   /// The connection is gone: exactly once for every connection, also for those that never came about or were closed
   /// here. Nothing else is told of it afterwards.
   func closed(_ connection: ConnectionID, reason: CloseReason)
@@ -36,6 +39,7 @@ public protocol ReactorHandler: AnyObject {
 
 extension ReactorHandler {
   public func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {}
+  public func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {}
   public func drained(_ connection: ConnectionID) {}
   public func connected(_ connection: ConnectionID) {}
 }

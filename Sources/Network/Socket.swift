@@ -28,6 +28,11 @@ enum Socket {
 
   static func setNoDelay(_ target: Int32) { setOption(target, Int32(IPPROTO_TCP), TCP_NODELAY, 1) }
 
+  static func apply(_ options: ConnectionOptions, to target: Int32) {
+    setUnsentMax(target)
+    if let longest = options.unacknowledgedMax { setUnacknowledgedMax(target, longest) }
+  }
+
   /// How much the kernel takes before it can be sent: more would tell us nothing of whether the peer reads, and would stand
   /// before whatever is sent next (tcp(7) has the default: megabytes).
   static func setUnsentMax(_ target: Int32) { setOption(target, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, 128 << 10) }
@@ -80,11 +85,17 @@ enum Socket {
     }
   }
 
-  /// Starts connecting: 0 if it stands, EINPROGRESS if it is under way, or another errno.
-  static func connect(_ target: Int32, to address: SocketAddress) -> Int32 {
+  /// A socket that has begun to connect to a literal address, or errno as a negative number.
+  static func dial(_ address: Address) -> Int32 {
+    guard let target = address.socketAddress() else { return -EAFNOSUPPORT }
+    let made = make(family: target.family)
+    guard made >= 0 else { return made }
+    setNoDelay(made)
     // An interrupted connect goes on by itself.
-    guard address.withPointer({ Glibc.connect(target, $0, $1) }) != 0 else { return 0 }
-    return errno == EINTR ? EINPROGRESS : errno
+    if target.withPointer({ Glibc.connect(made, $0, $1) }) == 0 || errno == EINPROGRESS || errno == EINTR { return made }
+    let code = errno
+    _ = close(made)
+    return -code
   }
 
   /// The pending error of a socket, 0 if it has none.

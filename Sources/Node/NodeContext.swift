@@ -25,6 +25,7 @@ struct NodeContext {
   /// nil: plaintext.
   let tls: NodeTLS?
   let peerCertificates: PeerCertificates
+  let listenStates: ListenStates
 
   var processID: UInt32 { UInt32(getpid()) }
   var sqliteVersion: String { Library.versionText }

@@ -18,10 +18,7 @@ extension NodeLoop {
 
   private func dialable(_ text: String, of node: NodeID) -> (text: String, address: Address)? {
     do {
-      let address = try Address(parsing: text)
-      if address.isLoopback || context.tls != nil { return (text, address) }
-      context.log.warning("\(node) is not dialled at '\(text)': without [tls] a node dials loopback addresses alone")
-      return nil
+      return (text, try Address(parsing: text))
     } catch {
       context.log.warning("\(node) cannot be dialled at '\(text)': \(error)")
       return nil

@@ -142,8 +142,7 @@ extension NodeLoop {
   }
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
-    let http = try? Address(parsing: context.configuration.node.httpAddress)
-    var warnings = context.tls?.warnings ?? [http.flatMap(NodeWarnings.plaintext)].compactMap { $0 }
+    var warnings = (context.tls?.warnings ?? []) + addressWarnings
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }
     for (group, detail) in zip(groups, details) {

@@ -210,7 +210,7 @@ final class NodeLoop: ReactorHandler {
     replicas.endTurn(at: now, into: &effects)
     carryOut(at: now)
     tendCertificates(at: now)
-    peers.dial(reactor, options: Self.peerOptions, at: now) { callee in
+    peers.dial(reactor, options: Self.peerOptions.loopbackOnly(if: context.tls == nil), at: now) { callee in
       context.tls.map { context.peerCertificates.options($0.credentials, callee: callee) }
     }
     stopIfDone(at: now)
@@ -285,6 +285,8 @@ final class NodeLoop: ReactorHandler {
       case .founded(let founding): founded(founding, at: now)
       case .foundingFailed(let error): fail("the cluster's genesis could not be stored: \(error)")
       case .status(let question): question.answer(status(at: now), revocationWait == nil && replicas.servesReads(at: now))
+      case .hangUp:
+        context.log.info("goes on after SIGHUP: it takes up renewed TLS files by itself, and changed settings at a restart")
       case .stop:
         stopBy = now + Self.stopPatience
         replicas.handle(.stopping, at: now, into: &effects)
@@ -365,7 +367,7 @@ final class NodeLoop: ReactorHandler {
     let version = clients.version(token.connection)
     let reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : reply
     scratch.removeAll()
-    QuartetWire.Frame.append(reply, to: &scratch)
+    QuartetWire.Frame.append(version < 3 ? withoutHostNames(reply) : reply, to: &scratch)
     reactor.send(connection, scratch.bytes)
     let unread = reactor.bufferedOutput(of: connection)
     // Who does not read its answers is not heard further, or it would ask until it is cut off, and come again.

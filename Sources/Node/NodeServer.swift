@@ -22,7 +22,7 @@ public struct NodeStartError: Error, Hashable, Sendable, CustomStringConvertible
 
 /// A running node: its threads, listeners and stores.
 public final class NodeServer: Sendable {
-  /// Where it listens; ports given as 0 are filled in.
+  /// Where it listens; ports given as 0 are filled in. It listens at a host name as soon as that resolves.
   public let client: Address
   public let peer: Address
   public let http: Address
@@ -50,6 +50,9 @@ public final class NodeServer: Sendable {
   /// Asks for a graceful stop: leadership is handed over, what was accepted is made durable. Returns at once.
   public func stop() { mailbox.put(.stop) }
 
+  /// Says in the log that SIGHUP has no effect.
+  public func noteHangUp() { mailbox.put(.hangUp) }
+
   /// Waits until the node has stopped.
   /// - Returns: why it stopped by itself; nil after ``stop()``.
   public func wait() -> String? {
@@ -69,6 +72,7 @@ public final class NodeServer: Sendable {
     clock: @escaping @Sendable () -> WallTime = { Clock.wall() }
   ) throws -> NodeServer {
     let log = NodeLog(node: configuration.node.id.name, level: configuration.logLevel)
+    log.info("starts with the data directory '\(configuration.dataDirectory)'")
     let tls = try configuration.tls.map { try NodeTLS($0, of: configuration.node, log: log) }
     var random = SystemRandomNumberGenerator()
     let (record, stores) = try storage.open(configuration) { log.warning($0) }
@@ -105,11 +109,13 @@ public final class NodeServer: Sendable {
       states = try stores.openStates(of: record.groups)
       self.record = record
       let peerCertificates = PeerCertificates()
+      let listenStates = ListenStates(log: log, hasTLS: tls != nil)
       (_, clientAddress) = try Self.listen(
-        reactor, configuration.node.clientAddress, NodeLoop.clientOptions, tls.map { TLSOptions($0.credentials) }, "client")
+        reactor, configuration.node.clientAddress, NodeLoop.clientOptions, tls.map { TLSOptions($0.credentials) }, .client,
+        listenStates)
       (peerListener, peerAddress) = try Self.listen(
         reactor, configuration.node.peerAddress, NodeLoop.peerOptions, tls.map { peerCertificates.options($0.credentials) },
-        "peer")
+        .peer, listenStates)
       // Ports given as 0 are known now; clients and peers are told the real ones.
       var configuration = configuration
       configuration.node.clientAddress = clientAddress.description
@@ -118,29 +124,27 @@ public final class NodeServer: Sendable {
         configuration: configuration, log: log, clock: clock, started: Clock.now(), gauge: DiskGauge(), usage: UsageGauge(),
         logQueue: BlockingQueue(), stateQueue: BlockingQueue(), snapshotQueue: BlockingQueue(),
         readers: ReaderPool(threadCount: configuration.storage.readerThreads, mailbox: mailbox), seed: seed,
-        tls: tls, peerCertificates: peerCertificates)
+        tls: tls, peerCertificates: peerCertificates, listenStates: listenStates)
     }
 
     private static func listen(
-      _ reactor: Reactor, _ text: String, _ options: ConnectionOptions, _ tls: TLSOptions?, _ what: String
+      _ reactor: Reactor, _ text: String, _ options: ConnectionOptions, _ tls: TLSOptions?, _ port: ListenStates.Port,
+      _ states: ListenStates
     ) throws -> (ListenerID, Address) {
       let address = try Address(parsing: text)
-      guard address.isLoopback || tls != nil else {
-        throw NodeStartError(
-          "the \(what) address \(text) is not on loopback: without TLS a node listens at 127.0.0.1 or [::1] only")
-      }
       do {
-        return try reactor.listen(on: address, options: options, tls: tls)
+        return try reactor.listen(
+          on: address, options: options.loopbackOnly(if: tls == nil), tls: tls, report: states.report(port, at: address))
       } catch {
-        throw NodeStartError("cannot listen at \(text) for the \(what) address: \(error); is another node running there?")
+        throw NodeStartError("cannot listen at \(text) for the \(port) address: \(error); is another node running there?")
       }
     }
 
     mutating func start() throws -> NodeServer {
       let gateway = try startGateway()
-      if context.tls == nil, let warning = NodeWarnings.plaintext(gateway.address) { context.log.warning(warning) }
       context.configuration.node.httpAddress = gateway.address.description
-      for peer in context.configuration.peers { _ = try Address(parsing: peer.peerAddress) }
+      if let warning = context.certificateWarning { context.log.warning(warning) }
+      if context.tls == nil, let warning = NodeWarnings.missingTLS(context.configuration) { context.log.warning(warning) }
       for (group, file, store) in states {
         if let damage = store.damage { context.log.error("\(group) starts out of service, \(file): \(damage)") }
       }
@@ -170,7 +174,7 @@ public final class NodeServer: Sendable {
       }
       context.log.info(
         "version \(Versions.program) started, boot \(record.bootCount), store \(record.store), client \(clientAddress), "
-          + "peer \(peerAddress), http \(gateway.address)\(context.tls == nil ? "" : ", with TLS")")
+          + "peer \(peerAddress), http \(gateway.address)\(context.tls == nil ? ", without TLS" : ", with TLS")")
       return NodeServer(
         client: clientAddress, peer: peerAddress, http: gateway.address, mailbox: mailbox, thread: thread, ending: ending)
     }
@@ -249,13 +253,14 @@ public final class NodeServer: Sendable {
       let tls = context.tls.map { [log = context.log] tls in
         HTTPServer.TLS(tls.credentials) { log.failure("an HTTP connection from", $0, $1) }
       }
+      let address = try Address(parsing: text)
       let server = HTTPServer(
-        address: try Address(parsing: text), limits: limits, tls: tls, refusing: Gateway.response(to:)
+        address: address, limits: limits, tls: tls, refusing: Gateway.response(to:)
       ) { request, responder in
         gateway.handle(request, responder)
       }
       do {
-        return (server, client, try server.start())
+        return (server, client, try server.start(report: context.listenStates.report(.http, at: address)))
       } catch {
         throw NodeStartError("cannot listen at \(text) for HTTP: \(error); is another node running there?")
       }

@@ -16,6 +16,7 @@ enum ReactorMessage: Sendable {
   case foundingFailed(StorageError)
   case status(StatusQuestion)
   case stop
+  case hangUp
   case storageFailed(StorageFailure)
 }
 

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetNetwork
 import QuartetReplica
+import QuartetTopology
 import QuartetWire
 
 /// What an administrator should look at on a node that serves all the same, a plain sentence each.
@@ -9,6 +10,34 @@ enum NodeWarnings {
   static func plaintext(_ http: Address) -> String? {
     guard !http.isLoopback else { return nil }
     return "HTTP has no TLS: on other addresses than loopback \(http) serves /livez, /readyz and /metrics alone"
+  }
+
+  /// For settings without TLS that list a node elsewhere. What a host name resolves to shows when it is dialled.
+  static func missingTLS(_ configuration: NodeConfiguration) -> String? {
+    let addresses = configuration.listedNodes.flatMap { [$0.clientAddress, $0.peerAddress] }
+    guard let remote = addresses.compactMap(HostAndPort.init).first(where: { !$0.isLoopback && !$0.isName })
+    else { return nil }
+    return "the settings have no [tls] table, and list \(remote.host): without TLS a node talks on loopback alone"
+  }
+
+  static func undialled(_ node: NodeID, _ problem: AddressProblem) -> String {
+    guard case .notLoopback = problem else { return "cannot dial \(node), and keeps trying: \(problem)" }
+    return "cannot dial \(node): \(problem); add a [tls] table to the settings"
+  }
+
+  /// Nodes and Swift clients check a certificate by the node's name, so nothing else shows an outdated address in it.
+  /// - Parameter certified: its IP addresses and DNS names. If there are none, it is not meant for HTTP clients.
+  static func certificate(having certified: [String], lacks http: HostAndPort) -> String? {
+    let host = http.host.lowercased().split(separator: ".").joined(separator: ".")
+    let wildcard = "*" + host.drop { $0 != "." }
+    // Spellings of an IPv6 address differ.
+    let literal = try? Address(host: host, port: 0).canonical.host
+    guard !http.isWildcard, !certified.contains(where: { [host, wildcard, literal].contains($0.lowercased()) }),
+      // A node that has an IP address may be reached by a name that it does not know.
+      certified.contains(where: { http.isName || !HostAndPort.isName($0) })
+    else { return nil }
+    return "its certificate is for \(certified.joined(separator: ", ")), so HTTP clients refuse it at \(host): "
+      + "renew it with 'quartet cert node --address \(host)'"
   }
 
   static func reserve(_ bytes: Int) -> String {

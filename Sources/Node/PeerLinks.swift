@@ -14,6 +14,8 @@ struct PeerLinks {
     var greeted = Moment.zero
     /// Why TLS failed on the last link.
     var tlsFailure: (connection: ConnectionID, address: String, error: TLSError)?
+    /// Why one of its addresses could not be dialled. It is kept until that address can be, or a link is up.
+    var addressProblem: (connection: ConnectionID, address: Address, problem: AddressProblem)?
 
     enum State {
       case idle(until: Moment)
@@ -112,6 +114,7 @@ struct PeerLinks {
     guard let connection = connections[link], let slot = slot(connection) else { return nil }
     peers[slot].state = .up(connection)
     peers[slot].backoff = Self.backoffMin
+    peers[slot].addressProblem = nil
     return peers[slot].greeted
   }
 
@@ -133,6 +136,17 @@ struct PeerLinks {
     return peers[slot].node
   }
 
+  /// - Returns: the node that was to be dialled.
+  mutating func cannotDial(_ connection: ConnectionID, _ problem: AddressProblem) -> NodeID? {
+    guard let slot = slot(connection) else { return nil }
+    peers[slot].addressProblem = (connection, peers[slot].addresses[0].address, problem)
+    return peers[slot].node
+  }
+
+  var addressProblems: [(node: NodeID, problem: AddressProblem)] {
+    peers.compactMap { peer in peer.addressProblem.map { (peer.node, $0.problem) } }
+  }
+
   func tlsProblem(with node: String) -> (address: String, error: TLSError)? {
     peers.first { $0.node.name == node }?.tlsFailure.map { ($0.address, $0.error) }
   }
@@ -147,6 +161,11 @@ struct PeerLinks {
     inbound[connection] = nil
     guard let slot = slot(connection) else { return nil }
     if peers[slot].tlsFailure?.connection != connection { peers[slot].tlsFailure = nil }
+    if let noted = peers[slot].addressProblem, noted.connection != connection,
+      noted.address == peers[slot].addresses[0].address || !peers[slot].addresses.contains(where: { $0.address == noted.address })
+    {
+      peers[slot].addressProblem = nil
+    }
     peers[slot].addresses.append(peers[slot].addresses.removeFirst())
     peers[slot].state = .idle(until: now + peers[slot].backoff)
     peers[slot].backoff = min(peers[slot].backoff * 2, Self.backoffMax)

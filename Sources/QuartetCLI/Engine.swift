@@ -35,8 +35,14 @@ public struct RunningNode: Sendable {
   public var stop: @Sendable () -> Void
   /// Waits until it has stopped; says why when that was not asked for.
   public var wait: @Sendable () -> String?
+  /// Tells it of a SIGHUP, and returns at once.
+  public var noteHangUp: @Sendable () -> Void
 
-  public init(stop: @escaping @Sendable () -> Void, wait: @escaping @Sendable () -> String?) {
+  public init(
+    stop: @escaping @Sendable () -> Void, wait: @escaping @Sendable () -> String?,
+    noteHangUp: @escaping @Sendable () -> Void = {}
+  ) {
+    self.noteHangUp = noteHangUp
     self.stop = stop
     self.wait = wait
   }

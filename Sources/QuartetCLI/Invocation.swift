@@ -105,11 +105,13 @@ public struct Invocation: Sendable {
     } catch {
       let failure = CommandFailure(error)
       guard failure.exit == .unavailable else { throw failure }
-      let reachable = found.cluster.nodes.contains { TCPProbe.answers($0.client, within: .milliseconds(300)) }
-      if reachable { throw failure }
+      let (isAnswered, problems) = TCPProbe.dial(
+        found.cluster.nodes.map(\.client), within: .seconds(1), loopbackOnly: (try? tlsFiles(for: found)) == nil)
+      if isAnswered { throw failure }
       throw CommandFailure(
         .unreachable, "unreachable",
-        "none of the \(found.cluster.nodes.count) nodes of '\(found.path)' can be connected to: is the cluster running?"
+        "none of the \(found.cluster.nodes.count) nodes of '\(found.path)' can be connected to: "
+          + (problems.first?.description ?? "is the cluster running?")
       )
     }
   }

@@ -78,6 +78,12 @@ final class ClientLoop: ReactorHandler {
     forget(connection, "\(error)", isRefusal: error.isRefusal)
   }
 
+  func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
+    // A name may resolve a moment later, but waiting brings no certificate.
+    let isRefusal = if case .notLoopback = problem { true } else { false }
+    forget(connection, "\(problem)", isRefusal: isRefusal)
+  }
+
   private func forget(_ connection: ConnectionID, _ reason: String, isRefusal: Bool = false) {
     guard let link = links.removeValue(forKey: connection) else { return }
     connections[link] = nil
@@ -138,13 +144,10 @@ final class ClientLoop: ReactorHandler {
   private func connect(_ link: LinkID, _ text: String) {
     do {
       let address = try Address(parsing: text)
-      guard credentials != nil || address.isLoopback else {
-        refusals.append((link, "without a certificate only loopback addresses are dialled"))
-        return reactor.wake()
-      }
       // Files that are half renewed leave the old ones in force until the next attempt.
       if reloads { _ = try? credentials?.reload() }
-      let connection = reactor.connect(to: address, options: Self.options, tls: credentials.map { TLSOptions($0) })
+      let connection = reactor.connect(
+        to: address, options: Self.options.loopbackOnly(if: credentials == nil), tls: credentials.map { TLSOptions($0) })
       links[connection] = link
       connections[link] = connection
     } catch {

@@ -9,7 +9,7 @@ extension QuartetClient {
     var options = options
     let nodes: [String]
     do {
-      let document = try JSONValue(parsing: try SmallFile(path).bytes)
+      let document = try JSONValue(clusterFile: try SmallFile(path).bytes)
       nodes = (document["nodes"]?.array ?? []).compactMap { $0["client"]?.string }
       if options.tls == nil { options.tls = try TLSFiles(inClusterFile: document)?.relative(toFile: path) }
     } catch {
@@ -20,12 +20,35 @@ extension QuartetClient {
   }
 }
 
+/// Why the bytes of a `cluster.json` are no JSON.
+package struct ClusterFileError: Error, CustomStringConvertible {
+  package let description: String
+}
+
+extension JSONValue {
+  /// Reads a `cluster.json`, which a person may have edited and saved in another encoding.
+  package init(clusterFile bytes: [UInt8]) throws(ClusterFileError) {
+    let text = Array(TypedText.decode(bytes).utf8)
+    do {
+      try self.init(parsing: text)
+    } catch {
+      let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
+      let line = String(decoding: lines.dropFirst(error.line - 1).first ?? [], as: UTF8.self)
+      let odd = TypedText.oddCharacter(in: line.unicodeScalars).map { "; that line has \($0)" } ?? ""
+      throw ClusterFileError(description: "it is no JSON: \(error)\(odd)")
+    }
+  }
+}
+
 extension TLSFiles {
   /// Reads the member `tls`; nil if there is none.
   package init?(inClusterFile document: JSONValue) throws(TLSError) {
     guard let member = document["tls"] else { return nil }
     guard let certificate = member["certificate"]?.string else { throw TLSError("\"tls\" has no \"certificate\"") }
     self.init(root: member["root"]?.string, certificate: certificate, key: member["key"]?.string)
+    if let notation = [root, certificate, key].compactMap(TypedText.shellNotation).first {
+      throw TLSError("a path in \"tls\" has \(notation), which is not expanded here: write the full path")
+    }
   }
 
   package var json: JSONValue { ["root": .string(root), "certificate": .string(certificate), "key": .string(key)] }

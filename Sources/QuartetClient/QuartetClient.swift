@@ -55,7 +55,8 @@ public final class QuartetClient: Sendable {
 
   /// Starts connecting in the background; calls may be made at once.
   ///
-  /// - Parameter nodes: client addresses as `host:port`, of one or more nodes; the others are learned from them.
+  /// - Parameter nodes: client addresses as `host:port`, of one or more nodes; the others are learned from them. A
+  ///   host name is resolved each time it is dialled, so it need not resolve yet.
   /// - Throws: `invalidArgument` for an address that cannot be read or none at all, and for TLS files that cannot be
   ///   used; `internal` if the system gives no thread or epoll instance.
   public convenience init(nodes: [String], options: Options = Options()) throws(QuartetError) {

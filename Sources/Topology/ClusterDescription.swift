@@ -31,7 +31,7 @@ public struct ClusterDescription: Hashable, Sendable {
       problems.append("there are \(nodes.count) nodes; at most \(Limits.membersMax) are possible")
     }
     for id in repeated(nodes.map(\.id.name)) { problems.append("node '\(id)' is there twice: give each its own name") }
-    let addresses = nodes.flatMap { [$0.clientAddress, $0.peerAddress, $0.httpAddress] }
+    let addresses = nodes.flatMap { [$0.clientAddress, $0.peerAddress, $0.httpAddress] }.map { $0.lowercased() }
     // Port 0 lets the system choose, so it may stand at many nodes.
     for address in repeated(addresses.filter { !$0.isEmpty && !$0.hasSuffix(":0") }) {
       problems.append("address \(address) is used twice: give each listener its own port")
@@ -40,6 +40,17 @@ public struct ClusterDescription: Hashable, Sendable {
       problems.append("supplier '\(folded)' is written in two ways: they would count as two suppliers")
     }
     return problems
+  }
+
+  /// ``problems``, each at the line of the first node with which it arises.
+  func problems(atLines lines: [Int]) -> [SettingsProblem] {
+    let all = problems
+    guard !all.isEmpty else { return [] }
+    let growing = nodes.indices.prefix(Limits.membersMax).map { ClusterDescription(nodes: Array(nodes[...$0])).problems }
+    return all.map { problem in
+      let line = growing.firstIndex { $0.contains(problem) }.map { lines[$0] } ?? lines.last ?? 0
+      return SettingsProblem(line: line, .relation(what: problem, mend: "mend the [[node]] tables"))
+    }
   }
 }
 

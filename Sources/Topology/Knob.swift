@@ -5,6 +5,8 @@ public struct Knob: Hashable, Sendable {
   public enum Form: Hashable, Sendable {
     /// Any text that is not empty.
     case text
+    /// Of a file or a directory.
+    case path
     case nodeName
     case nation
     case supplier
@@ -52,12 +54,14 @@ public struct Knob: Hashable, Sendable {
   public var allowed: String {
     switch form {
     case .text: "a text in double quotes that is not empty"
+    case .path: "a path in double quotes, without ~ or variables"
     case .nodeName: "a name in double quotes: 1 to 63 characters of a-z, 0-9 and -"
     case .nation: "one of " + Nation.allCases.map { "\"\($0)\"" }.joined(separator: ", ")
     case .supplier: "a name in double quotes: 1 to 63 letters, digits, -, _ and ."
     case .labels: "labels in double quotes, such as \"building=b1, ca=north\", each name once"
     case .address(let listening):
-      "\"host:port\" or \"[v6]:port\" with a port from \(listening ? 0 : 1) to 65535"
+      "\"host:port\" with a host name, an IPv4 address or an [IPv6 address], and a port from 1 to 65535"
+        + (listening ? "; with an IP address, port 0 lets the system choose" : "")
     case .choice(let choices): "one of " + choices.map { "\"\($0)\"" }.joined(separator: ", ")
     case .boolean: "true or false"
     case .integer(let range): "an integer from \(range.lowerBound) to \(range.upperBound)"
@@ -70,11 +74,28 @@ public struct Knob: Hashable, Sendable {
     "\(what) from \(low) to \(high)"
   }
 
+  /// TOML has no durations and sizes, so people write them in quotes.
+  func unquoted(_ value: SettingsValue) -> SettingsValue {
+    guard case .text(let text) = value else { return value }
+    switch form {
+    case .boolean, .integer, .duration, .size: return SettingsValue(word: text) ?? .word(text)
+    default: return value
+    }
+  }
+
   /// Why `value` may not stand here; nil when it may.
   func refusal(of value: SettingsValue) -> SettingsProblem.Kind? {
+    guard let refusal = plainRefusal(of: value) else { return nil }
+    // The line would look right to whoever reads the usual message.
+    guard let odd = TypedText.oddCharacter(in: value.description.unicodeScalars) else { return refusal }
+    return .unwanted(key: key, what: odd, mend: SettingsProblem.retype)
+  }
+
+  private func plainRefusal(of value: SettingsValue) -> SettingsProblem.Kind? {
     func range(_ isInside: Bool) -> SettingsProblem.Kind? { isInside ? nil : .outOfRange(key: key, allowed: allowed) }
     switch (form, value) {
     case (.text, .text(let text)): return range(!text.isEmpty)
+    case (.path, .text(let text)): return range(!text.isEmpty) ?? refusal(ofPath: text)
     case (.nodeName, .text(let text)): return range(NodeID(text) != nil)
     case (.nation, .text(let text)): return range(Nation(text) != nil)
     case (.supplier, .text(let text)): return range(Supplier(text) != nil)
@@ -85,7 +106,35 @@ public struct Knob: Hashable, Sendable {
     case (.integer(let allowed), .integer(let number)): return range(allowed.contains(number))
     case (.duration(let allowed), .duration(let interval)): return range(allowed.contains(interval))
     case (.size(let allowed), .size(let bytes)): return range(allowed.contains(bytes))
-    default: return .wrongType(key: key, expected: allowed, found: value.typeName)
+    default: return .wrongType(key: key, expected: allowed, mend: "\(hint(for: value)), such as `\(key) = \(shownValue)`")
+    }
+  }
+
+  /// A node would make a directory of that very name, and its data would not be where the administrator looks.
+  private func refusal(ofPath path: String) -> SettingsProblem.Kind? {
+    if let notation = TypedText.shellNotation(in: path) {
+      return .unwanted(key: key, what: "\(notation), which is not expanded here", mend: "write the full path")
+    }
+    let scalars = ArraySlice(path.unicodeScalars)
+    let isHidden = scalars.contains { $0 != " " && (TypedText.isBlank($0) || $0.properties.generalCategory == .control) }
+    guard isHidden || scalars.trimmed != scalars else { return nil }
+    return .unwanted(key: key, what: "a blank at one end, a tab or a line end", mend: "take it out")
+  }
+
+  private func hint(for value: SettingsValue) -> String {
+    switch form {
+    case .duration: return "write a whole number with ms, s, m or h"
+    case .size:
+      let upper = value.description.uppercased()
+      let unit = upper.drop { $0.isNumber || $0 == " " }
+      let meant = SettingsValue.sizeUnits.dropFirst().first { $0.name.first == unit.first }
+      guard let meant, unit.count <= 3, let number = Int(upper.prefix(while: \.isNumber)) else {
+        return "write a whole number with B, KiB, MiB, GiB or TiB"
+      }
+      return "did you mean \(number)\(meant.name)? Sizes count in powers of 1024"
+    case .boolean: return "write it in lower case"
+    case .integer: return "write digits alone"
+    default: return "put the value in double quotes"
     }
   }
 
@@ -108,25 +157,7 @@ public struct Knob: Hashable, Sendable {
   }
 
   static func isAddress(_ text: String, portFrom lowest: Int) -> Bool {
-    guard let colon = text.lastIndex(of: ":") else { return false }
-    let host = text[..<colon]
-    let digits = text[text.index(after: colon)...]
-    guard (1...5).contains(digits.utf8.count), digits.utf8.allSatisfy({ $0 &- 0x30 < 10 }) else { return false }
-    guard let port = Int(digits), (lowest...65_535).contains(port) else { return false }
-    if host.hasPrefix("["), host.hasSuffix("]") {
-      let inner = host.dropFirst().dropLast().utf8
-      return inner.count >= 2
-        && inner.allSatisfy { isHexadecimal($0) || $0 == UInt8(ascii: ":") || $0 == UInt8(ascii: ".") }
-    }
-    return (1...253).contains(host.utf8.count)
-      && host.utf8.allSatisfy { isAlphanumeric($0) || $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "-") }
-  }
-
-  private static func isHexadecimal(_ byte: UInt8) -> Bool {
-    byte &- 0x30 < 10 || (byte | 0x20) &- UInt8(ascii: "a") < 6
-  }
-
-  private static func isAlphanumeric(_ byte: UInt8) -> Bool {
-    byte &- 0x30 < 10 || (byte | 0x20) &- UInt8(ascii: "a") < 26
+    // A node listens at a name only when that resolves, and has to tell its port before.
+    HostAndPort(text).map { $0.port >= ($0.isName ? 1 : lowest) } ?? false
   }
 }

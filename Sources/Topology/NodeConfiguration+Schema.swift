@@ -16,7 +16,7 @@ extension NodeConfiguration {
         "The organisation that runs the node. Survival counts suppliers, so write it alike everywhere."),
       labels,
       Knob(
-        "data", .text, .refused(example: .text("/var/lib/quartet/england-1")),
+        "data", .path, .refused(example: .text("/var/lib/quartet/england-1")),
         "The data directory. One process at a time uses it; it is locked."),
     ])
 
@@ -25,7 +25,11 @@ extension NodeConfiguration {
     "Further failure domains of the node, such as its building or certificate authority, that survival goals may name.")
 
   private static let listen = SettingsSchema.Table(
-    "listen", doc: "The addresses at which this node listens. Without [tls], client and peer must be on loopback.",
+    "listen",
+    doc: """
+      The addresses at which this node listens. A host name stands for those of its addresses that this machine has; \
+      the node waits until there is one. Without [tls], client and peer must be on loopback.
+      """,
     [
       Knob("client", .address(listening: true), .means(.text("127.0.0.1:7400")), "For native clients."),
       Knob("peer", .address(listening: true), .means(.text("127.0.0.1:7401")), "For other nodes."),
@@ -41,12 +45,12 @@ extension NodeConfiguration {
       are taken up within seconds, without a restart.
       """,
     [
-      Knob("root", .text, .off(example: .text("/etc/quartet/tls/root.pem")), "The cluster's root certificate."),
+      Knob("root", .path, .off(example: .text("/etc/quartet/tls/root.pem")), "The cluster's root certificate."),
       Knob(
-        "certificate", .text, .off(example: .text("/etc/quartet/tls/node.pem")),
+        "certificate", .path, .off(example: .text("/etc/quartet/tls/node.pem")),
         "The node's certificate, followed by its authority's. It must have this node's name, nation and supplier."),
       Knob(
-        "key", .text, .off(example: .text("/etc/quartet/tls/node.key")),
+        "key", .path, .off(example: .text("/etc/quartet/tls/node.key")),
         "The node's private key. Only its owner may have access to the file."),
     ])
 
@@ -151,7 +155,7 @@ extension NodeConfiguration {
         "power-loss-vfs", .boolean, .means(.boolean(false)),
         "Keeps what was not synced in memory only, so that a kill loses what a power cut would. For drills."),
       Knob(
-        "fault-file", .text, .off(example: .text("/run/quartet/england-1.faults")),
+        "fault-file", .path, .off(example: .text("/run/quartet/england-1.faults")),
         "A file that tells the node which disk faults to inject; 'quartet node --help' lists them. For drills."),
       Knob(
         "scrub-pause", .duration(.milliseconds(10) ... .seconds(3_600)), .means(.duration(.seconds(1))),

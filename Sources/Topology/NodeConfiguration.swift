@@ -72,11 +72,17 @@ public struct NodeConfiguration: Hashable, Sendable {
   public var service: Service
   public var logLevel: LogLevel
 
-  /// This node as clients are told it. Where it listens on all addresses of its machine, its own `[[node]]` names one.
+  /// All `[[node]]` tables.
+  public var listedNodes: [NodeDescription] { (listed.map { [$0] } ?? []) + peers }
+
+  /// This node as clients are told it. Its own `[[node]]` decides where it listens on all addresses of its machine, and
+  /// where one of the two is a host name.
   public var advertised: NodeDescription {
     var told = node
     for port in [\NodeDescription.clientAddress, \.peerAddress, \.httpAddress] {
-      guard let listed, ["0.0.0.0:", "[::]:"].contains(where: node[keyPath: port].hasPrefix) else { continue }
+      guard let listed, let own = HostAndPort(node[keyPath: port]),
+        own.isWildcard || own.isName || HostAndPort(listed[keyPath: port])?.isName == true
+      else { continue }
       told[keyPath: port] = listed[keyPath: port]
     }
     return told
@@ -173,6 +179,13 @@ public struct NodeConfiguration: Hashable, Sendable {
     require(
       lacking.isEmpty || lacking == Self.tlsKeys, "tls", lacking.first ?? "", "[tls] needs root, certificate and key",
       "add \(lacking.joined(separator: " and "))")
+    for key in ["client", "peer"] where lacking == Self.tlsKeys {
+      let address = HostAndPort(settings["listen"].text(key))
+      require(
+        address?.isLoopback == true || address?.isName == true, "listen", key,
+        "the \(key) address is not on loopback, and there is no [tls] table",
+        "add [tls] with the files of 'quartet cert node', or listen at 127.0.0.1")
+    }
     return problems
   }
 
@@ -197,8 +210,9 @@ public struct NodeConfiguration: Hashable, Sendable {
             what: "this node's own [[node]] has another nation, supplier or labels than the top of the file",
             mend: "make the two alike, or take this one out")))
     }
-    problems += ClusterDescription(nodes: tables.map(NodeDescription.init) + (isListed(tables) ? [] : [node])).problems
-      .map { SettingsProblem(line: tables.first?.line ?? 0, .relation(what: $0, mend: "mend the [[node]] tables")) }
+    let isListed = isListed(tables)
+    problems += ClusterDescription(nodes: (isListed ? [] : [node]) + tables.map(NodeDescription.init))
+      .problems(atLines: (isListed ? [] : [settings["listen"].line]) + tables.map(\.line))
     return problems
   }
 

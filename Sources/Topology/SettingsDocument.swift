@@ -1,7 +1,10 @@
+import QuartetBase
+
 /// A settings file taken apart, each value with its line. What the keys mean is the schema's business.
 ///
 /// The language: `# comment`, `key = value`, `[table]`, and `[[table]]` for tables that are repeated. Keys and table
-/// names are of `a-z`, `0-9`, `-` and `_`. A comment may follow a value.
+/// names are of `a-z`, `0-9`, `-` and `_`. A comment may follow a value. ``TypedText`` says which encodings, line ends
+/// and blanks are read.
 public struct SettingsDocument: Hashable, Sendable {
   public struct Entry: Hashable, Sendable {
     public var key: String
@@ -28,74 +31,94 @@ public struct SettingsDocument: Hashable, Sendable {
   /// Total: every text gives a document, with its problems listed.
   public init(parsing bytes: [UInt8]) {
     guard bytes.count <= Self.bytesMax else {
-      problems.append(SettingsProblem(line: 0, .syntax(what: "the file is larger than \(Self.bytesMax) bytes")))
+      refuse(0, SyntaxFault("the file is larger than \(Self.bytesMax) bytes", "is it the right file?"))
       return
     }
-    for (index, line) in bytes.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated() {
-      read(trim(line), index + 1)
+    let scalars = Array(TypedText.decode(bytes).unicodeScalars)
+    for (index, line) in scalars.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
+      do {
+        try read(line.trimmed, index + 1)
+      } catch {
+        let odd = TypedText.oddCharacter(in: line.prefix { $0 != "#" }.filter { !TypedText.isBlank($0) })
+        refuse(index + 1, odd.map { SyntaxFault("the line has \($0)", SettingsProblem.retype) } ?? error)
+      }
     }
   }
 
   /// The same of a text.
   public init(parsing text: String) { self.init(parsing: Array(text.utf8)) }
 
-  private mutating func read(_ line: ArraySlice<UInt8>, _ number: Int) {
-    guard let first = line.first, first != UInt8(ascii: "#") else { return }
-    if first == UInt8(ascii: "[") { return readTable(line, number) }
-    let key = line.prefix(while: isNameByte)
-    let afterKey = trim(line.dropFirst(key.count))
-    guard !key.isEmpty, afterKey.first == UInt8(ascii: "=") else {
-      return refuse(number, "the line is neither comment nor `key = value` nor table")
+  private mutating func read(_ line: ArraySlice<Unicode.Scalar>, _ number: Int) throws(SyntaxFault) {
+    guard !line.isEnd else { return }
+    if line.first == "[" { return try readTable(line, number) }
+    let key = String(line.prefix(while: isInName))
+    var rest = line.drop(while: isInName).trimmed
+    guard !key.isEmpty, rest.popFirst() == "=" else {
+      throw SyntaxFault("the line is neither comment nor `key = value` nor table")
     }
-    guard let (value, rest) = SettingsValue.read(trim(afterKey.dropFirst())) else {
-      return refuse(number, "what stands behind `=` is no text in quotes, number, duration, size, true or false")
+    if let dot = key.firstIndex(of: ".") {
+      throw SyntaxFault("a key has no dot", "write `\(key[dot...].dropFirst()) = …` below the line [\(key[..<dot])]")
     }
-    guard isEnd(rest) else { return refuse(number, "something stands behind the value") }
-    let name = String(decoding: key, as: UTF8.self)
-    if let other = tables[tables.count - 1].entries.first(where: { $0.key == name }) {
-      problems.append(SettingsProblem(line: number, .duplicateKey(key: name, first: other.line)))
+    rest = rest.trimmed
+    let value = try SettingsValue.read(&rest)
+    guard rest.isEnd else { throw SyntaxFault("something stands behind the value") }
+    if let other = tables[tables.count - 1].entries.first(where: { $0.key == key }) {
+      problems.append(SettingsProblem(line: number, .duplicateKey(key: key, first: other.line)))
     } else {
-      tables[tables.count - 1].entries.append(Entry(key: name, value: value, line: number))
+      tables[tables.count - 1].entries.append(Entry(key: key, value: value, line: number))
     }
   }
 
-  private mutating func readTable(_ line: ArraySlice<UInt8>, _ number: Int) {
-    let opening = line.prefix(2).count { $0 == UInt8(ascii: "[") }
-    let name = line.dropFirst(opening).prefix(while: isNameByte)
-    let rest = line.dropFirst(opening + name.count)
-    let closing = rest.prefix { $0 == UInt8(ascii: "]") }.count
+  private mutating func readTable(_ line: ArraySlice<Unicode.Scalar>, _ number: Int) throws(SyntaxFault) {
+    let opening = line.prefix(2).count { $0 == "[" }
+    let inner = line.dropFirst(opening).trimmed
+    let name = String(inner.prefix(while: isInName))
+    let rest = inner.drop(while: isInName).trimmed
+    let closing = rest.prefix { $0 == "]" }.count
     // Entries below a line that cannot be read belong to a table of no known name, which the schema passes over.
-    let readable = !name.isEmpty && closing == opening && isEnd(rest.dropFirst(closing))
-    if !readable { refuse(number, "the line begins like a table and is none") }
-    tables.append(
-      Table(
-        name: readable ? String(decoding: name, as: UTF8.self) : Self.unreadable, isRepeated: opening == 2,
-        line: number,
-        entries: []))
+    let readable = !name.isEmpty && closing == opening && rest.dropFirst(closing).isEnd
+    tables.append(Table(name: readable ? name : Self.unreadable, isRepeated: opening == 2, line: number, entries: []))
+    if !readable { throw SyntaxFault("the line begins like a table and is none") }
   }
 
   /// No name of a table in a file can be this.
   static let unreadable = "?"
 
-  private mutating func refuse(_ line: Int, _ what: String) {
-    problems.append(SettingsProblem(line: line, .syntax(what: what)))
+  private mutating func refuse(_ line: Int, _ fault: SyntaxFault) {
+    problems.append(SettingsProblem(line: line, .syntax(what: fault.what, mend: fault.mend)))
   }
 }
 
-private func isNameByte(_ byte: UInt8) -> Bool {
-  switch byte {
-  case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
-  default: byte == UInt8(ascii: "-") || byte == UInt8(ascii: "_")
+/// Why a line cannot be read.
+struct SyntaxFault: Error {
+  let what: String
+  let mend: String
+
+  init(_ what: String, _ mend: String = "write `key = value`, `[table]`, `[[table]]` or `# comment`") {
+    self.what = what
+    self.mend = mend
   }
 }
 
-private func trim(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-  func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 || byte == 0x0D }
-  var slice = bytes.drop(while: isBlank)
-  while let last = slice.last, isBlank(last) { slice.removeLast() }
-  return slice
+/// No schema has capitals or dots in a name. They are read so that the message can say what was meant.
+private func isInName(_ scalar: Unicode.Scalar) -> Bool {
+  switch scalar {
+  case "a"..."z", "A"..."Z", "0"..."9", "-", "_", ".": true
+  default: false
+  }
 }
 
-private func isEnd(_ bytes: ArraySlice<UInt8>) -> Bool {
-  trim(bytes).first.map { $0 == UInt8(ascii: "#") } ?? true
+extension ArraySlice<Unicode.Scalar> {
+  var trimmed: Self {
+    var slice = drop(while: TypedText.isBlank)
+    while let last = slice.last, TypedText.isBlank(last) { slice.removeLast() }
+    return slice
+  }
+
+  /// Whether nothing but a comment is left of a line.
+  fileprivate var isEnd: Bool { trimmed.first.map { $0 == "#" } ?? true }
+}
+
+extension String {
+  init(_ scalars: ArraySlice<Unicode.Scalar>) { self.init(UnicodeScalarView(scalars)) }
 }

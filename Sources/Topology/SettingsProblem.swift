@@ -2,7 +2,7 @@
 public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertible {
   public enum Kind: Hashable, Sendable {
     /// The line is none of comment, `key = value`, `[table]`, `[[table]]`; `what` says what is amiss.
-    case syntax(what: String)
+    case syntax(what: String, mend: String)
     case unknownTable(name: String, nearest: String?)
     /// A table that may stand once stands again; `first` is the line of the other.
     case duplicateTable(name: String, first: Int)
@@ -12,8 +12,10 @@ public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertibl
     case unknownKey(key: String, nearest: String?)
     case duplicateKey(key: String, first: Int)
     case missingKey(key: String, example: String)
-    case wrongType(key: String, expected: String, found: String)
+    case wrongType(key: String, expected: String, mend: String)
     case outOfRange(key: String, allowed: String)
+    /// The value has `what` in it, such as a curly quote.
+    case unwanted(key: String, what: String, mend: String)
     /// Values that are right alone and wrong together.
     case relation(what: String, mend: String)
   }
@@ -30,7 +32,7 @@ public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertibl
   /// What is wrong.
   public var what: String {
     switch kind {
-    case .syntax(let what): what
+    case .syntax(let what, _): what
     case .unknownTable(let name, _): "there is no table '\(name)'"
     case .duplicateTable(let name, let first): "table '\(name)' stands at line \(first) already"
     case .tableForm(let name, let repeated): "table '\(name)' \(repeated ? "is repeated" : "stands only once")"
@@ -38,7 +40,8 @@ public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertibl
     case .unknownKey(let key, _): "there is no key '\(key)' here"
     case .duplicateKey(let key, let first): "key '\(key)' is set at line \(first) already"
     case .missingKey(let key, _): "key '\(key)' is missing"
-    case .wrongType(let key, let expected, let found): "'\(key)' takes \(expected), not \(found)"
+    case .wrongType(let key, let expected, _): "'\(key)' takes \(expected)"
+    case .unwanted(let key, let what, _): "the value of '\(key)' has \(what)"
     case .outOfRange(let key, _): "the value of '\(key)' is not allowed"
     case .relation(let what, _): what
     }
@@ -47,7 +50,6 @@ public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertibl
   /// How to mend it.
   public var mend: String {
     switch kind {
-    case .syntax: "write `key = value`, `[table]`, `[[table]]` or `# comment`"
     case .unknownTable(_, let nearest): nearest.map { "did you mean '\($0)'?" } ?? "take the table out"
     case .duplicateTable: "join the two"
     case .tableForm(let name, let repeated): repeated ? "write [[\(name)]]" : "write [\(name)]"
@@ -55,11 +57,12 @@ public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertibl
     case .unknownKey(_, let nearest): nearest.map { "did you mean '\($0)'?" } ?? "take the line out"
     case .duplicateKey: "keep one of the two"
     case .missingKey(let key, let example): "add, for example, `\(key) = \(example)`"
-    case .wrongType(_, let expected, _): "write \(expected)"
     case .outOfRange(_, let allowed): "write \(allowed)"
-    case .relation(_, let mend): mend
+    case .syntax(_, let mend), .wrongType(_, _, let mend), .unwanted(_, _, let mend), .relation(_, let mend): mend
     }
   }
+
+  static let retype = "type it again in a plain text editor, with straight quotes"
 
   public var description: String { (line > 0 ? "line \(line): " : "") + "\(what); \(mend)" }
 }

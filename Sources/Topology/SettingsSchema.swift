@@ -39,7 +39,7 @@ public struct SettingsSchema: Hashable, Sendable, CustomStringConvertible {
     var checked: [CheckedSettings.Table] = []
     for (position, table) in document.tables.enumerated() where table.name != SettingsDocument.unreadable {
       guard let declared = tables.first(where: { $0.name == table.name }) else {
-        let nearest = Spelling.nearest(to: table.name, in: tables.dropFirst().map(\.name))
+        let nearest = Spelling.nearest(to: table.name.lowercased(), in: tables.dropFirst().map(\.name))
         problems.append(SettingsProblem(line: table.line, .unknownTable(name: table.name, nearest: nearest)))
         continue
       }
@@ -71,10 +71,11 @@ public struct SettingsSchema: Hashable, Sendable, CustomStringConvertible {
     var values: [CheckedSettings.Setting] = []
     for entry in table.entries {
       if let knob = declared.knobs.first(where: { $0.key == entry.key }) {
-        if let kind = knob.refusal(of: entry.value) { problems.append(SettingsProblem(line: entry.line, kind)) }
-        values.append(CheckedSettings.Setting(key: entry.key, value: entry.value, line: entry.line))
+        let value = knob.unquoted(entry.value)
+        if let kind = knob.refusal(of: value) { problems.append(SettingsProblem(line: entry.line, kind)) }
+        values.append(CheckedSettings.Setting(key: entry.key, value: value, line: entry.line))
       } else {
-        let nearest = Spelling.nearest(to: entry.key, in: declared.knobs.map(\.key))
+        let nearest = Spelling.nearest(to: entry.key.lowercased(), in: declared.knobs.map(\.key))
         problems.append(SettingsProblem(line: entry.line, .unknownKey(key: entry.key, nearest: nearest)))
       }
     }

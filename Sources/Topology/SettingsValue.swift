@@ -12,17 +12,8 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
   case duration(Interval)
   /// `4MiB`, in bytes; units B, KiB, MiB, GiB, TiB.
   case size(Int64)
-
-  /// The name of its type, for people.
-  public var typeName: String {
-    switch self {
-    case .text: "a text in double quotes"
-    case .integer: "an integer"
-    case .boolean: "true or false"
-    case .duration: "a duration"
-    case .size: "a size"
-    }
-  }
+  /// Anything else without quotes. No knob takes it, but the knob knows best what was meant.
+  case word(String)
 
   /// As it is written in a file; reading it gives the same value.
   public var description: String {
@@ -32,6 +23,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     case .boolean(let value): "\(value)"
     case .duration(let value): Self.withUnit(value.nanoseconds, Self.durationUnits)
     case .size(let value): Self.withUnit(value, Self.sizeUnits)
+    case .word(let word): word
     }
   }
 
@@ -63,37 +55,45 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     return result + "\""
   }
 
-  /// Reads what stands behind `=` up to the end of the line; `rest` is what follows the value. Nil when it is no value.
-  static func read(_ bytes: ArraySlice<UInt8>) -> (value: SettingsValue, rest: ArraySlice<UInt8>)? {
-    if bytes.first == UInt8(ascii: "\"") { return readText(bytes.dropFirst()) }
-    let word = bytes.prefix { $0 > 0x20 && $0 != UInt8(ascii: "#") }
-    guard let value = readWord(String(decoding: word, as: UTF8.self)) else { return nil }
-    return (value, bytes.dropFirst(word.count))
+  /// Reads what stands behind `=`, and leaves in `line` what follows the value.
+  static func read(_ line: inout ArraySlice<Unicode.Scalar>) throws(SyntaxFault) -> SettingsValue {
+    if let quote = line.first, quote == "\"" || quote == "'" {
+      line.removeFirst()
+      return .text(try readText(&line, until: quote))
+    }
+    let word = String(line.prefix { $0 != "#" }.trimmed)
+    line = line.drop { $0 != "#" }
+    guard !word.isEmpty else { throw SyntaxFault("no value stands behind `=`", "add one, or take the line out") }
+    return SettingsValue(word: word) ?? .word(word)
   }
 
-  private static func readText(_ bytes: ArraySlice<UInt8>) -> (value: SettingsValue, rest: ArraySlice<UInt8>)? {
-    var text: [UInt8] = []
-    var position = bytes.startIndex
-    while position < bytes.endIndex {
-      let byte = bytes[position]
-      position += 1
-      switch byte {
-      case UInt8(ascii: "\""):
-        guard let value = String(validating: text, as: UTF8.self) else { return nil }
-        return (.text(value), bytes[position...])
-      case UInt8(ascii: "\\"):
-        guard position < bytes.endIndex else { return nil }
-        switch bytes[position] {
-        case UInt8(ascii: "\""), UInt8(ascii: "\\"): text.append(bytes[position])
-        case UInt8(ascii: "n"): text.append(0x0A)
-        case UInt8(ascii: "t"): text.append(0x09)
-        default: return nil
-        }
-        position += 1
-      default: text.append(byte)
+  /// As in TOML, a backslash has no meaning between single quotes.
+  private static func readText(
+    _ line: inout ArraySlice<Unicode.Scalar>, until quote: Unicode.Scalar
+  ) throws(SyntaxFault) -> String {
+    var text: [Unicode.Scalar] = []
+    while let scalar = line.popFirst() {
+      if scalar == quote { return String(text[...]) }
+      guard scalar != "\u{FFFD}" else { throw SyntaxFault("the text cannot be read", "save the file as UTF-8") }
+      guard scalar == "\\", quote == "\"" else {
+        text.append(scalar)
+        continue
+      }
+      switch line.popFirst() {
+      case "\"": text.append("\"")
+      case "\\": text.append("\\")
+      case "n": text.append("\n")
+      case "t": text.append("\t")
+      default: throw SyntaxFault("the text has an unknown escape", "write \\\\ for a backslash")
       }
     }
-    return nil
+    throw SyntaxFault("the text has no closing quote", "end it with \(quote)")
+  }
+
+  /// Reads a number, a duration, a size, true or false. A blank may stand before a unit.
+  init?(word: String) {
+    guard let value = Self.readWord(word) else { return nil }
+    self = value
   }
 
   private static func readWord(_ word: String) -> SettingsValue? {
@@ -101,7 +101,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     let numeric = word.prefix { $0 == "-" || $0 == "_" || ($0 >= "0" && $0 <= "9") }
     guard let last = numeric.last, last != "_", numeric.first != "_" else { return nil }
     guard let number = Int64(String(numeric.filter { $0 != "_" })) else { return nil }
-    let unit = String(word.dropFirst(numeric.count))
+    let unit = String(ArraySlice(word.dropFirst(numeric.count).unicodeScalars).trimmed)
     if unit.isEmpty { return .integer(number) }
     func scaled(_ units: [(name: String, factor: Int64)]) -> Int64? {
       guard let factor = units.first(where: { $0.name == unit })?.factor else { return nil }

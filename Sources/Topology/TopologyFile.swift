@@ -18,8 +18,8 @@ public struct TopologyFile: Hashable, Sendable {
         "", doc: "What holds for all nodes.",
         [
           Knob(
-            "data", .text, .means(.text(".quartet")), "The directory under which each node has one of its own name."),
-          Knob("host", .text, .means(.text("127.0.0.1")), "The host of the addresses that follow from base-port."),
+            "data", .path, .means(.text(".quartet")), "The directory under which each node has one of its own name."),
+          Knob("host", .text, .means(.text("127.0.0.1")), "The host name or IP address that goes with base-port."),
           Knob(
             "base-port", .integer(1...65_000), .off(example: .integer(7_400)),
             """
@@ -67,8 +67,9 @@ public struct TopologyFile: Hashable, Sendable {
         let address = "\(host):\(basePort + Self.portsPerNode * position + offset)"
         if !Knob.isAddress(address, portFrom: 1) {
           let mend = "mend host or base-port, or give the node its own addresses"
-          problems.append(
-            SettingsProblem(line: table.line, .relation(what: "host and base-port give no address here", mend: mend)))
+          let odd = TypedText.oddCharacter(in: host.unicodeScalars).map { "host has \($0)" }
+          let what = odd ?? "host and base-port give no address here"
+          problems.append(SettingsProblem(line: table.line, .relation(what: what, mend: mend)))
         }
         return address
       }
@@ -87,13 +88,13 @@ public struct TopologyFile: Hashable, Sendable {
       case .label(let name) where nodes.contains { $0.label(name) != nil }: return goal
       default:
         let mend = "write supplier, nation or a label that nodes have, each with +node for one node more"
-        problems.append(SettingsProblem(line: 0, .relation(what: "survives: '\(word)' is no goal", mend: mend)))
+        let what = TypedText.oddCharacter(in: word.unicodeScalars).map { "it has \($0)" } ?? "'\(word)' is no goal"
+        problems.append(
+          SettingsProblem(line: settings[""].line(of: "survives"), .relation(what: "survives: \(what)", mend: mend)))
         return nil
       }
     }
-    problems += cluster.problems.map {
-      SettingsProblem(line: 0, .relation(what: $0, mend: "mend the [[node]] tables"))
-    }
+    problems += cluster.problems(atLines: settings.all("node").map(\.line))
     guard problems.isEmpty else { throw SettingsError(problems) }
   }
 

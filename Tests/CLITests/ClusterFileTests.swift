@@ -25,6 +25,27 @@ import Testing
     #expect(try ClusterFile(parsing: sample().bytes) == sample())
   }
 
+  @Test("It is read with a byte order mark, and in UTF-16")
+  func encodings() throws {
+    let text = "\u{FEFF}" + String(decoding: sample().bytes, as: UTF8.self)
+    #expect(try ClusterFile(parsing: Array(text.utf8)) == sample())
+    #expect(try ClusterFile(parsing: text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }) == sample())
+  }
+
+  @Test(
+    "What an editor or a shell user put into it is named",
+    arguments: [
+      ("\"wales\"", "“wales”", "curly quote"), (": [", ":\u{A0}[", "no-break space"), ("\"a\"", "\"a–1\"", "dash"),
+      (":1\"", ":1\u{200B}\"", "invisible character"), ("\"nodes\"", #""tls": {"certificate": "~/a.pem"}, "nodes""#, "'~'"),
+    ])
+  func mistyped(right: String, wrong: String, cause: String) {
+    let text = #"{"nodes": [{"name":"a","nation":"wales","supplier":"A","client":"a.test:1","peer":"b","http":"c"}]}"#
+    let failure = #expect(throws: CommandFailure.self) {
+      try ClusterFile(parsing: Array(text.replacing(right, with: wrong).utf8))
+    }
+    #expect(failure?.message.contains(cause) == true)
+  }
+
   @Test("A topology file does as well")
   func topology() throws {
     let text = "base-port = 7400\n[[node]]\nname = \"wales-1\"\nnation = \"wales\"\nsupplier = \"B\"\n"

@@ -67,11 +67,11 @@ import Testing
   }
 
   @Test(
-    "What is no literal address is refused",
+    "What is no address is refused",
     arguments: [
       "", ":", "127.0.0.1", "127.0.0.1:", ":7400", "127.0.0.1:65536", "127.0.0.1:-1", "127.0.0.1:+1", "::1:7400",
       "[::1]",
-      "[127.0.0.1]:1", "example.org:80", "1.2.3:80", "[]:1", "127.0.0.1:7 ",
+      "[127.0.0.1]:1", "example..org:80", "1.2.3:80", "[]:1", "127.0.0.1:7 ",
     ])
   func refused(text: String) {
     #expect(throws: NetworkError.invalidAddress(text)) { try Address(parsing: text) }

@@ -16,6 +16,7 @@ final class Script: ReactorHandler {
   private(set) var connected: [ConnectionID] = []
   private(set) var closed: [ConnectionID: [CloseReason]] = [:]
   private(set) var failures: [String] = []
+  private(set) var problems: [AddressProblem] = []
   private(set) var turns = 0
   private(set) var timedOut = false
   private let giveUp = Clock.now() + .seconds(30)
@@ -34,6 +35,7 @@ final class Script: ReactorHandler {
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) { onReceived(connection, &bytes) }
   func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) { failures.append("\(error)") }
+  func cannotDial(_ connection: ConnectionID, problem: AddressProblem) { problems.append(problem) }
   func drained(_ connection: ConnectionID) { onDrained(connection) }
 
   func closed(_ connection: ConnectionID, reason: CloseReason) {

@@ -1,4 +1,6 @@
+import QuartetBase
 import QuartetNetwork
+import QuartetTopology
 import Testing
 
 @testable import QuartetNode
@@ -11,6 +13,29 @@ struct NodeWarningsTests {
     #expect(NodeWarnings.memory(of: "england", remembered: 500, max: 1_000)?.contains("'england' is 50 % full") == true)
     #expect(NodeWarnings.memory(of: "england", remembered: 2_499_999) == nil)
     #expect(NodeWarnings.memory(of: "england", remembered: 2_500_000) != nil)
+  }
+
+  @Test(
+    "A certificate that lacks the node's HTTP address is warned of",
+    arguments: [
+      (["10.0.0.1"], "10.0.0.2:1", true), (["10.0.0.1"], "a.test:1", true), (["b.test"], "a.test:1", true),
+      (["*.test"], "a.b.test:1", true), (["10.0.0.1"], "10.0.0.1:1", false), (["a.test"], "A.Test.:1", false),
+      (["*.test"], "a.test:1", false), (["fd00::1"], "[FD00:0::1]:1", false), (["a.test"], "10.0.0.1:1", false),
+      (["10.0.0.1"], "0.0.0.0:1", false), ([], "a.test:1", false),
+    ] as [([String], String, Bool)])
+  func certificate(certified: [String], http: String, warns: Bool) throws {
+    #expect((NodeWarnings.certificate(having: certified, lacks: try #require(HostAndPort(http))) != nil) == warns)
+  }
+
+  @Test("Settings without TLS that list an address beyond loopback are warned of")
+  func missingTLS() throws {
+    func warning(_ host: String) throws -> String? {
+      let own = "name = 'a'\nnation = 'wales'\nsupplier = 'A'\n"
+      let table = "[[node]]\n\(own)client = '\(host):1'\npeer = '\(host):2'\nhttp = '\(host):3'"
+      return NodeWarnings.missingTLS(try NodeConfiguration(parsing: "\(own)data = 'd'\n\(table)"))
+    }
+    #expect(try warning("192.0.2.1")?.contains("no [tls] table") == true)
+    #expect(try warning("127.0.0.2") == nil)
   }
 
   @Test("Plaintext is warned of where others than this machine can reach it")

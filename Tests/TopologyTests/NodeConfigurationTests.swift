@@ -24,7 +24,8 @@ private let identity = """
   func advertised() throws {
     let listen = "[listen]\nclient = \"0.0.0.0:1\"\npeer = \"[::]:2\"\nhttp = \"127.0.0.1:3\"\n[[node]]\n"
     let own = identity.replacing("data = \"d\"", with: "client = \"10.0.0.1:1\"\npeer = \"10.0.0.1:2\"\nhttp = \"10.0.0.1:3\"")
-    let told = try NodeConfiguration(parsing: identity + listen + own).advertised
+    let tls = "[tls]\nroot = \"r\"\ncertificate = \"c\"\nkey = \"k\"\n"
+    let told = try NodeConfiguration(parsing: identity + tls + listen + own).advertised
     #expect([told.clientAddress, told.peerAddress, told.httpAddress] == ["10.0.0.1:1", "10.0.0.1:2", "127.0.0.1:3"])
   }
 

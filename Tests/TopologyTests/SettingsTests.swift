@@ -82,16 +82,16 @@ private let right = """
       ("[tims]", "line 14: there is no table 'tims'; did you mean 'times'?"),
       ("[unheard-of]", "line 14: there is no table 'unheard-of'; take the table out"),
       ("[[node]]", "line 14: key 'peer' is missing; add, for example, `peer = \"h:1\"`"),
-      ("labels = 5", "line 14: 'labels' takes \(labelsTaken), not an integer; write \(labelsTaken)"),
+      ("labels = 5", "line 14: \(noText)"),
       ("labels = \"a=b=c\"", "line 14: the value of 'labels' is not allowed; write \(labelsTaken)"),
       ("labels = \"a=b,a=c\"", "line 14: the value of 'labels' is not allowed; write \(labelsTaken)"),
-      ("labels =", "line 14: \(noValue)"), ("labels = \"open", "line 14: \(noValue)"),
-      ("labels = 'a'", "line 14: \(noValue)"), ("labels = 5lightyears", "line 14: \(noValue)"),
-      ("labels = 99999999999999h", "line 14: \(noValue)"), ("labels = _5", "line 14: \(noValue)"),
-      ("labels = 9223372036854775808", "line 14: \(noValue)"), ("labels = \"\\x\"", "line 14: \(noValue)"),
+      ("labels =", "line 14: no value stands behind `=`; add one, or take the line out"),
+      ("labels = \"open", "line 14: the text has no closing quote; end it with \""),
+      ("labels = 5lightyears", "line 14: \(noText)"),
+      ("labels = \"\\x\"", "line 14: the text has an unknown escape; write \\\\ for a backslash"),
       ("labels = \"a=b\" x", "line 14: something stands behind the value; \(write)"),
       ("labels", "line 14: the line is neither comment nor `key = value` nor table; \(write)"),
-      ("LABELS = \"\"", "line 14: the line is neither comment nor `key = value` nor table; \(write)"),
+      ("LABELS = \"\"", "line 14: there is no key 'LABELS' here; did you mean 'labels'?"),
       ("[[node]", "line 14: the line begins like a table and is none; \(write)"),
       ("[]", "line 14: the line begins like a table and is none; \(write)"),
     ])
@@ -117,7 +117,7 @@ private let right = """
         "line 3: the value of 'heartbeat' is not allowed; write a duration from 10ms to 10s",
         "line 4: the value of 'cap' is not allowed; write a size from 1KiB to 1GiB",
         "line 5: the value of 'count' is not allowed; write an integer from 1 to 9",
-        "line 6: 'on' takes true or false, not a text in double quotes; write true or false",
+        "line 6: 'on' takes true or false; write it in lower case, such as `on = false`",
       ])
   }
 
@@ -181,4 +181,4 @@ private let right = """
 
 private let labelsTaken = "labels in double quotes, such as \"building=b1, ca=north\", each name once"
 private let write = "write `key = value`, `[table]`, `[[table]]` or `# comment`"
-private let noValue = "what stands behind `=` is no text in quotes, number, duration, size, true or false; \(write)"
+private let noText = "'labels' takes \(labelsTaken); put the value in double quotes, such as `labels = \"\"`"

@@ -55,6 +55,10 @@ final class TLSProbe: ReactorHandler {
     if answers[connection] == nil { answers[connection] = .failed(error) }
   }
 
+  func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
+    answers[connection] = .unreachable("\(problem)")
+  }
+
   func closed(_ connection: ConnectionID, reason: CloseReason) {
     if answers[connection] == nil, reason != .stopped { answers[connection] = .unreachable("\(reason)") }
   }

@@ -50,7 +50,7 @@ struct ClusterFile: Hashable, Sendable {
 
   /// Reads what ``bytes`` writes, or a topology file.
   init(parsing bytes: [UInt8]) throws(CommandFailure) {
-    guard bytes.first(where: { $0 > 0x20 }) == UInt8(ascii: "{") else {
+    guard TypedText.decode(bytes).unicodeScalars.first(where: { !TypedText.isBlank($0) }) == "{" else {
       do {
         self.init(try TopologyFile(parsing: bytes).cluster)
         return
@@ -60,9 +60,9 @@ struct ClusterFile: Hashable, Sendable {
     }
     let value: JSONValue
     do {
-      value = try JSONValue(parsing: bytes)
+      value = try JSONValue(clusterFile: bytes)
     } catch {
-      throw .badData("it is no JSON: \(error)")
+      throw .badData("\(error)")
     }
     guard let list = value["nodes"]?.array, !list.isEmpty else { throw .badData("it has no \"nodes\"") }
     var nodes: [Node] = []
@@ -73,10 +73,18 @@ struct ClusterFile: Hashable, Sendable {
         }
         return text
       }
+      func address(_ member: String) throws(CommandFailure) -> String {
+        let text = try text(member)
+        guard HostAndPort(text) == nil else { return text }
+        throw .badData("\"\(member)\" of node \(position): \(NetworkError.invalidAddress(text))")
+      }
+      if let odd = TypedText.oddCharacter(in: try text("name").unicodeScalars) {
+        throw .badData("the name of node \(position) has \(odd)")
+      }
       nodes.append(
         Node(
           name: try text("name"), nation: try text("nation"), supplier: try text("supplier"),
-          pid: node["pid"]?.int64.flatMap { Int32(exactly: $0) } ?? 0, client: try text("client"),
+          pid: node["pid"]?.int64.flatMap { Int32(exactly: $0) } ?? 0, client: try address("client"),
           peer: try text("peer"), http: try text("http")))
     }
     let tls: TLSFiles?

@@ -4,58 +4,56 @@ import QuartetNetwork
 
 /// Whether something listens at an address of this or another machine, and who holds a port here.
 enum TCPProbe {
-  /// Tries to connect; the connection is closed at once.
-  static func answers(_ text: String, within timeout: Interval) -> Bool {
-    guard let address = SocketAddress(text) else { return false }
-    let descriptor = socket(address.family, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_NONBLOCK.rawValue), 0)
-    guard descriptor >= 0 else { return false }
-    defer { close(descriptor) }
-    if address.with({ connect(descriptor, $0, $1) }) == 0 { return true }
-    guard errno == EINPROGRESS else { return false }
-    var waiting = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-    guard poll(&waiting, 1, Int32(clamping: timeout.milliseconds)) == 1 else { return false }
-    var failure: Int32 = 0
-    var length = socklen_t(MemoryLayout<Int32>.size)
-    return getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &failure, &length) == 0 && failure == 0
-  }
+  /// Waits for the first of some connections.
+  private final class Dials: ReactorHandler {
+    let reactor: Reactor
+    let deadline: Moment
+    var isAnswered = false
+    var problems: [AddressProblem] = []
 
-  /// Whether this machine would let somebody listen at the address now; errno when not.
-  static func refusalToListen(_ text: String) -> Int32? {
-    guard let address = SocketAddress(text) else { return EADDRNOTAVAIL }
-    let descriptor = socket(address.family, Int32(SOCK_STREAM.rawValue), 0)
-    guard descriptor >= 0 else { return errno }
-    defer { close(descriptor) }
-    var one: Int32 = 1
-    _ = setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &one, socklen_t(MemoryLayout<Int32>.size))
-    guard address.with({ bind(descriptor, $0, $1) }) == 0 else { return errno }
-    // A second listener is refused only here when both asked for the address to be reused.
-    return listen(descriptor, 1) == 0 ? nil : errno
-  }
-
-  /// An address in digits, of either family, as the system takes it.
-  private struct SocketAddress {
-    private var storage = sockaddr_storage()
-    private var length: socklen_t = 0
-    var family: Int32 { Int32(storage.ss_family) }
-
-    init?(_ text: String) {
-      guard let address = try? Address(parsing: text) else { return nil }
-      var hints = addrinfo()
-      hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV
-      hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-      var found: UnsafeMutablePointer<addrinfo>?
-      let host = address.host == "localhost" ? "127.0.0.1" : address.host
-      guard getaddrinfo(host, String(address.port), &hints, &found) == 0, let found else { return nil }
-      defer { freeaddrinfo(found) }
-      length = found.pointee.ai_addrlen
-      guard let source = found.pointee.ai_addr, Int(length) <= MemoryLayout<sockaddr_storage>.size else { return nil }
-      withUnsafeMutableBytes(of: &storage) { $0.copyMemory(from: UnsafeRawBufferPointer(start: source, count: Int(length))) }
+    init(until deadline: Moment) throws(NetworkError) {
+      reactor = try Reactor()
+      self.deadline = deadline
     }
 
-    func with<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
-      withUnsafePointer(to: storage) { pointer in
-        pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) }
-      }
+    func connected(_ connection: ConnectionID) { isAnswered = true }
+    func cannotDial(_ connection: ConnectionID, problem: AddressProblem) { problems.append(problem) }
+    func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {}
+    func received(_ connection: ConnectionID, bytes: inout InputBuffer) { bytes.removeAll() }
+    func closed(_ connection: ConnectionID, reason: CloseReason) {}
+
+    func turn(at now: Moment) -> Moment {
+      if now >= deadline { problems += reactor.unansweredLookups }
+      if isAnswered || reactor.connectionCount == 0 || now >= deadline { reactor.stop() }
+      return deadline
+    }
+  }
+
+  private static let options = ConnectionOptions(outputBytesMax: 1)
+
+  /// Tries to connect; the connection is closed at once.
+  static func answers(_ text: String, within timeout: Interval) -> Bool { dial([text], within: timeout).isAnswered }
+
+  /// Whether any of the addresses answers, and why some could not be dialled.
+  static func dial(
+    _ texts: [String], within timeout: Interval, loopbackOnly: Bool = false
+  ) -> (isAnswered: Bool, problems: [AddressProblem]) {
+    guard let dials = try? Dials(until: Clock.now() + timeout) else { return (false, []) }
+    for address in texts.compactMap({ try? Address(parsing: $0) }) {
+      _ = dials.reactor.connect(to: address, options: options.loopbackOnly(if: loopbackOnly))
+    }
+    dials.reactor.run(dials)
+    return (dials.isAnswered, dials.problems)
+  }
+
+  /// Whether this machine would let somebody listen at the address now; errno when not. A host name is not tried.
+  static func refusalToListen(_ text: String) -> Int32? {
+    do {
+      _ = try Reactor().listen(on: Address(parsing: text), options: options)
+      return nil
+    } catch {
+      if case .system(_, let code) = error { return code }
+      return EADDRNOTAVAIL
     }
   }
 

@@ -233,13 +233,11 @@ enum ClusterCommands {
         guard let address = try? Address(parsing: text), address.port <= UInt16.max - 2 else {
           throw CommandFailure.usage("--nodes takes addresses with ports up to \(UInt16.max - 2)")
         }
-        func neighbour(_ offset: UInt16) throws -> String {
-          try Address(host: address.host, port: address.port + offset).description
-        }
+        func neighbour(_ offset: UInt16) -> String { address.with(port: address.port + offset).description }
         nodes.append(
           ClusterFile.Node(
             name: identity.node, nation: identity.nation, supplier: identity.supplier, pid: 0, client: text,
-            peer: try neighbour(1), http: try neighbour(2)))
+            peer: neighbour(1), http: neighbour(2)))
       }
       return ClusterFile(nodes: nodes)
     default: throw CommandFailure.usage("give the nodes once: with --topology FILE or --nodes ADDRESSES")

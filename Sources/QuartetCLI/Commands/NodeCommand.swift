@@ -10,7 +10,8 @@ enum NodeCommand {
     discussion: """
       Reads its settings from a file; --print-config prints one with every knob explained. A node serves once it belongs \
       to a cluster ('quartet cluster init', which 'quartet dev' does by itself). SIGTERM or Ctrl-C stops it gracefully: \
-      leadership is handed over and what was accepted is made durable; a second signal ends it at once, which is safe too.
+      leadership is handed over and what was accepted is made durable; a second signal ends it at once, which is safe too. \
+      SIGHUP does not stop it. Renewed TLS files are taken up without a signal, and changed settings need a restart.
 
       'quartet-drill node' takes two options more to be used, for drills: --power-loss-vfs and --fault-file. A fault file \
       says how the disk fails. It is looked at while the node runs, and each line is one fault:
@@ -66,10 +67,16 @@ enum NodeCommand {
     }
     let signals = stopping
     let watcher = try WorkerThread(name: "signals") {
-      _ = signals.wait()
+      func nextStop() -> Int32 {
+        while true {
+          let signal = signals.wait()
+          guard signal == SIGHUP else { return signal }
+          node.noteHangUp()
+        }
+      }
+      _ = nextStop()
       node.stop()
-      let second = signals.wait()
-      _exit(128 + second)
+      _exit(128 + nextStop())
     }
     if let parent { try watch(parent, node) }
     let failure = node.wait()

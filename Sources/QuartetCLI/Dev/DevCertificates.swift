@@ -37,8 +37,10 @@ struct DevCertificates {
         .authority(of: supplier, ofAdministrators: supplier == Self.administrators, by: root)
     }
     for node in nodes {
+      // A certificate has a name in lower case and without a final dot.
+      let host = try Address(parsing: node.httpAddress).host.lowercased().split(separator: ".").joined(separator: ".")
       try Issuing(into: folder(node.supplier.name, node.id.name, .node)).holder(
-        .node, node.id.name, nation: node.nation, addresses: [try Address(parsing: node.httpAddress).host],
+        .node, node.id.name, nation: node.nation, addresses: [host],
         by: authority(node.supplier.name))
     }
     try Issuing(into: folder(Self.administrators, "developer", .person))

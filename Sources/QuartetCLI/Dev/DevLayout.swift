@@ -73,6 +73,9 @@ struct DevPlan: Sendable {
     indexKeys = try IndexKeyFile(invocation).keys
     let basePort = try invocation.integer("--base-port", in: 1...65_000 as ClosedRange<Int>)
     let nodes = try invocation.choice("--nodes", of: ["5", "7"], default: "5")
+    if let notation = invocation.text("--data").flatMap(TypedText.shellNotation) {
+      throw CommandFailure.usage("--data has \(notation), which the shell has not expanded: write the full path")
+    }
     let data = try invocation.text("--data").map { (path) throws(FileProblem) in try LocalFiles.absolute(path) }
     let description: ClusterDescription
     let directory: String

@@ -22,6 +22,7 @@ struct MembershipChange {
       do {
         var change = try MembershipChange(client, try await ClusterRecord(client, file))
         try await plan(&change)
+        try change.refuseNamesForOlderNodes()
         try await Newcomer.refuseRevoked(change.admitted.map(\.node), Set(change.record.rows.revoked.keys), invocation)
         return try await change.carryOut(invocation, file, asksFirst: asksFirst)
       } catch let error where error is Roster.Refusal || error is RowError || error is GroupGoal.Fault {
@@ -168,6 +169,19 @@ struct MembershipChange {
     }
     guard goals != record.rows.goals else { return lines }
     return lines + [goals.isEmpty ? "drop all goals" : "survive \(goals.map(\.description).joined(separator: "; "))"]
+  }
+
+  /// A node of protocol 2 cannot dial a host name, so it would never send to the member that has one.
+  private func refuseNamesForOlderNodes() throws {
+    let older = record.view.nodes.filter { node in
+      node.status?.detail?.facts == nil && roster.members.contains { $0.store == node.status?.store }
+    }
+    let named = roster.members.map(\.node).filter { $0 != before.nodes[$0.id]?.node }
+      .flatMap { [$0.peerAddress, $0.clientAddress] }.first { HostAndPort($0)?.isName == true }
+    guard let named, !older.isEmpty else { return }
+    throw CommandFailure.refused(
+      "upgrade \(WriteProblem.list(older.map(\.name))) first: the program there cannot dial a host name such as \(named)"
+    )
   }
 
   private static func text(_ node: NodeDescription) -> String {

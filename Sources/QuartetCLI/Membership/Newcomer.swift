@@ -30,7 +30,7 @@ struct Newcomer {
     func reachable(_ listed: String?) -> String {
       guard let own = listed.flatMap({ try? Address(parsing: $0) }) else { return "" }
       guard ["0.0.0.0", "::"].contains(own.host) else { return own.description }
-      return (try? Address(host: address.host, port: own.port).description) ?? ""
+      return address.with(port: own.port).description
     }
     let own = detail.members.first { $0.name == status.node }
     node = NodeDescription(
@@ -46,8 +46,8 @@ struct Newcomer {
     guard TCPProbe.answers("\(address)", within: .seconds(1)) else { return nil }
     // Peer and HTTP ports are usually the two above the client port.
     for distance in UInt16(1)...2 where address.port > distance {
-      guard let below = try? Address(host: address.host, port: address.port - distance),
-        let status = try? await client.status(at: "\(below)", timeout: .seconds(1)),
+      let below = address.with(port: address.port - distance)
+      guard let status = try? await client.status(at: "\(below)", timeout: .seconds(1)),
         let own = status.detail?.members.first(where: { $0.name == status.node })
       else { continue }
       for (kind, listed) in [("peer", own.peer), ("HTTP", own.http)]

@@ -1,0 +1,72 @@
+/// The text of a TCP address, taken apart: `10.1.3.2:7400`, `[fd00::2]:7400` or `wales-1.example:7400`.
+///
+/// Settings, commands and sockets share it, so that an address which a file may hold can also be dialled.
+package struct HostAndPort: Hashable, Sendable {
+  /// Without the brackets of an IPv6 address.
+  package let host: String
+  package let port: UInt16
+
+  /// Returns nil if the text is no such address.
+  package init?(_ text: String) {
+    guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")) else { return nil }
+    let digits = text.utf8[colon...].dropFirst()
+    guard digits.allSatisfy(Self.isDigit), let port = UInt16(String(decoding: digits, as: UTF8.self)) else {
+      return nil
+    }
+    let written = text.utf8[..<colon]
+    let isBracketed = written.first == UInt8(ascii: "[") && written.last == UInt8(ascii: "]")
+    host = String(decoding: isBracketed ? written.dropFirst().dropLast() : written, as: UTF8.self)
+    self.port = port
+    guard isBracketed ? Self.isIPv6(host) : Self.isIPv4(host) || Self.isDomain(host) else { return nil }
+  }
+
+  /// Whether the resolver has to be asked for this host. `localhost` always means 127.0.0.1.
+  package static func isName(_ host: String) -> Bool { host != "localhost" && isDomain(host) }
+
+  /// Whether the host is an address that never leaves this machine. A name is none, whatever it looks like.
+  package static func isLoopback(_ host: String) -> Bool {
+    // A listener on [::] sees its IPv4 connections with the prefix ::ffff:.
+    host == "localhost" || host == "::1" || host.hasPrefix("::ffff:127.") || (host.hasPrefix("127.") && isIPv4(host))
+  }
+
+  package var isName: Bool { Self.isName(host) }
+  package var isLoopback: Bool { Self.isLoopback(host) }
+  /// Whether a listener with this address takes connections at all addresses of its machine.
+  package var isWildcard: Bool { host == "0.0.0.0" || host == "::" }
+
+  /// `_` is allowed because containers have such names. The resolver reads `10.1.3` and `0x7f.1` as IP addresses, so
+  /// a name does not end with a number.
+  private static func isDomain(_ host: String) -> Bool {
+    let name = host.utf8.dropLast(host.utf8.last == UInt8(ascii: ".") ? 1 : 0)
+    let labels = name.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+    guard name.count <= 253, let last = labels.last, !last.allSatisfy(isDigit),
+      !last.map({ $0 | 0x20 }).starts(with: "0x".utf8)
+    else { return false }
+    let hyphen = UInt8(ascii: "-")
+    return labels.allSatisfy { label in
+      (1...63).contains(label.count) && label.first != hyphen && label.last != hyphen
+        && label.allSatisfy { isDigit($0) || isLetter($0, amongFirst: 26) || $0 == hyphen || $0 == UInt8(ascii: "_") }
+    }
+  }
+
+  private static func isIPv4(_ host: String) -> Bool {
+    let parts = host.split(separator: ".", omittingEmptySubsequences: false)
+    return parts.count == 4 && parts.allSatisfy { part in UInt8(part).map { "\($0)" == part } ?? false }
+  }
+
+  private static func isIPv6(_ host: String) -> Bool {
+    var groups = host.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+    if let last = groups.last, isIPv4(last) { groups.replaceSubrange((groups.count - 1)..., with: ["0", "0"]) }
+    // An empty group stands for the one `::`. At either end of the text, `::` leaves two of them.
+    if host.hasPrefix("::") { groups.removeFirst() } else if host.hasPrefix(":") { return false }
+    if host.hasSuffix("::") { groups.removeLast() } else if host.hasSuffix(":") { return false }
+    let gaps = groups.count(where: \.isEmpty)
+    return (gaps == 1 && groups.count <= 8 && !host.isEmpty || gaps == 0 && groups.count == 8)
+      && groups.allSatisfy { $0.utf8.count <= 4 && $0.utf8.allSatisfy { isDigit($0) || isLetter($0, amongFirst: 6) } }
+  }
+
+  private static func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
+  private static func isLetter(_ byte: UInt8, amongFirst count: UInt8) -> Bool {
+    (byte | 0x20) &- UInt8(ascii: "a") < count
+  }
+}

@@ -1,0 +1,22 @@
+/// Why there is no address to dial or to listen at.
+public enum AddressProblem: Error, Hashable, Sendable, CustomStringConvertible {
+  /// The resolver says that the name has no address.
+  case unknownName(String)
+  /// The resolver has failed, or has not answered. The name may be right.
+  case resolverFailed(name: String, reason: String)
+  /// ``ConnectionOptions/isLoopbackOnly`` forbids it. For a name, `resolved` is one of its addresses.
+  case notLoopback(host: String, resolved: String? = nil)
+  /// No address of the name can be listened at. `resolved` is the first of them.
+  case cannotBind(name: String, resolved: String, NetworkError)
+
+  public var description: String {
+    switch self {
+    case .unknownName(let name): "the host name \(name) does not resolve"
+    case .resolverFailed(let name, let reason): "the host name \(name) does not resolve (\(reason))"
+    case .notLoopback(let host, let resolved):
+      "without a certificate only loopback addresses are used, and \(host) "
+        + (resolved.map { "resolves to \($0)" } ?? "is none")
+    case .cannotBind(let name, let resolved, let error): "\(name) resolves to \(resolved), where \(error)"
+    }
+  }
+}

@@ -1,0 +1,42 @@
+import QuartetNetwork
+import Synchronization
+
+/// Where the node's three listeners listen, or why they do not yet. They report from two threads.
+final class ListenStates: Sendable {
+  enum Port: String, CaseIterable {
+    case client, peer
+    case http = "HTTP"
+  }
+
+  private let log: NodeLog
+  private let hasTLS: Bool
+  private let problems = Mutex<[Port: String]>([:])
+
+  init(log: NodeLog, hasTLS: Bool) {
+    self.log = log
+    self.hasTLS = hasTLS
+  }
+
+  var warnings: [String] { problems.withLock { problems in Port.allCases.compactMap { problems[$0] } } }
+
+  func report(_ port: Port, at address: Address) -> ListenReport {
+    { [self] result in
+      var warning: String?
+      switch result {
+      case .failure(let problem):
+        warning = "it does not listen at its \(port.rawValue) address \(address) yet, and keeps trying: \(problem)"
+      case .success(let bound):
+        if address.isName {
+          log.info("listens at \(bound.map(\.description).joined(separator: ", ")) for \(address)")
+          // Debian's installer writes this line, and then no other machine reaches the node.
+          if hasTLS, bound.map(\.host) == ["127.0.1.1"] {
+            log.warning("\(address.host) resolves to 127.0.1.1 here, which is loopback: take it out of /etc/hosts")
+          }
+        }
+        if port == .http, !hasTLS { warning = bound.compactMap(NodeWarnings.plaintext).first }
+      }
+      if let warning { log.warning(warning) }
+      problems.withLock { $0[port] = warning }
+    }
+  }
+}

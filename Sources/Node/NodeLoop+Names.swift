@@ -1,0 +1,37 @@
+import QuartetBase
+import QuartetNetwork
+import QuartetTopology
+import QuartetWire
+
+/// What a node says about addresses that it cannot use, and what it tells programs that know no host names.
+extension NodeLoop {
+  func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
+    guard let node = peers.cannotDial(connection, problem) else { return }
+    context.log.warning(NodeWarnings.undialled(node, problem))
+  }
+
+  var addressWarnings: [String] {
+    context.listenStates.warnings + peers.addressProblems.map(NodeWarnings.undialled)
+      + [context.certificateWarning].compactMap { $0 }
+  }
+
+  /// Clients of protocols 1 and 2 cannot dial a host name. They are told the address at which this node reaches it.
+  func withoutHostNames(_ reply: ClientReply) -> ClientReply {
+    guard case .cluster(var map) = reply.body else { return reply }
+    for place in map.nodes.indices {
+      guard let name = try? Address(parsing: map.nodes[place].client), let literal = reactor.addressInUse(for: name)
+      else { continue }
+      map.nodes[place].client = literal.description
+    }
+    return ClientReply(number: reply.number, header: reply.header, body: .cluster(map))
+  }
+}
+
+extension NodeContext {
+  var certificateWarning: String? {
+    guard let certificate = tls?.credentials.context.chain.first,
+      let http = HostAndPort(configuration.advertised.httpAddress)
+    else { return nil }
+    return NodeWarnings.certificate(having: certificate.addresses, lacks: http)
+  }
+}
