@@ -36,9 +36,8 @@ extension RaftGroup {
   /// Voters that have yet to answer before this replica takes part; empty when it does.
   public var awaitedVoters: [ReplicaID] {
     guard rejoining.isWaiting, let inquiry = rejoining.inquiry else { return [] }
-    return inquiry.voters.filter { voter in
-      voter != replica && !inquiry.answers.contains { $0.voter == voter && !$0.isRejoining }
-    }
+    // A voter that waits itself has answered, and starting it would not help.
+    return inquiry.voters.filter { voter in voter != replica && !inquiry.answers.contains { $0.voter == voter } }
   }
 
   /// When this replica takes part without those who are silent now; nil when it never does, or takes part already.

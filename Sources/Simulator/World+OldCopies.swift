@@ -65,7 +65,8 @@ extension World {
       // Processes that go back together with their memory do not see it on each other's clocks.
       let process = node == chosen.first ? freeze(node) : nil
       note("a \(process == nil ? "backup" : "snapshot with its memory") of \(nodes[node].id) is made")
-      let disk = (process == nil ? nil : nodes[node].disk as? MemoryNodeDisk)?.copyWithMemory() ?? nodes[node].disk.copy()
+      let disk =
+        (process == nil ? nil : nodes[node].disk as? MemoryNodeDisk)?.copyWithMemory() ?? nodes[node].disk.copy()
       backups.append(backup(of: node, on: disk, process: process))
     }
   }

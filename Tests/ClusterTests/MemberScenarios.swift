@@ -98,7 +98,7 @@ extension ClusterScenarios {
     func goals() async throws {
       try await LabCluster.with { lab in
         try await lab.untilWriting()
-        let nodes = lab.nodes.map { "[[node]]\n" + Self.identity($0) + Self.addresses($0) }.joined()
+        let nodes = lab.nodes.map(\.table).joined()
         func file(_ text: String) throws -> String {
           try LabFiles.write(text, to: "\(lab.directory)/nodes.topology")
           return "\(lab.directory)/nodes.topology"
@@ -120,8 +120,8 @@ extension ClusterScenarios {
           name: "england-3", nation: "england", supplier: "A", client: "127.0.0.1:\(port)",
           peer: "127.0.0.1:\(port + 1)", http: "127.0.0.1:\(port + 2)")
         try LabFiles.write(
-          Self.identity(new) + "data = \"\(lab.data(new.name))\"\n[storage]\nreserve = 1MiB\n[listen]\n"
-            + Self.addresses(new),
+          new.identityLines + "data = \"\(lab.data(new.name))\"\n[storage]\nreserve = 1MiB\n[listen]\n"
+            + new.addressLines,
           to: lab.settings(new.name))
         let process = try lab.startStranger(settings: lab.settings(new.name), log: "\(lab.directory)/new.log")
         _ = try await lab.client.status(at: new.client, timeout: .seconds(30))
@@ -145,14 +145,6 @@ extension ClusterScenarios {
         let status = try await lab.quartet("cluster", "status").text
         #expect(status.contains("england-3 ") && !status.contains("wales-1 "))
       }
-    }
-
-    private static func identity(_ node: LabCluster.Node) -> String {
-      "name = \"\(node.name)\"\nnation = \"\(node.nation)\"\nsupplier = \"\(node.supplier)\"\n"
-    }
-
-    private static func addresses(_ node: LabCluster.Node) -> String {
-      "client = \"\(node.client)\"\npeer = \"\(node.peer)\"\nhttp = \"\(node.http)\"\n"
     }
   }
 }

@@ -262,6 +262,15 @@ struct RivalTests {
     #expect(!raft(bench).isRejoining)
   }
 
+  @Test("A waiting replica names the silent voter, and not one that waits too")
+  func awaited() throws {
+    let bench = try Bench()
+    try bench.restart(isAnswered: false)
+    let standing = Standing(last: Self.rivalEnd, told: nil, isRejoining: true, configurations: [])
+    bench.receive(from: 2, term: 1, .standing(standing))
+    #expect(bench.replicas.notServing(at: bench.now).contains("waits for wales-1 to tell"))
+  }
+
   @Test("A refusal does not stop a replica that takes part, nor does it count when the process begins again")
   func running() throws {
     let bench = try Bench()

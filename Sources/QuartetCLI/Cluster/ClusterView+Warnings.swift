@@ -5,7 +5,8 @@ import QuartetWire
 extension ClusterView {
   /// What an administrator should look at. Causes come before their effects.
   var warnings: [String] {
-    dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles) + nodes.flatMap(linkTroubles)
+    dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
+      + nodes.flatMap(linkTroubles)
       + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" }
   }
 

@@ -24,3 +24,10 @@ extension LabCluster {
     }
   }
 }
+
+/// A node in settings and topology files.
+extension LabCluster.Node {
+  var identityLines: String { "name = \"\(name)\"\nnation = \"\(nation)\"\nsupplier = \"\(supplier)\"\n" }
+  var addressLines: String { "client = \"\(client)\"\npeer = \"\(peer)\"\nhttp = \"\(http)\"\n" }
+  var table: String { "[[node]]\n" + identityLines + addressLines }
+}
