@@ -249,7 +249,7 @@ extension StateOperation {
   fileprivate var isAwaited: Bool {
     switch self {
     case .apply, .export, .readChunk, .writeChunk, .checkpoint: true
-    case .verify, .adopt, .remove, .condemn, .dispute, .aside: false
+    case .verify, .adopt, .remove, .condemn, .dispute, .confirm, .aside: false
     }
   }
 }

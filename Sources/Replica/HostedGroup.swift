@@ -58,6 +58,9 @@ struct HostedGroup {
   var digests = DigestLedger()
   /// What stands beside the state file, or is on its way there.
   var savedDispute: Dispute?
+  var confirmation: Confirmation?
+  /// The moment that `confirmation` is about; nil if it is from before the start.
+  var confirmedAsOf: Moment?
   /// Set while it takes no part.
   var quarantine: Quarantine?
   /// Set while the leader's history is known to lack entries that are committed here.
@@ -135,6 +138,7 @@ struct HostedGroup {
     due = raft.deadline
     configurationChanged()
     aside = record.setAside
+    confirmation = record.confirmation
     // Of a log that lost something the replica itself knows, and is silent.
     let isLogWhole = header.applied <= last
     if let damage {

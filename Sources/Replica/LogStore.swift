@@ -85,6 +85,7 @@ public struct GroupRecord: Sendable {
   public var setAside: [SetAside] = []
   /// Of the state file in force.
   public var dispute: Dispute?
+  public var confirmation: Confirmation?
   public init(
     group: GroupID, hardState: HardState, snapshot: SnapshotMark, base: UInt64, stateFile: String, tail: [Entry],
     trail: [EntryID], configurations: [(index: LogIndex, configuration: Configuration)], last: LogMark

@@ -92,6 +92,8 @@ public enum StateOperation: Hashable, Sendable {
   case condemn(GroupID, file: String, reason: String)
   /// Record the dispute about the state in `file`, or its end.
   indirect case dispute(GroupID, file: String, Dispute?)
+  /// Record up to when the state in `file` is known to have been the newest.
+  indirect case confirm(GroupID, file: String, Confirmation)
   /// What concerns histories that are given up.
   indirect case aside(AsideOperation)
 }

@@ -7,6 +7,7 @@ import QuartetWire
 extension Replicas {
   /// A clock that stands before the date of the state tells nothing. Then only reads that allow this age are answered.
   private static let unknownAgeAllowance = Interval.seconds(24 * 3_600)
+  private static let confirmEvery = Interval.seconds(10)
   /// Thirty years. A greater age would not fit into an answer.
   private static let ageMillisecondsMax: Int64 = 30 * 365 * 24 * 3_600_000
 
@@ -50,6 +51,25 @@ extension Replicas {
   /// The state holds everything that was committed before this date. Returns nil if nothing was ever applied: such a
   /// replica would deny keys that the others have.
   private func dateOfState(_ slot: Int) -> WallTime? {
+    guard let written = dateOfNewestWrite(slot) else { return nil }
+    // A loss of power may have taken the state back behind its confirmation.
+    guard let confirmation = groups[slot].confirmation, confirmation.index <= groups[slot].applied else {
+      return written
+    }
+    return confirmation.date.milliseconds > written.milliseconds ? confirmation.date : written
+  }
+
+  mutating func recordConfirmation(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard groups[slot].quarantine == nil, !groups[slot].isInstalling, let basis = basis(slot, at: now),
+      basis - (groups[slot].confirmedAsOf ?? groups[slot].reads.agesKeptSince) >= Self.confirmEvery
+    else { return }
+    let date = WallTime(milliseconds: wallTime.milliseconds &- (now - basis).milliseconds)
+    let confirmation = Confirmation(index: groups[slot].applied, date: date)
+    (groups[slot].confirmation, groups[slot].confirmedAsOf) = (confirmation, basis)
+    effects.append(.state(.confirm(groups[slot].group, file: groups[slot].stateFile, confirmation)))
+  }
+
+  private func dateOfNewestWrite(_ slot: Int) -> WallTime? {
     var index = groups[slot].applied
     guard index > .genesis, let genesis else { return nil }
     // Entries that are not applied say nothing about the state. Only commands have a date.
@@ -83,7 +103,7 @@ extension Replicas {
       return "this replica has no data yet, and no leader answered: ask another node"
     }
     if isClockBehind(read.witness) {
-      return "this node's clock stands before the date of its newest write, and no leader answered: set the clock, "
+      return "this node's clock stands before the date of its state, and no leader answered: set the clock, "
         + "allow an age of 24 hours or more, or ask another node"
     }
     let staleness = staleness(of: read, at: now)

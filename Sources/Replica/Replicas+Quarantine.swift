@@ -182,6 +182,7 @@ extension Replicas {
   mutating func rebuilt(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     groups[slot].digests.forget(groups[slot].replica)
     groups[slot].savedDispute = nil
+    groups[slot].confirmation = nil
     groups[slot].doubt = nil
     groups[slot].scrub.stop()
     guard let quarantine = groups[slot].quarantine else { return }

@@ -373,6 +373,7 @@ public struct Replicas: Sendable {
     lastFreshness = now
     for slot in groups.indices {
       noteOwnFreshness(slot, at: now)
+      recordConfirmation(slot, at: now, into: &effects)
       guard groups[slot].raft.role == .follower, groups[slot].raft.leader != nil else { continue }
       ask(slot, [], at: now, into: &effects)
     }

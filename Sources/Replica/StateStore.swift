@@ -96,6 +96,7 @@ extension NodeStore {
   public func stopVerifying() {}
   /// For stores that keep nothing.
   public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {}
+  public func confirm(_ confirmation: Confirmation, of file: String) throws(StorageError) {}
   public func keep(_ aside: SetAside) throws(StorageError) { throw .missing }
   public func setAside() throws(StorageError) -> [SetAside] { [] }
   public func openAside(_ aside: SetAside) throws(StorageError) -> any StateReader { throw .missing }
@@ -116,6 +117,8 @@ public protocol NodeStore: AnyObject {
   func condemn(_ file: String, reason: String) throws(StorageError)
   /// Keeps the dispute about a state file durably, for ``GroupRecord/dispute``; nil ends it.
   func record(_ dispute: Dispute?, of file: String) throws(StorageError)
+  /// Keeps it for ``GroupRecord/confirmation``. It need not be durable.
+  func confirm(_ confirmation: Confirmation, of file: String) throws(StorageError)
   /// Makes the empty state of one of the groups of `genesis`, durable under `file`; its header is
   /// `StateHeader(founding:of:)`.
   func createState(_ group: GroupID, file: String, genesis: Genesis) throws(StorageError)

@@ -55,7 +55,7 @@ public final class StateWorker {
       case .apply(let batch): broken[slot(batch.group)] = true
       case .adopt(let group, _), .checkpoint(let group), .condemn(let group, _, _): broken[slot(group)] = true
       case .aside(.keep(let aside)): broken[slot(aside.group)] = true
-      case .export, .readChunk, .writeChunk, .verify, .remove, .dispute, .aside: break
+      case .export, .readChunk, .writeChunk, .verify, .remove, .dispute, .confirm, .aside: break
       }
       return failure(of: operation, error)
     }
@@ -73,7 +73,7 @@ public final class StateWorker {
     // The snapshot may be read in vain again and again; another one is asked for, less and less often.
     case .aside(.compare(let group, let transfer, _, _, _)): .verified(group, transfer: transfer, false)
     case .aside(.keep(let aside)): .failed(aside.group, .storage(error))
-    case .remove, .aside(.list): nil
+    case .remove, .confirm, .aside(.list): nil
     }
   }
 
@@ -117,6 +117,9 @@ public final class StateWorker {
       broken[slot(group)] = true
       exports.removeAll { $0.group == group }
       try stores.condemn(file, reason: reason)
+      return nil
+    case .confirm(let group, let file, let confirmation):
+      if states[slot(group)].file == file { try stores.confirm(confirmation, of: file) }
       return nil
     case .dispute(let group, let file, let dispute):
       if states[slot(group)].file == file { try stores.record(dispute, of: file) }
@@ -268,7 +271,7 @@ extension StateOperation {
   /// Whether it works on a state in force, rather than on a snapshot's file, which is nobody's until it is.
   fileprivate var touchesState: Bool {
     switch self {
-    case .apply, .adopt, .checkpoint, .condemn, .dispute, .aside(.keep): true
+    case .apply, .adopt, .checkpoint, .condemn, .dispute, .confirm, .aside(.keep): true
     case .export, .readChunk, .writeChunk, .verify, .remove, .aside: false
     }
   }
@@ -278,7 +281,7 @@ extension StateOperation {
   fileprivate var waitsForSpace: Bool {
     switch self {
     case .apply, .adopt, .checkpoint, .condemn, .dispute, .remove, .aside(.keep): true
-    case .export, .readChunk, .writeChunk, .verify, .aside: false
+    case .export, .readChunk, .writeChunk, .verify, .confirm, .aside: false
     }
   }
 }

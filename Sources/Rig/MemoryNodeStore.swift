@@ -21,6 +21,7 @@ public final class MemoryNodeStore: NodeStore {
     var states: [String: MemoryStateFile] = [:]
     var condemned: Set<String> = []
     var disputes: [String: Dispute] = [:]
+    var confirmations: [String: Confirmation] = [:]
     var received: [String: Received] = [:]
     /// Histories that were given up, and their states, by name.
     var aside: [(record: SetAside, state: MemoryStateFile?)] = []
@@ -59,6 +60,7 @@ public final class MemoryNodeStore: NodeStore {
       for slot in record.groups.indices {
         record.groups[slot].setAside = disk.aside.map(\.record).filter { $0.group == record.groups[slot].group }
         record.groups[slot].dispute = disk.disputes[record.groups[slot].stateFile]
+        record.groups[slot].confirmation = disk.confirmations[record.groups[slot].stateFile]
       }
     }
     return record
@@ -114,6 +116,7 @@ public final class MemoryNodeStore: NodeStore {
       copied.states = disk.states.mapValues { MemoryStateFile(withMemory ? $0.committed.contents : $0.durable.contents) }
       copied.condemned = disk.condemned
       copied.disputes = disk.disputes
+      copied.confirmations = disk.confirmations
       copied.aside = disk.aside.map { ($0.record, $0.state.map { MemoryStateFile($0.durable.contents) }) }
       copied.received = disk.received.filter { $0.value.isDurable }
       copied.capacity = disk.capacity
@@ -164,6 +167,10 @@ public final class MemoryNodeStore: NodeStore {
       if dispute != nil, disk.stateFaults.isFull { throw .full(what: "the dispute about a state in memory") }
       disk.disputes[file] = dispute
     }
+  }
+
+  public func confirm(_ confirmation: Confirmation, of file: String) {
+    disk.withLock { $0.confirmations[file] = confirmation }
   }
 
   /// The state files that have a dispute on record.
@@ -219,6 +226,7 @@ public final class MemoryNodeStore: NodeStore {
       $0.received[name] = nil
       $0.condemned.remove(name)
       $0.disputes[name] = nil
+      $0.confirmations[name] = nil
     }
   }
 

@@ -71,6 +71,7 @@ public final class SQLiteNodeStore: NodeStore {
       for slot in record.groups.indices {
         record.groups[slot].setAside = kept.filter { $0.group == record.groups[slot].group }
         record.groups[slot].dispute = try DisputeFile(of: record.groups[slot].stateFile, in: directory, files: files).read()
+        record.groups[slot].confirmation = ConfirmationFile(of: record.groups[slot].stateFile, in: directory, files: files).read()
       }
       // After damage the log may name an older file than it did: what looks unnamed may be the better one.
       if record.damage.isEmpty { try store.removeAllBut(record.groups.map(\.stateFile)) }
@@ -177,6 +178,10 @@ public final class SQLiteNodeStore: NodeStore {
     try marker.write(Array((reason + "\n").utf8), at: 0)
     try marker.sync()
     try files.syncDirectory(directory)
+  }
+
+  public func confirm(_ confirmation: Confirmation, of file: String) throws(StorageError) {
+    try ConfirmationFile(of: file, in: directory, files: files).write(confirmation)
   }
 
   public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {

@@ -52,6 +52,22 @@ struct SurvivorTests {
     return try #require(bench.replies.dropFirst(before).first)
   }
 
+  @Test("A recorded confirmation makes a keyspace without writes younger, if the state has reached it")
+  func confirmed() throws {
+    for isDurable in [true, false] {
+      let bench = try follower()
+      if isDurable { bench.call { _, _, effects in effects.append(.state(.checkpoint(Bench.group))) } }
+      bench.replicas.wallTime = WallTime(milliseconds: Self.written + Self.hour.milliseconds * 2)
+      bench.wait(.seconds(11))
+      bench.replicas.groups[0].reads.freshness.confirm(LogIndex(3), asked: bench.now, applied: LogIndex(3))
+      bench.wait(.seconds(2))
+      try bench.restart(isAnswered: false)
+      bench.replicas.wallTime = WallTime(milliseconds: Self.written + Self.hour.milliseconds * 3)
+      let age = try read(bench, maxAge: Self.hour * 2).staleness?.age
+      #expect(age == (isDurable ? Self.hour + .seconds(2) : nil))
+    }
+  }
+
   @Test("After a restart the age counts from the newest applied write, and is told as a least age")
   func restarted() throws {
     let bench = try survivor(Self.hour * 3)

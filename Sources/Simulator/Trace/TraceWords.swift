@@ -148,6 +148,7 @@ struct TraceWords {
       "verifies \(name(group)) snapshot \(transfer) at \(description.mark.mark)"
     case .adopt(let group, _): "adopts the snapshot of \(name(group))"
     case .checkpoint(let group): "checkpoints \(name(group))"
+    case .confirm(let group, _, let confirmation): "records that \(name(group)) is confirmed through \(confirmation.index)"
     case .dispute(let group, _, let dispute): "\(dispute == nil ? "ends" : "records") a dispute about \(name(group))"
     case .condemn(let group, _, _): "condemns the state of \(name(group))"
     case .aside(.keep(let aside)): "keeps \(aside)"

@@ -6,6 +6,8 @@ enum StateFileName {
   static let condemnedSuffix = ".condemned"
   /// See ``DisputeFile``.
   static let disputedSuffix = ".disputed"
+  /// See ``ConfirmationFile``.
+  static let confirmedSuffix = ".confirmed"
   private static let lengthMax = 200
 
   /// Whether `name` is such a file, or SQLite's companion of one.
@@ -22,7 +24,7 @@ enum StateFileName {
 
   /// The file that `name` belongs to: itself, or the database that it is a companion of.
   static func database(of name: String) -> String {
-    for suffix in databaseSuffixes + [condemnedSuffix, disputedSuffix] where name.hasSuffix(suffix) {
+    for suffix in databaseSuffixes + [condemnedSuffix, disputedSuffix, confirmedSuffix] where name.hasSuffix(suffix) {
       return String(name.dropLast(suffix.count))
     }
     return name

@@ -75,7 +75,8 @@ public enum StateFile {
   /// The WAL goes first: one that outlived its file would be played into the next file of that name.
   public static func remove(_ path: String, files: any Files) throws(StorageError) {
     var isAnyThere = false
-    for suffix in ["-wal", "-journal", "-shm", "", StateFileName.condemnedSuffix, StateFileName.disputedSuffix] {
+    let companions = [StateFileName.condemnedSuffix, StateFileName.disputedSuffix, StateFileName.confirmedSuffix]
+    for suffix in ["-wal", "-journal", "-shm", ""] + companions {
       do throws(StorageError) {
         try files.delete(path + suffix)
         isAnyThere = true

@@ -76,6 +76,25 @@ struct SQLiteNodeStoreTests {
     store.close()
   }
 
+  @Test("A confirmation outlives a restart, and a torn one counts as none")
+  func confirmed() throws {
+    let files = MemoryFiles()
+    var (record, store) = try open(files)
+    try found(store)
+    let file = GroupRecord.foundingFile(LogScript.genesis.groups[0])
+    let confirmation = Confirmation(index: LogIndex(7), date: WallTime(milliseconds: 9))
+    try store.confirm(confirmation, of: file)
+    for expected in [confirmation, nil] {
+      store.close()
+      (record, store) = try open(files)
+      #expect(record.groups.map(\.confirmation) == [expected, nil, nil])
+      let torn = try files.open(path(file) + ".confirmed", .create)
+      try torn.truncate(to: 9)
+      torn.close()
+    }
+    store.close()
+  }
+
   @Test("A condemned state is not opened again, also after a loss of power, until it is removed")
   func condemned() throws {
     let files = MemoryFiles()
