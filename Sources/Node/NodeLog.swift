@@ -36,7 +36,7 @@ public struct NodeLog: Sendable {
       guard let silent = repetitions.state.withLock({ $0.tell(fact ?? text, at: Clock.now()) }) else { return }
       if silent > 0 { text += " (and \(silent) times since this was last written)" }
     }
-    let bytes = Array("\(Self.timestamp(Clock.wall())) \(line.rawValue) \(node) \(text)\n".utf8)
+    let bytes = Array("\(Self.timestamp(Clock.wall())) \(line.rawValue) \(node) \(TerminalText.escaped(text))\n".utf8)
     // The reactor writes too: a pipe that nobody empties, or a terminal that was halted, must not make the node deaf.
     var target = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
     guard poll(&target, 1, 0) != 0 else { return }

@@ -98,7 +98,9 @@ public struct CommandFailure: Error, Hashable, Sendable {
 
   /// For people.
   var text: String {
-    switch exit {
+    // A message may quote stored text. Its further lines are indented, so that none passes for a message of its own.
+    let message = message.unicodeScalars.map { $0 == "\n" ? "\n  " : String($0) }.joined()
+    return switch exit {
     case .unknown:
       "quartet: \(message)\nThe outcome is unknown (\(code)): it may have been done, or may be yet.\n"
     case .usage, .badData: "quartet: \(message)\n"

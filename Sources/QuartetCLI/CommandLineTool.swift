@@ -36,7 +36,7 @@ public enum CommandLineTool {
       }
     } catch let error as UsageError {
       report(CommandFailure(error), isJSON, console)
-      if !isJSON { console.say(usage(after: error)) }
+      if !isJSON { console.say(raw: usage(after: error)) }
       return .usage
     } catch {
       let failure = CommandFailure(error)
@@ -68,7 +68,7 @@ public enum CommandLineTool {
 
   private static func report(_ failure: CommandFailure, _ isJSON: Bool, _ console: Console) {
     if isJSON {
-      console.say(failure.json.text(.compact))
+      console.say(json: failure.json)
     } else {
       console.say(raw: failure.text)
     }
@@ -78,6 +78,6 @@ public enum CommandLineTool {
     var spec = CommandTree.root
     for word in error.path { spec = spec.child(word) ?? spec }
     let help = (["quartet"] + error.path + ["--help"]).joined(separator: " ")
-    return "Usage: \(HelpPage(path: error.path, spec: spec).usage)\n'\(help)' tells more."
+    return "Usage: \(HelpPage(path: error.path, spec: spec).usage)\n'\(help)' tells more.\n"
   }
 }

@@ -19,6 +19,6 @@ extension Certificate {
     if !addresses.isEmpty { lines.append("  addresses    \(addresses.joined(separator: ", "))") }
     lines.append("  valid        \(UTCText.time(validity.from)) to \(UTCText.time(validity.until))")
     lines.append("  key SHA-256  \(keyHash)")
-    return lines.joined(separator: "\n") + "\n"
+    return lines.page
   }
 }

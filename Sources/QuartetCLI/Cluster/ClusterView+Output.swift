@@ -21,7 +21,7 @@ extension ClusterView {
       }
       lines += replicaTable(keyspace).lines.map { "  \($0)" }
     }
-    return lines.joined(separator: "\n") + "\n"
+    return lines.page
   }
 
   private var nodeTable: TextTable {

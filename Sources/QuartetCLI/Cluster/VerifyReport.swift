@@ -30,7 +30,7 @@ struct VerifyReport: Sendable {
         ])
       }
     }
-    return table.text + "\n" + conclusion + "\n"
+    return (table.lines + ["", conclusion]).page
   }
 
   private var conclusion: String {

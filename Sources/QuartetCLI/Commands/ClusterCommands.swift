@@ -97,7 +97,8 @@ enum ClusterCommands {
       if invocation.isJSON {
         console.jsonLine(view.json)
       } else {
-        console.write((console.isInteractive ? "\u{1B}[H\u{1B}[2J" : "") + view.text)
+        console.clearScreen()
+        console.write(view.text)
       }
       try await Task.sleep(nanoseconds: 1_000_000_000)
     }

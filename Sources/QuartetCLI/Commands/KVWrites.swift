@@ -52,7 +52,13 @@ struct KVWrites {
     if invocation.isJSON {
       console.json(.object([header(reply.origin), JSONMember("previous", output.json(reply.value.previous))]))
     } else {
-      if let previous = reply.value.previous?.value { console.write(output.bytes(previous)) }
+      if let previous = reply.value.previous?.value {
+        if console.outputIsTerminal, output.form == .automatic {
+          console.line(ByteText.oneLine(previous.bytes))
+        } else {
+          console.write(output.bytes(previous))
+        }
+      }
       confirm("put", reply.origin)
     }
     return .ok

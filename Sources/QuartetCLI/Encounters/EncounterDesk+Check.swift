@@ -19,7 +19,7 @@ extension EncounterDesk {
       file?.write(console)
       throw file?.failure(error) ?? CommandFailure(error)
     }
-    if console.isInteractive { console.progress("", isMilestone: false) }
+    console.clearProgress()
     if invocation.isJSON { console.json(json(report)) } else { show(report) }
     // What it told is out: the next check is a new one.
     try file?.remove()

@@ -36,7 +36,7 @@ extension ImportReport {
       let before = refusedBefore > 0 ? " and \(refusedBefore) by an earlier run" : ""
       lines.append("\(refused) were refused\(before): mend them and import again, what is in is left alone")
     }
-    return lines.joined(separator: "\n") + "\n"
+    return lines.page
   }
 }
 

@@ -1,4 +1,5 @@
 import Glibc
+import QuartetBase
 
 /// A file that is written once from beginning to end, or standard output. What stood under its name before stays until
 /// ``finish()``: whoever is broken off, or fails, has destroyed nothing and leaves no half of a file.
@@ -48,8 +49,11 @@ final class OutputFile {
     if let beside, !isFinished { unlink(beside) }
   }
 
+  private lazy var isTerminal = isatty(descriptor) == 1
+
+  /// - Parameter bytes: JSON, in whole lines.
   func write(_ bytes: [UInt8]) throws(FileProblem) {
-    buffer += bytes
+    buffer += isTerminal ? TerminalText.escaped(json: bytes) : bytes
     if buffer.count >= Self.bufferBytes { try flush() }
   }
 

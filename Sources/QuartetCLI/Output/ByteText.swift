@@ -3,29 +3,16 @@ import QuartetJSON
 
 /// Bytes in the forms in which a person or a program can take them.
 enum ByteText {
-  /// The text, where the bytes are UTF-8 without control characters other than line ends and tabs.
-  static func plain(_ bytes: [UInt8]) -> String? {
-    guard bytes.allSatisfy({ $0 >= 0x20 && $0 != 0x7F || $0 == 0x0A || $0 == 0x0D || $0 == 0x09 }) else { return nil }
-    return String(validating: bytes, as: UTF8.self)
-  }
-
-  /// On one line: what is not printable stands as `\xNN`, line ends as `\n`, a backslash as `\\`.
+  /// On one line, with the escapes of ``TerminalText``. A backslash stands as `\\`, a byte that is no UTF-8 as `\xNN`.
   static func oneLine(_ bytes: [UInt8]) -> String {
-    guard let text = String(validating: bytes, as: UTF8.self) else {
-      return bytes.map { $0 < 0x80 ? escaped(Unicode.Scalar($0)) : "\\x" + hex([$0]) }.joined()
+    let backslash = UInt8(ascii: "\\")
+    let isText = String(validating: bytes, as: UTF8.self) != nil
+    var text: [UInt8] = []
+    for byte in bytes {
+      if byte == backslash { text.append(backslash) }
+      if isText || byte < 0x80 { text.append(byte) } else { text += "\\x\(hex([byte]))".utf8 }
     }
-    return text.unicodeScalars.map(escaped).joined()
-  }
-
-  private static func escaped(_ scalar: Unicode.Scalar) -> String {
-    switch scalar {
-    case "\n": "\\n"
-    case "\t": "\\t"
-    case "\r": "\\r"
-    case "\\": "\\\\"
-    case _ where scalar.value < 0x20 || scalar.value == 0x7F: "\\x" + hex([UInt8(scalar.value)])
-    default: String(Character(scalar))
-    }
+    return TerminalText.escaped(String(decoding: text, as: UTF8.self))
   }
 
   static func hex(_ bytes: [UInt8]) -> String {

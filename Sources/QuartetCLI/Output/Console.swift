@@ -1,8 +1,9 @@
 import Glibc
+import QuartetBase
 import Synchronization
 public import QuartetJSON
 
-/// Where a command's results and messages go; tests give their own.
+/// Where a command's results and messages go; tests give their own. It escapes control characters in all text.
 public struct Console: Sendable {
   private let output: @Sendable ([UInt8]) -> Void
   private let errors: @Sendable ([UInt8]) -> Void
@@ -10,20 +11,23 @@ public struct Console: Sendable {
   public let lostOutput: @Sendable () -> Int32
   /// Whether somebody watches standard error, so that progress may redraw its line.
   public let isInteractive: Bool
+  /// Whether results go to a terminal, and not to a file or a program.
+  public let outputIsTerminal: Bool
 
   public init(
-    isInteractive: Bool = false, output: @escaping @Sendable ([UInt8]) -> Void,
+    isInteractive: Bool = false, outputIsTerminal: Bool = false, output: @escaping @Sendable ([UInt8]) -> Void,
     errors: @escaping @Sendable ([UInt8]) -> Void, lostOutput: @escaping @Sendable () -> Int32 = { 0 }
   ) {
     self.lostOutput = lostOutput
     self.output = output
     self.errors = errors
     self.isInteractive = isInteractive
+    self.outputIsTerminal = outputIsTerminal
   }
 
   private static let lost = Atomic<Int32>(0)
   public static let standard = Console(
-    isInteractive: isatty(2) == 1,
+    isInteractive: isatty(2) == 1, outputIsTerminal: isatty(1) == 1,
     output: { bytes in
       let code = writeAll(bytes, to: 1)
       // Whoever reads only the first lines has all that was wanted.
@@ -32,20 +36,34 @@ public struct Console: Sendable {
 
   /// Results, byte for byte.
   public func write(_ bytes: [UInt8]) { output(bytes) }
-  public func write(_ text: String) { output(Array(text.utf8)) }
-  public func line(_ text: String) { output(Array(text.utf8) + [0x0A]) }
+  /// Several lines with their ends. Join them with `page` if they hold stored text.
+  public func write(_ text: String) { output(Self.lines(text)) }
+  /// Exactly one line: a line end within `text` is escaped.
+  public func line(_ text: String) { output(Self.line(text) + [0x0A]) }
   /// One JSON document and a line end.
-  public func json(_ value: JSONValue) { output(value.serialized(.pretty) + [0x0A]) }
+  public func json(_ value: JSONValue) { output(Self.json(value, .pretty)) }
   /// One JSON document in one line, of many.
-  public func jsonLine(_ value: JSONValue) { output(value.serialized(.compact) + [0x0A]) }
-  /// Messages: progress, warnings, errors.
-  public func say(_ text: String) { errors(Array(text.utf8) + [0x0A]) }
-  public func say(raw text: String) { errors(Array(text.utf8)) }
+  public func jsonLine(_ value: JSONValue) { output(Self.json(value, .compact)) }
+  /// Messages: progress, warnings, errors. Each is exactly one line.
+  public func say(_ text: String) { errors(Self.line(text) + [0x0A]) }
+  /// A message that brings its own line ends.
+  public func say(raw text: String) { errors(Self.lines(text)) }
+  /// A message for programs, on one line.
+  public func say(json value: JSONValue) { errors(Self.json(value, .compact)) }
+
+  private static func line(_ text: String) -> [UInt8] { Array(TerminalText.escaped(text, keeping: ["\t"]).utf8) }
+  private static func lines(_ text: String) -> [UInt8] { Array(TerminalText.escaped(text, keeping: ["\t", "\n"]).utf8) }
+  private static func json(_ value: JSONValue, _ style: JSONStyle) -> [UInt8] {
+    TerminalText.escaped(json: value.serialized(style)) + [0x0A]
+  }
+
+  func clearScreen() { if isInteractive { output(Array("\u{1B}[H\u{1B}[2J".utf8)) } }
+  func clearProgress() { progress("", isMilestone: false) }
 
   /// Puts `text` in the place of the progress line before; with nobody watching it says it only when `isMilestone`.
   public func progress(_ text: String, isMilestone: Bool) {
     if isInteractive {
-      errors(Array("\r\u{1B}[K\(text)".utf8) + (isMilestone ? [0x0A] : []))
+      errors(Array("\r\u{1B}[K".utf8) + Self.line(text) + (isMilestone ? [0x0A] : []))
     } else if isMilestone {
       say(text)
     }
@@ -71,4 +89,9 @@ public struct Console: Sendable {
     }
     return 0
   }
+}
+
+extension [String] {
+  /// These lines with their ends. A line end within one of them is escaped.
+  var page: String { map { TerminalText.escaped($0, keeping: ["\t"]) + "\n" }.joined() }
 }

@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// Rows under headings, columns as wide as they need.
 struct TextTable {
   private let headings: [String]
@@ -12,7 +14,7 @@ struct TextTable {
 
   mutating func add(_ cells: [String]) {
     precondition(cells.count == headings.count, "\(cells.count) cells under \(headings.count) headings")
-    rows.append(cells)
+    rows.append(cells.map { TerminalText.escaped($0) })
   }
 
   /// Lines without their ends, blanks at the end of lines cut.

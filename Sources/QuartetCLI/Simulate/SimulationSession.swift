@@ -59,7 +59,7 @@ struct SimulationSession {
 
   private func show(_ request: SimulatedRequest, _ run: SimulatedRun) {
     guard let violation = run.violation else { return }
-    console.line("seed \(run.seed): \(violation)\n  \(request.replay)")
+    console.write("seed \(run.seed): \(violation)\n  \(request.replay)\n")
   }
 
   private func showDetails(_ run: SimulatedRun) {
