@@ -38,6 +38,44 @@ import Testing
     }
   }
 
+  @Test("After 'encounters seal' every nation refuses other keys, also before its first patient")
+  func sealCommand() async throws {
+    let (shift, directory) = (Shift(), try TemporaryDirectory())
+    let path = "\(directory.path)/keys.json"
+    try LocalFiles.replace(path, with: Self.file())
+    #expect(try await shift.failure("encounters", "seal").exit == .usage)
+    for count in [4, 0] {
+      #expect(try await shift.json("encounters", "seal", "--index-keys", path)["newly_sealed"]?.array?.count == count)
+    }
+    #expect(try await shift.failure("encounter", "open", "--service", "wales/7A1AU").code == "wrong-index-keys")
+    try await shift.json("encounter", "open", "--service", "wales/7A1AU", "--index-keys", path)
+    #expect(try await shift.json("encounters", "check", "--index-keys", path)["clean"] == true)
+
+    let used = Shift()
+    try await used.json("encounter", "open", "--service", "wales/7A1AU")
+    #expect(try await used.failure("encounters", "seal", "--index-keys", path).code == "wrong-index-keys")
+    try await used.json("encounter", "open", "--service", "england/X26")
+  }
+
+  @Test("A command warns once if it seals the development keys, and only then")
+  func sealWarning() async throws {
+    let directory = try TemporaryDirectory()
+    let path = "\(directory.path)/keys.json"
+    try LocalFiles.replace(path, with: Self.file())
+    func warnings(_ shift: Shift, _ words: [String]) async throws -> Int {
+      let recorder = Recorder()
+      _ = try await shift.run(words, recorder)
+      return recorder.errors.ranges(of: "development index keys").count
+    }
+    // The number is England's, so two keyspaces are sealed.
+    let open = ["encounter", "open", "--service", "wales/7A1AU", "--number", "9434765919"]
+    let shift = Shift()
+    #expect(try await warnings(shift, ["patient", "find", "9434765919"]) == 0)
+    #expect(try await warnings(shift, open + ["--new"]) == 1)
+    #expect(try await warnings(shift, open) == 0)
+    #expect(try await warnings(Shift(), open + ["--new", "--index-keys", path]) == 0)
+  }
+
   @Test("With development's keys a check says that everybody knows them")
   func notice() async throws {
     let shift = Shift()

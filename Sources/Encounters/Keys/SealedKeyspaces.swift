@@ -1,5 +1,5 @@
-import QuartetBase
-import QuartetModel
+package import QuartetBase
+package import QuartetModel
 import QuartetClient
 import Synchronization
 
@@ -12,7 +12,37 @@ final class SealedKeyspaces: Sendable {
   func insert(_ nation: Nation) { known.withLock { _ = $0.insert(nation) } }
 }
 
+extension IndexKeys {
+  /// Whether this command binds its keyspace to some index keys, for ever.
+  package static func areSealed(by command: CommandBody) -> Bool {
+    guard case .transaction(let transaction) = command else { return false }
+    return transaction.success.contains { if case .put(Keys.indexKeys, _, _) = $0 { true } else { false } }
+  }
+}
+
 extension EncounterStore {
+  /// Binds every keyspace to this store's index keys, as its first operation would.
+  ///
+  /// - Returns: the nations that had no seal before.
+  package func sealIndexKeys(timeout: Interval) async throws -> [Nation] {
+    // If one keyspace has other keys, none is sealed.
+    try await requireOwnKeys(timeout: timeout)
+    let seal = Transaction(
+      compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .version(0))],
+      success: [.put(key: Keys.indexKeys, value: Value(secrets.seal), wantsPrevious: false)])
+    var newlySealed: [Nation] = []
+    for nation in Nation.allCases {
+      let keyspace = store(of: nation)
+      if try await keyspace.transaction(seal, options: WriteOptions(timeout: timeout)).value.succeeded {
+        newlySealed.append(nation)
+        continue
+      }
+      let row = try await keyspace.get(Keys.indexKeys, options: ReadOptions(timeout: timeout)).value
+      guard row?.value?.bytes == secrets.seal else { throw EncounterError.wrongIndexKeys(nation) }
+    }
+    return newlySealed
+  }
+
   /// Refuses to look for anybody with other index keys than those that the rows were made with.
   ///
   /// - Returns: nations that did not tell: who is not found there may be on record.

@@ -118,6 +118,7 @@ enum HelpCommand {
     Errors are one line of JSON on standard error:
       {"error", "code", "outcome", "message"}
     "error" is a name that does not change, "code" the exit code, "outcome" one of notApplied, applied, unknown.
+    A warning there is one line too: {"warning", "message"}.
 
     """
 
@@ -175,8 +176,8 @@ enum HelpCommand {
     passwords, and a copy apart: without it nobody is found by number any more. Without a file keys for development are used,
     which everybody knows.
 
-    Each keyspace holds a seal of the keys that its first operation had. Other keys are refused with code wrong-index-keys
-    before anything is read or written by them.
+    'quartet encounters seal' binds each keyspace to the keys. Without it, the first operation in a keyspace does. Other
+    keys are then refused with code wrong-index-keys. To change the keys, export all and import it into a new cluster.
 
     """
 }

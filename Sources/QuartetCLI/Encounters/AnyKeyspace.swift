@@ -6,8 +6,12 @@ import QuartetWire
 /// Any keyspace, so that one table of commands serves a cluster and the tests' keyspaces in memory.
 struct AnyKeyspace: KeyValueStore {
   private let store: any KeyValueStore
+  private let warning: SealWarning?
 
-  init(_ store: any KeyValueStore) { self.store = store }
+  init(_ store: any KeyValueStore, warning: SealWarning? = nil) {
+    self.store = store
+    self.warning = warning
+  }
 
   var name: String { store.name }
 
@@ -24,6 +28,7 @@ struct AnyKeyspace: KeyValueStore {
   }
 
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
-    try await store.write(command, options: options)
+    warning?.give(before: command)
+    return try await store.write(command, options: options)
   }
 }

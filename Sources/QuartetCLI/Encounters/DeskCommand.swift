@@ -43,8 +43,8 @@ struct DeskCommand: Sendable {
     var spec = page
     let work = work
     spec.action = .asynchronous { invocation in
-      try await invocation.withClient { client, _ in
-        try await work(try EncounterDesk(invocation) { client.keyspace($0.description) })
+      try await invocation.withClient { client, cluster in
+        try await work(try EncounterDesk(invocation, cluster: cluster) { client.keyspace($0.description) })
       }
     }
     return spec

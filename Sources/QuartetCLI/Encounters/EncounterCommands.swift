@@ -28,7 +28,7 @@ enum EncounterCommands {
   static let storeGroup = DeskGroup(
     "encounters", "Verify what is recorded of all encounters, and mend indexes",
     examples: [.init("quartet encounters check", "Every rule, over all four nations.")],
-    commands: [check, rebuild])
+    commands: [check, rebuild, SealCommand.command])
 
   private static let at = DeskWords.at
   private static let reading = DeskWords.reading

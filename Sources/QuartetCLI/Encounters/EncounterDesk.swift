@@ -17,9 +17,12 @@ struct EncounterDesk: Sendable {
 
   var console: Console { invocation.console }
 
-  init(_ invocation: Invocation, keyspace: (Nation) -> any KeyValueStore) throws(CommandFailure) {
+  init(
+    _ invocation: Invocation, cluster: ClusterFile? = nil, keyspace: (Nation) -> any KeyValueStore
+  ) throws(CommandFailure) {
     indexKeys = try IndexKeyFile(invocation)
-    store = EncounterStore(secrets: indexKeys.keys) { AnyKeyspace(keyspace($0)) }
+    let warning = SealWarning(indexKeys, cluster: cluster, invocation)
+    store = EncounterStore(secrets: indexKeys.keys) { AnyKeyspace(keyspace($0), warning: warning) }
     self.invocation = invocation
     requestID = try invocation.text("--request-id").map { (text) throws(CommandFailure) in
       try invocation.requestID(text)

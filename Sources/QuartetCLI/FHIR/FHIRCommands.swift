@@ -121,10 +121,12 @@ enum FHIRCommands {
     for file in files { try file.check() }
     let begun = Clock.now()
     let console = invocation.console
-    let report = try await invocation.withClient { client, _ in
+    let report = try await invocation.withClient { client, cluster in
       let meter = ProgressMeter(console)
+      let warning = SealWarning(keys, cluster: cluster, invocation)
+      let store = EncounterStore(secrets: keys.keys) { AnyKeyspace(client.keyspace($0.description), warning: warning) }
       var importer = Importer(
-        encounters: EncounterStore(client, secrets: keys.keys), system: client.keyspace("system"), options: chosen, agent: agent,
+        encounters: store, system: AnyKeyspace(client.keyspace("system")), options: chosen, agent: agent,
         clock: now,
         onRefusal: { refusal in
           if !invocation.isJSON { for line in refusal.lines { meter.say(line) } }
@@ -211,10 +213,10 @@ private final class ProgressMeter {
 
   /// A line of its own, whatever is shown.
   func say(_ text: String) {
-    if isShown, console.isInteractive { console.say(raw: "\r\u{1B}[K") }
+    if isShown { console.clearProgress() }
     console.say(text)
     isShown = false
   }
 
-  func end() { if isShown, console.isInteractive { console.say(raw: "\r\u{1B}[K") } }
+  func end() { if isShown { console.clearProgress() } }
 }

@@ -133,7 +133,7 @@ struct FHIRExport {
       return invocation.console.progress("\(count) resources: \(places)", isMilestone: true)
     }
     let json: JSONValue = ["exported": .integer(count), "keyspaces": .array(parts.map(Self.json))]
-    if invocation.text("--out") == nil { invocation.console.say(json.text()) } else { invocation.console.json(json) }
+    if invocation.text("--out") == nil { invocation.console.say(json: json) } else { invocation.console.json(json) }
   }
 
   private static func text(_ part: Part) -> String {

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
+import QuartetJSON
 import QuartetTopology
 import Testing
 
@@ -8,13 +9,14 @@ import Testing
 struct MachineDesks: Sendable {
   /// By machine.
   let clients: [String: QuartetClient]
+  let indexKeys: IndexKeys
 
   /// Afterwards every acknowledged encounter must be there, and all nodes must agree.
   static func working(on machines: Machines, _ body: (MachineDesks) async throws -> Void) async throws {
     var clients: [String: QuartetClient] = [:]
     defer { for client in clients.values { client.close() } }
     for name in machines.names { clients[name] = try await machines.client(on: name) }
-    let desks = MachineDesks(clients: clients)
+    let desks = MachineDesks(clients: clients, indexKeys: try indexKeys(of: machines))
     try await withThrowingTaskGroup(of: (NodeDescription, [ResourceID]).self) { group in
       for node in machines.nodes { group.addTask { (node, try await desks.work(at: node)) } }
       try await body(desks)
@@ -32,7 +34,17 @@ struct MachineDesks: Sendable {
       print("measured: \(count) acknowledged encounters were read back")
     }
     try await machines.untilStatus()
-    try await machines.shell("quartet cluster verify && quartet encounters check")
+    try await machines.shell("quartet cluster verify && quartet encounters check --index-keys index-keys.json")
+  }
+
+  /// Those that the manual has made.
+  private static func indexKeys(of machines: Machines) throws -> IndexKeys {
+    let file = try JSONValue(parsing: LabFiles.bytes(of: machines.directory + "/index-keys.json"))
+    func key(_ name: String) throws -> [UInt8] {
+      let digits = Array(try #require(file[name]?.string))
+      return stride(from: 0, to: digits.count, by: 2).compactMap { UInt8(String(digits[$0...$0 + 1]), radix: 16) }
+    }
+    return IndexKeys(nations: try Nation.allCases.map { try key("\($0)") }, demographics: try key("demographics"))
   }
 
   func client(_ node: NodeDescription) throws -> QuartetClient { try #require(clients[node.id.name]) }
@@ -44,7 +56,7 @@ struct MachineDesks: Sendable {
       R4.Encounter(.virtual))
     var request = EncounterLab.request()
     request.deadline = .seconds(10)
-    return try await EncounterStore(try client(node)).perform(open, as: request).result.encounter.id
+    return try await EncounterStore(try client(node), secrets: indexKeys).perform(open, as: request).result.encounter.id
   }
 
   private func work(at node: NodeDescription) async throws -> [ResourceID] {

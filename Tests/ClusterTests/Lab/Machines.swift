@@ -49,6 +49,7 @@ struct Machines: Sendable {
   func start() async throws {
     for name in names { try await manual("Start a node", node: name) }
     try await manual("Found the cluster")
+    try await manual("Make index keys")
   }
 
   @discardableResult
