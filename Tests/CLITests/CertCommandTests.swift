@@ -41,6 +41,17 @@ import Testing
     return status == 0
   }
 
+  private func issueNode(_ validity: Validity) throws {
+    let issuer = try CertificateFolder("\(pki)/a", stem: "authority").issuer().issuer
+    let name = try #require(try Certificate.all(in: node.certificate)[0].name)
+    let made = try issuer.certificate(of: name, .key(try PrivateKey(path: node.key)), validity)
+    try LocalFiles.replace(node.certificate, with: made.pem + issuer.certificate.pem)
+  }
+
+  private func join(_ files: String..., as name: String) throws {
+    try LocalFiles.replace("\(pki)/\(name)", with: try files.flatMap { try LocalFiles.contents(of: "\(pki)/\($0)") })
+  }
+
   @Test("openssl accepts what is made, computes the same hash, and its signing request is certified")
   func withOpenSSL() async throws {
     guard LocalFiles.exists("/usr/bin/openssl") else {
@@ -60,6 +71,107 @@ import Testing
     try LocalFiles.moveKeeping("\(pki)/b.key", to: "\(pki)/b/authority.key")
     try await cert("service booking --authority @/b")
     #expect(try openssl("verify -x509_strict -CAfile @/root.pem -untrusted @/b/authority.pem @/b/booking/service.pem"))
+  }
+
+  @Test(
+    "A supplier's own authority keeps its key identifier, also when it is renewed, and can sign",
+    arguments: ["ec -pkeyopt group:P-256", "ed25519"])
+  func existingAuthority(algorithm: String) async throws {
+    guard LocalFiles.exists("/usr/bin/openssl") else {
+      return try Missing("openssl", remedy: "apt-get install openssl").skip()
+    }
+    let (subject, identifier) = ("-subj /O=B", "-addext subjectKeyIdentifier=0102030405")
+    #expect(
+      try openssl("req -x509 -newkey \(algorithm) -nodes \(subject) \(identifier) -keyout @/b.key -out @/own.pem"))
+    #expect(try openssl("req -new -key @/b.key \(subject) \(identifier) -out @/named.csr"))
+    #expect(try openssl("req -new -key @/b.key \(subject) -out @/plain.csr"))
+    let extensions = [
+      "subjectAltName=URI:spiffe://b.encounters.example/service/x", "extendedKeyUsage=clientAuth",
+      "basicConstraints=CA:FALSE",
+    ].map { "-addext \($0)" }.joined(separator: " ")
+    #expect(
+      try openssl("req -x509 -CA @/own.pem -CAkey @/b.key -key \(node.key) -subj /O=X \(extensions) -out @/x.pem"))
+    for (request, exit) in [("plain", ExitCode.no), ("named", .ok), ("plain", .ok)] {
+      try await cert("authority b --root @ --request @/\(request).csr")
+      try join("x.pem", "b/authority.pem", as: "chain.pem")
+      #expect(try await cert("show @/chain.pem", ends: exit).contains("key identifier") == (exit == .no))
+    }
+    try LocalFiles.moveKeeping("\(pki)/b.key", to: "\(pki)/b/authority.key")
+    try await cert("authority b --root @")
+    try join("x.pem", "b/authority.pem", as: "chain.pem")
+    try await cert("show @/chain.pem")
+    try await cert("service booking --authority @/b")
+  }
+
+  @Test(
+    "Below an authority with a new key, a renewal makes a new key, once",
+    arguments: [makeNode, "service booking --authority @/a", "person j.jones --authority @/a"])
+  func returningSupplier(command: String) async throws {
+    func key() async throws -> JSONValue? {
+      try JSONValue(parsing: Array(await cert(command + " --json").utf8))["key_sha256"]
+    }
+    let stolen = try await key()
+    try await cert("authority a --root @")
+    #expect(try await key() == stolen)
+    try await cert("authority a --root @ --new-key")
+    #expect(try await cert(command).contains("Copy the key"))
+    let fresh = try await key()
+    #expect(fresh != stolen)
+    #expect(try await key() == fresh)
+  }
+
+  @Test("A key that the administrator has put in the place of the old one is certified and stays")
+  func ownKey() async throws {
+    let key = try PrivateKey().pem
+    try LocalFiles.replace(node.key, with: key, mode: 0o600)
+    try await cert(Self.makeNode)
+    #expect(try LocalFiles.contents(of: node.key) == key)
+  }
+
+  @Test(
+    "A new name that Java cannot use is refused",
+    arguments: ["nhs_111.example", "encounters.nhs.111", "nhs.111uk", "-a.example", "a-.example", "111"].map {
+      "root --out @/new --cluster=\($0)"
+    } + ["big_corp", "a-", "a."].map { "authority \($0) --root @ --out @/new" })
+  func improperNames(command: String) async throws {
+    #expect(try await cert(command, ends: .usage).contains("no proper domain name"))
+    #expect(!LocalFiles.exists("\(pki)/new"))
+  }
+
+  @Test("A cluster that has such names renews, grows and is accepted as before")
+  func existingImproperNames() async throws {
+    try await cert("root --cluster nhs_111.4u --out @/old --any-name")
+    for option in ["--any-name", "", "--new-key"] {
+      try await cert("authority big_corp --root @/old \(option)")
+      try await cert("node n --nation wales --authority @/old/big_corp")
+    }
+    try await cert("authority 3m --root @/old")
+    try await cert("service booking --authority @/old/big_corp")
+    try await cert("show @/old/big_corp/n/node.pem")
+  }
+
+  @Test("A network's host bits are cleared")
+  func networks() {
+    #expect(IPNetwork("127.0.0.1/8")?.constraint == "IP:127.0.0.0/255.0.0.0")
+    #expect(IPNetwork("10.1.255.3/17")?.constraint == "IP:10.1.128.0/255.255.128.0")
+    #expect(IPNetwork("10.1.2.3/32")?.constraint == "IP:10.1.2.3/255.255.255.255")
+    #expect(IPNetwork("fd12:3456::1/20")?.constraint == "IP:fd12:3000::/ffff:f000::")
+    #expect(["localhost/8", "10.0.0.0", "10.0.0.0//8", "::/129", "10.0.0.0/-1"].allSatisfy { IPNetwork($0) == nil })
+  }
+
+  @Test("Where certificates are in the wrong place, the message says where they belong")
+  func wrongPlaces() async throws {
+    try join("a/authority.pem", "a/wales-1/node.pem", as: "reversed.pem")
+    let shown = try await cert("show @/reversed.pem --tls-key \(node.key)", ends: .no)
+    #expect(shown.contains("node wales-1 (wales, supplier a) must come first") && !shown.contains("does not belong"))
+    // It would revoke the whole supplier.
+    #expect(try await cert("revoke @/reversed.pem --reason lost", ends: .badData).contains("must come first"))
+    let error = #expect(throws: TLSError.self) {
+      try TLSCredentials(TLSFiles(certificate: "\(pki)/reversed.pem", key: node.key))
+    }
+    #expect(error?.description.contains("must come first") == true)
+    try join("a/authority.pem", "root.pem", as: "roots.pem")
+    #expect(try await cert("show \(node.certificate) --tls-root @/roots.pem", ends: .no).contains("roots alone"))
   }
 
   @Test("Only an authority made for administrators certifies them, also after its renewal")
@@ -116,13 +228,23 @@ import Testing
     try await cert("show @/root.pem")
     try await cert("show @/a/authority.pem")
     #expect(try await !cert(show).contains("Warning"))
-    try await cert(Self.makeNode + " --days 30")
-    #expect(try await cert(show).contains("expires in 29 days"))
+    try await cert(Self.makeNode + " --days 7")
+    #expect(try await !cert(show).contains("Warning"))
+    try issueNode(Validity(fromDay: -70, days: 20))
+    #expect(try await cert(show).contains("expires in 19 days"))
+    try issueNode(Validity(fromDay: -5, days: 2))
+    #expect(try await cert(show).contains("expires in 1 day"))
     try await cert("root --cluster other.example --out @/other")
     #expect(try await cert("\(show) --tls-root @/other/root.pem", ends: .no).contains("another cluster"))
     #expect(try await cert("\(show) --tls-key @/root.key", ends: .no).contains("does not belong"))
-    chmod(node.key, 0o640)
-    #expect(try await cert(show, ends: .no).contains("chmod 600"))
+    for mode: mode_t in [0o440, 0o640] {
+      chmod(node.key, mode)
+      try await cert(show)
+    }
+    for mode: mode_t in [0o660, 0o604, 0o602] {
+      chmod(node.key, mode)
+      #expect(try await cert(show, ends: .no).contains("chmod 600"))
+    }
     #expect(try await cert("show \(node.key)", ends: .badData).contains("no certificate"))
   }
 

@@ -77,6 +77,15 @@ import Testing
     #expect(server.input.take(server.input.count) == message)
   }
 
+  @Test("A server names its roots, so that a client with several certificates can choose")
+  func namesRoots() throws {
+    let client = try meet(authority.options(), authority.node()).client
+    let names = OpenSSL.elements(of: SSL_get0_peer_CA_list(client.session.pointer))
+    let root = X509_get_subject_name(authority.root.certificate.pointer)
+    #expect(names.map { X509_NAME_cmp(OpaquePointer($0), root) } == [0])
+    withExtendedLifetime(client) {}
+  }
+
   @Test("Wrong dates are refused, of the certificate and of its authority")
   func dates() throws {
     try expectRefusal(

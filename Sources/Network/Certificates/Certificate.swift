@@ -32,6 +32,16 @@ package final class Certificate: @unchecked Sendable {
     return found
   }
 
+  /// The certificates of a holder's file: its own, then its authorities.
+  package static func chain(in file: SmallFile) throws(TLSError) -> [Certificate] {
+    let chain = try all(in: file)
+    if chain[0].isAuthority, let own = chain.first(where: { !$0.isAuthority }) {
+      throw TLSError(
+        "'\(file.path)' is in the wrong order: \(own.title) must come first, and the authority's certificate after it")
+    }
+    return chain
+  }
+
   package var pem: [UInt8] { OpenSSL.written { PEM_write_bio_X509($0, pointer) } }
 
   /// SHA-256 of the public key (SubjectPublicKeyInfo): what a revocation names. A hash of the whole certificate would
@@ -44,6 +54,11 @@ package final class Certificate: @unchecked Sendable {
 
   package var isAuthority: Bool { X509_check_ca(pointer) != 0 }
   package var isRoot: Bool { isAuthority && X509_self_signed(pointer, 0) == 1 }
+
+  package func isSigned(by issuer: Certificate) -> Bool {
+    defer { ERR_clear_error() }
+    return X509_verify(pointer, X509_get0_pubkey(issuer.pointer)) == 1
+  }
 
   /// nil unless it has exactly one URI, and that is a name of ours.
   package var name: TLSName? {
@@ -90,13 +105,8 @@ package final class Certificate: @unchecked Sendable {
     var type: Int32 = 0
     guard let value = GENERAL_NAME_get0_value(name, &type), types.contains(type) else { return nil }
     let string = value.assumingMemoryBound(to: ASN1_STRING.self)
-    var bytes = Array(UnsafeBufferPointer(start: ASN1_STRING_get0_data(string), count: Int(ASN1_STRING_length(string))))
-    if type == GEN_IPADD {
-      guard bytes.count == 4 || bytes.count == 16 else { return nil }
-      var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
-      inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &text, socklen_t(text.count))
-      bytes = text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
-    }
+    let bytes = Array(UnsafeBufferPointer(start: ASN1_STRING_get0_data(string), count: Int(ASN1_STRING_length(string))))
+    if type == GEN_IPADD { return bytes.count == 4 || bytes.count == 16 ? IPNetwork.text(of: bytes) : nil }
     // The text comes from outside and goes to logs and terminals.
     return String(decoding: bytes.map { (0x21...0x7E).contains($0) ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
   }

@@ -9,7 +9,7 @@ package struct Issuer: Sendable {
   /// Whose key is certified.
   package enum Subject: Sendable {
     case key(PrivateKey)
-    /// A signing request. Only its key and its subject are taken, never the extensions that it asks for.
+    /// A signing request. Its key, subject and key identifier are taken, but no other extension.
     case request(SmallFile)
   }
 
@@ -35,12 +35,16 @@ package struct Issuer: Sendable {
   /// Certifies an authority that may issue names of `host` alone.
   /// - Parameters:
   ///   - permitting: further name constraints, as `DNS:example.net` or `IP:10.1.0.0/255.255.0.0`.
-  ///   - previous: a certificate whose constraints are kept if `permitting` is empty.
+  ///   - previous: the certificate that is renewed. Its constraints are kept if `permitting` is empty, and its key
+  ///     identifier if the key is the same and no request names one.
   package func authority(
     of host: String, _ subject: Subject, _ validity: Validity, permitting: [String] = [],
     previous: Certificate? = nil, ofAdministrators: Bool = false
   ) throws(TLSError) -> Certificate {
     let made = try Self.draft("authority of \(host)", subject, bounded(validity))
+    if let previous, previous.keyHash == made.keyHash, !Self.has(NID_subject_key_identifier, made) {
+      try Self.copyKeyIdentifier(from: X509_get0_extensions(previous.pointer), to: made)
+    }
     var extensions = Self.signing(host: host, depth: 0, ofAdministrators: ofAdministrators)
     if permitting.isEmpty, let previous, previous.permittedHosts == [host] {
       let kept = X509_get_ext(previous.pointer, X509_get_ext_by_NID(previous.pointer, NID_name_constraints, -1))
@@ -58,9 +62,7 @@ package struct Issuer: Sendable {
   package func certificate(
     of name: TLSName, _ subject: Subject, _ validity: Validity, addresses: [String] = []
   ) throws(TLSError) -> Certificate {
-    let others = addresses.map {
-      $0 != "localhost" && (try? Address(host: $0, port: 0)) != nil ? "IP:\($0)" : "DNS:\($0)"
-    }
+    let others = addresses.map { IPNetwork.isAddress($0) ? "IP:\($0)" : "DNS:\($0)" }
     return try certificate(
       "\(name.kind) \(name.name)", names: ["URI:\(name.uri)"] + others, serves: name.kind == .node, subject, validity)
   }
@@ -117,9 +119,22 @@ package struct Issuer: Sendable {
       }
       let named = X509_set_subject_name(made.pointer, X509_REQ_get_subject_name(request))
       try OpenSSL.require(named == 1 && X509_set_pubkey(made.pointer, key) == 1, "the request cannot be used")
+      let extensions = X509_REQ_get_extensions(request)
+      defer { OPENSSL_sk_pop_free(extensions) { X509_EXTENSION_free(OpaquePointer($0)) } }
+      try copyKeyIdentifier(from: extensions, to: made)
     }
     return made
   }
+
+  /// What an authority has issued names it by its key identifier, so that must stay (RFC 5280 §4.2.1.2).
+  private static func copyKeyIdentifier(from extensions: OpaquePointer?, to made: Certificate) throws(TLSError) {
+    guard let found = X509V3_get_d2i(extensions, NID_subject_key_identifier, nil, nil) else { return }
+    defer { ASN1_OCTET_STRING_free(found.assumingMemoryBound(to: ASN1_OCTET_STRING.self)) }
+    let added = X509_add1_ext_i2d(made.pointer, NID_subject_key_identifier, found, 0, 0)
+    try OpenSSL.require(added == 1, "the key identifier cannot be copied")
+  }
+
+  private static func has(_ id: Int32, _ made: Certificate) -> Bool { X509_get_ext_by_NID(made.pointer, id, -1) >= 0 }
 
   func sign(_ made: Certificate, _ extensions: Extensions) throws(TLSError) {
     try OpenSSL.require(
@@ -129,11 +144,14 @@ package struct Issuer: Sendable {
     let identifiers: Extensions = [
       (NID_subject_key_identifier, "hash"), (NID_authority_key_identifier, "keyid:always"),
     ]
-    for (id, value) in extensions + identifiers {
+    for (id, value) in extensions + identifiers where !Self.has(id, made) {
       let part = X509V3_EXT_conf_nid(nil, &context, id, value)
       defer { X509_EXTENSION_free(part) }
       try OpenSSL.require(part != nil && X509_add_ext(made.pointer, part, -1) == 1, "'\(value)' cannot be certified")
     }
-    try OpenSSL.require(X509_sign(made.pointer, key.pointer, EVP_sha256()) > 0, "the certificate cannot be signed")
+    // Edwards curves take no separate digest (Ed25519(7)).
+    let isEdwards = [NID_ED25519, NID_ED448].contains(EVP_PKEY_get_base_id(key.pointer))
+    let digest = isEdwards ? nil : EVP_sha256()
+    try OpenSSL.require(X509_sign(made.pointer, key.pointer, digest) > 0, "the certificate cannot be signed")
   }
 }

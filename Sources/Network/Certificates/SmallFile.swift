@@ -7,7 +7,8 @@ package struct SmallFile: Hashable, Sendable {
 
   private static let bytesMax = 1 << 20
 
-  /// - Parameter isSecret: refuses a file to which others than its owner have access.
+  /// - Parameter isSecret: refuses a file that its group may write, or to which other users have access. The group may
+  ///   read it, because systemd's credentials and Kubernetes' secrets have that mode.
   package init(_ path: String, isSecret: Bool = false) throws(TLSError) {
     self.path = path
     guard let file = fopen(path, "re") else { throw TLSError("cannot read '\(path)': \(errnoText(errno))") }
@@ -21,8 +22,8 @@ package struct SmallFile: Hashable, Sendable {
     guard ferror(file) == 0, fstat(fileno(file), &status) == 0 else {
       throw TLSError("cannot read '\(path)': \(errnoText(errno))")
     }
-    guard !isSecret || status.st_mode & 0o077 == 0 else {
-      throw TLSError("other users have access to the key '\(path)': run 'chmod 600 \(path)'")
+    guard !isSecret || status.st_mode & 0o027 == 0 else {
+      throw TLSError("other users may read or change the key '\(path)': run 'chmod 600 \(path)', or 640 for its group")
     }
   }
 }

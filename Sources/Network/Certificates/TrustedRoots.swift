@@ -18,8 +18,10 @@ package final class TrustedRoots: @unchecked Sendable {
 
   convenience init(_ file: SmallFile) throws(TLSError) {
     let certificates = try Certificate.all(in: file)
-    guard certificates.allSatisfy(\.isRoot) else {
-      throw TLSError("'\(file.path)' holds a certificate that is no root")
+    if let other = certificates.first(where: { !$0.isRoot }) {
+      throw TLSError(
+        "'\(file.path)' holds \(other.title), which is no root: the root file takes roots alone, and the certificate "
+          + "file takes the own certificate followed by its authority's")
     }
     self.init(certificates)
   }
@@ -105,15 +107,26 @@ package final class TrustedRoots: @unchecked Sendable {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
       X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN,
       X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-      return Refusal(
-        code: code,
-        reason: "\(own.title) does not lead to a root that is trusted here: it is of another cluster, or its file "
-          + "lacks the authority")
+      return Refusal(code: code, reason: missingIssuer(of: own, in: context))
     case X509_V_ERR_PERMITTED_VIOLATION, X509_V_ERR_EXCLUDED_VIOLATION:
       return Refusal(code: code, reason: "\(own.title) has a name or an address that its authority may not issue")
     default:
       let words = String(cString: X509_verify_cert_error_string(Int(code)))
       return Refusal(code: code, reason: "\(own.title) is not valid: \(words)")
     }
+  }
+
+  /// Says why no chain leads from `own` to a root.
+  private static func missingIssuer(of own: Certificate, in context: OpaquePointer) -> String {
+    let verdicts = OpenSSL.elements(of: X509_STORE_CTX_get0_untrusted(context)).map {
+      X509_check_issued(OpaquePointer($0), own.pointer)
+    }
+    let mismatches = [X509_V_ERR_AKID_SKID_MISMATCH, X509_V_ERR_AKID_ISSUER_SERIAL_MISMATCH]
+    if !verdicts.contains(X509_V_OK), verdicts.contains(where: mismatches.contains) {
+      return "the authority key identifier in \(own.title) does not fit the authority in its file: issue it again "
+        + "under that authority's certificate"
+    }
+    return "\(own.title) does not lead to a root that is trusted here: it is of another cluster, or its file lacks the "
+      + "authority, whose certificate must follow it"
   }
 }

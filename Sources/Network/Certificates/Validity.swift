@@ -26,11 +26,12 @@ package struct Validity: Hashable, Sendable {
     return now.milliseconds >= until.milliseconds ? "expired at \(UTCText.time(until))" : nil
   }
 
-  /// The same, and also that it ends within 30 days.
+  /// The same, and also that it is in the last third of its lifetime and ends within 30 days.
   package func warning(at now: WallTime) -> String? {
     if let problem = problem(at: now) { return problem }
-    let days = (until.milliseconds - now.milliseconds) / Self.dayMilliseconds
-    guard days < Self.warningDays else { return nil }
+    let remaining = until.milliseconds - now.milliseconds
+    let days = remaining / Self.dayMilliseconds
+    guard days < Self.warningDays, remaining * 3 < until.milliseconds - from.milliseconds else { return nil }
     let left = days == 0 ? "less than a day" : days == 1 ? "1 day" : "\(days) days"
     return "expires in \(left), at \(UTCText.time(until))"
   }

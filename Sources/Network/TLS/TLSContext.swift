@@ -20,6 +20,10 @@ package final class TLSContext: @unchecked Sendable {
     SSL_CTX_ctrl(made, SSL_CTRL_SET_SESS_CACHE_MODE, Int(SSL_SESS_CACHE_OFF), nil)
     SSL_CTX_ctrl(made, SSL_CTRL_MODE, Int(SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN), nil)
     SSL_CTX_set1_cert_store(made, roots.store)
+    // Java and Go choose among several certificates by these names (RFC 8446 §4.2.4). The store alone sends none.
+    for root in roots.certificates {
+      try OpenSSL.require(SSL_CTX_add_client_CA(made, root.pointer) == 1, "the root cannot be used")
+    }
     TLSSession.installCallbacks(in: made)
     try OpenSSL.require(SSL_CTX_use_certificate(made, chain[0].pointer) == 1, "the certificate cannot be used")
     try OpenSSL.require(SSL_CTX_use_PrivateKey(made, key.pointer) == 1, "the key cannot be used")

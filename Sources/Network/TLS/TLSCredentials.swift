@@ -31,7 +31,7 @@ public final class TLSCredentials: Sendable {
     }
 
     func load() throws(TLSError) -> (context: TLSContext, name: TLSName) {
-      let chain = try Certificate.all(in: certificate)
+      let chain = try Certificate.chain(in: certificate)
       guard let name = chain[0].name else {
         throw TLSError("the first certificate in '\(certificate.path)' does not name one node, service or person")
       }

@@ -6,7 +6,7 @@ public struct TLSFiles: Hashable, Sendable {
   public var root: String
   /// The own certificate, followed by its authority's.
   public var certificate: String
-  /// The own private key. Only its owner may have access to the file.
+  /// The own private key. Only the file's owner and group may read it.
   public var key: String
 
   /// - Parameters:

@@ -1,6 +1,7 @@
 public import QuartetBase
 
-/// Whom a certificate names: one SPIFFE URI, such as `spiffe://a.encounters.example/node/england/england-1`.
+/// Whom a certificate names: one URI in the form of a SPIFFE ID, such as
+/// `spiffe://a.encounters.example/node/england/england-1`.
 public struct TLSName: Hashable, Sendable, CustomStringConvertible {
   public enum Kind: String, Hashable, Sendable {
     case node
@@ -43,6 +44,8 @@ public struct TLSName: Hashable, Sendable, CustomStringConvertible {
 
   public var host: String { "\(supplier).\(cluster)" }
   public var uri: String { "\(Self.scheme)\(host)/\(kind)/\(nation.map { "\($0)/" } ?? "")\(name)" }
+  /// The URI of the authority that issues this name.
+  package var authorityURI: String { Self.scheme + host }
   public var description: String { "\(kind) \(name) (\(nation.map { "\($0), " } ?? "")supplier \(supplier))" }
 
   /// How a supplier's name stands in a host: in lower case, with `--` for a dot.
@@ -55,6 +58,16 @@ public struct TLSName: Hashable, Sendable, CustomStringConvertible {
     let label = Self.label(ofSupplier: supplier)
     if kind == .node, name == node, self.nation?.description == nation, self.supplier == label { return nil }
     return "the certificate is of \(self), not of node \(node) (\(nation), supplier \(label))"
+  }
+
+  /// Why a text that ``isHost(_:)`` accepts is no proper domain name, which RFC 5280 and Java demand; nil if it is one.
+  /// - Parameter isWhole: false if further labels follow it.
+  package static func domainProblem(_ text: String, isWhole: Bool = true) -> String? {
+    let labels = text.split(separator: ".")
+    if text.contains("_") { return "it has a '_'" }
+    if labels.contains(where: { $0.hasPrefix("-") || $0.hasSuffix("-") }) { return "a label begins or ends with '-'" }
+    if labels.contains(where: { $0.count > 63 }) { return "a label has more than 63 characters" }
+    return isWhole && labels.last?.first?.isNumber == true ? "its last label begins with a digit" : nil
   }
 
   /// Whether it consists of lower-case letters, digits, `-` and `_`, with single dots between.

@@ -31,7 +31,7 @@ enum CertCommands {
       cert show      {"valid", "problems", "warnings", "certificates": […]}
       cert check     {"accepted", "problem", "node": {"uri", "key_sha256", "authorities_sha256", "valid_until"}}
       cert revoke    {"key_sha256", "revoked", "changed", "nodes_out": […]}
-      cert revoked   {"revoked": [{"key_sha256", "name", "by", "at", "reason"}…]}
+      cert revoked   {"revoked": [{"key_sha256", "name", "by", "at", "reason", "nodes_with_new_key"}…]}
 
     """
 }

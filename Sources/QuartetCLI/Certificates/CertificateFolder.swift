@@ -15,7 +15,7 @@ struct CertificateFolder {
 
   /// The certificate that is there already.
   func present() throws -> Certificate? {
-    LocalFiles.exists(files.certificate) ? try Certificate.all(in: files.certificate)[0] : nil
+    LocalFiles.exists(files.certificate) ? try Certificate.chain(in: try SmallFile(files.certificate))[0] : nil
   }
 
   /// The root or authority of this folder, if it may sign now.
@@ -44,7 +44,8 @@ struct CertificateFolder {
     if let old = try present(), old.keyHash != chain[0].keyHash {
       let aside = TLSFiles(certificate: "\(directory)/\(stem).\(old.keyHash.short).pem")
       try LocalFiles.replace(aside.certificate, with: try LocalFiles.contents(of: files.certificate))
-      if LocalFiles.exists(files.key) {
+      // The administrator may have put the key that is now certified in the place of the old one.
+      if LocalFiles.exists(files.key), (try? PrivateKey(path: files.key))?.belongs(to: chain[0]) != true {
         try LocalFiles.moveKeeping(files.key, to: aside.key)
       }
       replaced = aside.certificate

@@ -15,6 +15,9 @@ enum IssueCommands {
   private static let newKey = OptionSpec(
     "--new-key", nil, "Make a new key. The old key and its certificate are kept under other names.")
 
+  private static let anyName = OptionSpec(
+    "--any-name", nil, "Accept a name that is no proper domain name. Java cannot use such a certificate.")
+
   private static func days(_ standard: Int) -> OptionSpec {
     OptionSpec("--days", "N", "How long it is valid. Default \(standard).", .wholeNumber)
   }
@@ -24,7 +27,7 @@ enum IssueCommands {
     discussion: "Writes root.pem and root.key. Keep the key offline: it is needed only to make and renew authorities.",
     options: [
       OptionSpec("--cluster", "NAME", "The cluster's name, in the form of a DNS name. It need not be in the DNS."),
-      OptionSpec("--out", "DIR", "Where to write."), days(3_650),
+      OptionSpec("--out", "DIR", "Where to write."), days(3_650), anyName,
     ],
     examples: [.init("quartet cert root --cluster encounters.example --out pki", "Once for the cluster.")],
     action: .blocking { invocation in
@@ -49,7 +52,7 @@ enum IssueCommands {
       OptionSpec(
         "--administrators", nil,
         "Its persons may found the cluster, change members and revoke. Give it to no supplier. A renewal keeps this."),
-      days(730), newKey,
+      days(730), newKey, anyName,
     ],
     examples: [
       .init("quartet cert authority a --root pki --ip 10.1.0.0/16", "Writes to pki/a."),
@@ -65,7 +68,7 @@ enum IssueCommands {
       }
       let limits =
         try list("--dns", "DNS names", invocation) { TLSName.isHost($0) ? "DNS:\($0)" : nil }
-        + list("--ip", "networks such as 10.1.0.0/16", invocation, network)
+        + list("--ip", "networks such as 10.1.0.0/16", invocation) { IPNetwork($0)?.constraint }
       let directory = "\(root.directory)/\(TLSName.label(ofSupplier: supplier))"
       return try issue(into: directory, "authority", invocation) {
         try $0.authority(
@@ -86,7 +89,8 @@ enum IssueCommands {
       kind.rawValue, summary,
       discussion: """
         Writes \(kind).pem, \(kind).key and root.pem. Run the command again to renew: the key is kept, and only \
-        \(kind).pem changes. A certificate ends with its authority at the latest.
+        \(kind).pem changes. If the authority has a new key, the \(kind) gets a new key too. A certificate ends with \
+        its authority at the latest.
         """,
       arguments: [ArgumentSpec("NAME", "The \(kind)'s name.")],
       options: (kind == .node ? ofNodes : []) + [
@@ -99,7 +103,7 @@ enum IssueCommands {
         let authority = CertificateFolder(try need("--authority", invocation), stem: "authority")
         let nation = kind == .node ? Nation(try need("--nation", invocation)) : nil
         let addresses = try list("--address", "IP addresses or DNS names, without ports", invocation) {
-          TLSName.isHost($0) || (try? Address(host: $0, port: 0)) != nil ? $0 : nil
+          TLSName.isHost($0) || IPNetwork.isAddress($0) ? $0 : nil
         }
         return try issue(into: "\(authority.directory)/\(name)", kind.rawValue, invocation) {
           try $0.holder(kind, name, nation: nation, addresses: addresses, by: authority)
@@ -114,8 +118,13 @@ enum IssueCommands {
     var issuing = Issuing(into: CertificateFolder(directory, stem: stem))
     issuing.days = try invocation.integer("--days", in: 1...36_500)
     issuing.wantsNewKey = invocation.has("--new-key")
+    issuing.allowsAnyName = invocation.has("--any-name")
     let issued = try make(issuing)
     let files = issuing.folder.files
+    if issued.followsNewAuthority, !invocation.isJSON {
+      invocation.console.say(
+        "The authority has a new key, so this \(stem) has one too. Copy the key with the certificate.")
+    }
     let hasKey = !invocation.has("--request")
     if invocation.isJSON {
       var document = issued.certificate.json
@@ -135,7 +144,8 @@ enum IssueCommands {
       invocation.console.line("This person cannot administer the cluster: the authority lacks --administrators.")
     }
     if let replaced = issued.replaced {
-      invocation.console.line("The old key stays valid. To end that: quartet cert revoke \(replaced) --reason TEXT")
+      invocation.console.line(
+        "The old key stays valid unless it or its authority is revoked: quartet cert revoke \(replaced) --reason TEXT")
     }
     return .ok
   }
@@ -155,19 +165,5 @@ enum IssueCommands {
       guard let item = read($0.lowercased().trimmed) else { throw CommandFailure.usage("\(option) takes \(takes)") }
       return item
     }
-  }
-
-  /// OpenSSL wants a mask in place of the prefix length.
-  private static func network(_ text: String) -> String? {
-    let parts = text.split(separator: "/").map(String.init)
-    let (groups, width, radix, separator) = text.contains(":") ? (8, 16, 16, ":") : (4, 8, 10, ".")
-    guard parts.count == 2, (try? Address(host: parts[0], port: 0)) != nil, let length = Int(parts[1]),
-      (0...groups * width).contains(length)
-    else { return nil }
-    let mask = (0..<groups).map { group in
-      let free = width - min(width, max(0, length - group * width))
-      return String((1 << width) - (1 << free), radix: radix)
-    }
-    return "IP:\(parts[0])/\(mask.joined(separator: separator))"
   }
 }

@@ -7,6 +7,8 @@ struct Issuing {
   /// nil: the default of its kind.
   var days: Int?
   var wantsNewKey = false
+  /// Whether new names may be such as Java refuses. A renewal keeps its names in any case.
+  var allowsAnyName = false
 
   struct Issued {
     var certificate: Certificate
@@ -14,6 +16,8 @@ struct Issuing {
     /// Where the certificate of the key before was put.
     var replaced: String?
     var isAdministrator = false
+    /// The key is new because the authority's key has changed.
+    var followsNewAuthority = false
   }
 
   init(into folder: CertificateFolder) { self.folder = folder }
@@ -23,6 +27,7 @@ struct Issuing {
     guard TLSName.isHost(cluster), cluster.utf8.count <= 128 else {
       throw CommandFailure.usage("--cluster takes a name in lower case, such as encounters.example")
     }
+    try requireDomain(cluster)
     if let path = [folder.files.key, folder.files.certificate].first(where: LocalFiles.exists) {
       throw CommandFailure(.notApplied, "exists", "'\(path)' exists, and a root is never replaced: take another --out")
     }
@@ -39,12 +44,14 @@ struct Issuing {
   ) throws -> Issued {
     let label = TLSName.label(ofSupplier: supplier)
     guard TLSName.isHost(label), supplier.utf8.count <= 63 else {
-      throw CommandFailure.usage("SUPPLIER takes 1 to 63 letters, digits, '-', '_' and '.'")
+      throw CommandFailure.usage("SUPPLIER takes 1 to 63 letters and digits, with '-' and '.' between")
     }
     let (issuer, cluster, _) = try root.issuer()
     let host = "\(label).\(cluster)"
     let previous = try previous { $0.permittedHosts == [host] }
-    let (subject, key) = try request.map { (.request(try SmallFile($0)), nil) } ?? subject(after: previous)
+    if previous == nil { try requireDomain(label, isWhole: false) }
+    let (subject, key) =
+      try request.map { (.request(try SmallFile($0)), nil) } ?? subject(after: previous, isNew: wantsNewKey)
     let made = try issuer.authority(
       of: host, subject, Validity(days: days ?? 730), permitting: permitting, previous: previous,
       ofAdministrators: ofAdministrators || previous?.certifiesAdministrators == true)
@@ -62,13 +69,23 @@ struct Issuing {
       throw CommandFailure.usage("NAME takes 1 to 63 \(allowed)")
     }
     let previous = try previous { $0.name == name }
-    let (subject, key) = try subject(after: previous)
+    // An authority gets a new key when its supplier was attacked. The keys below it may have been stolen too.
+    let hasNewAuthority = previous?.isSigned(by: issuer.certificate) == false
+    let (subject, key) = try subject(after: previous, isNew: wantsNewKey || hasNewAuthority)
     let made = try issuer.certificate(
       of: name, subject, Validity(days: days ?? 90),
       addresses: addresses.isEmpty ? previous?.addresses ?? [] : addresses)
     var issued = try store([made, issuer.certificate], key: key, root: root)
     issued.isAdministrator = kind == .person && issuer.certificate.certifiesAdministrators
+    issued.followsNewAuthority = hasNewAuthority
     return issued
+  }
+
+  private func requireDomain(_ name: String, isWhole: Bool = true) throws(CommandFailure) {
+    guard !allowsAnyName, let problem = TLSName.domainProblem(name, isWhole: isWhole) else { return }
+    throw .usage(
+      "'\(name)' is no proper domain name, so Java could not use the certificate: \(problem). Take another name, or add "
+        + "--any-name if your cluster has this one already")
   }
 
   private func previous(isSame: (Certificate) -> Bool) throws -> Certificate? {
@@ -82,9 +99,9 @@ struct Issuing {
   }
 
   /// The key to certify, and the same again if it is new.
-  private func subject(after previous: Certificate?) throws -> (Issuer.Subject, PrivateKey?) {
+  private func subject(after previous: Certificate?, isNew: Bool) throws -> (Issuer.Subject, PrivateKey?) {
     let hasKey = LocalFiles.exists(folder.files.key)
-    if hasKey, !wantsNewKey { return (.key(try PrivateKey(path: folder.files.key)), nil) }
+    if hasKey, !isNew { return (.key(try PrivateKey(path: folder.files.key)), nil) }
     guard !hasKey || previous != nil else {
       throw CommandFailure(.notApplied, "exists", "'\(folder.files.key)' exists without a certificate: move it away")
     }

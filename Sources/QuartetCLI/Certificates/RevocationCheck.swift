@@ -24,13 +24,11 @@ struct RevocationCheck {
   /// The nodes that show this key or a certificate below it.
   func nodesTakenOut(of cluster: ClusterFile, revoked: Set<Digest>, _ client: QuartetClient) async throws -> [String] {
     let isOfClient = kind == .service || kind == .person
-    let texts = Set(try await client.cluster().nodes.map(\.client) + cluster.nodes.map(\.client))
-    let addresses = texts.compactMap { try? Address(parsing: $0) }
     // A machine that is down must not delay the revocation of a stolen key for long.
-    let answers = try await TLSProbe.ask(addresses, as: caller, within: .seconds(isOfClient ? 1 : 5))
+    let nodes = try await TLSProbe.nodes(of: cluster, client, as: caller, within: .seconds(isOfClient ? 1 : 5))
     var out: Set<String> = []
     var staying: [String: Address] = [:]
-    for case (let address, .node(let node)) in zip(addresses, answers) where node.revocation(among: revoked) == nil {
+    for (address, node) in nodes where node.revocation(among: revoked) == nil {
       if node.revocation(among: [hash]) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
     }
     // A node that does not answer here may still be part of a majority, and may have this key.

@@ -11,7 +11,8 @@ enum RevokeCommands {
     "revoke", "Have every node refuse a certificate, or a supplier's whole authority",
     discussion: """
       Nodes close its connections and accept no new ones. This holds for every certificate of the same key, so its \
-      holder needs one made with --new-key. You need a person's certificate.
+      holder needs one made with --new-key. You need a person's certificate. If the file is lost, take the hash from \
+      a node's log, which names each person and service that connects to its client port.
 
       It refuses to revoke your own certificate or authority, and to leave a keyspace without a majority of nodes \
       that answer. Give those nodes new certificates first.
@@ -30,7 +31,9 @@ enum RevokeCommands {
     action: .asynchronous { try await change($0) })
 
   static let revoked = CommandSpec(
-    "revoked", "List what is revoked", options: [CommandTree.timeoutOption, CommandTree.clusterOption],
+    "revoked", "List the keys that are revoked",
+    discussion: "A revocation names a key. The same name is accepted again with a new key.",
+    options: [CommandTree.timeoutOption, CommandTree.clusterOption],
     examples: [.init("quartet cert revoked", "With who revoked it, when and why.")],
     action: .asynchronous { try await list($0) })
 
@@ -64,7 +67,8 @@ enum RevokeCommands {
 
   private static func target(_ word: String) throws -> (Digest, Certificate?) {
     if let hash = Digest(hexadecimal: word.lowercased()) { return (hash, nil) }
-    let certificate = try Certificate.all(in: word)[0]
+    // In a file of the wrong order the first certificate is that of a whole supplier.
+    let certificate = try Certificate.chain(in: try SmallFile(word))[0]
     return (certificate.keyHash, certificate)
   }
 
@@ -97,12 +101,23 @@ enum RevokeCommands {
   }
 
   private static func list(_ invocation: Invocation) async throws -> ExitCode {
-    let found = try await invocation.withClient { client, _ in try await rows(client) }
+    let (found, accepted) = try await invocation.withClient { client, cluster in
+      let found = try await rows(client)
+      guard !found.isEmpty, let files = try invocation.tlsFiles(for: try invocation.findCluster()) else {
+        return (found, [TLSIdentity]())
+      }
+      // The list is worth having also if the nodes cannot be asked.
+      let nodes = try? await TLSProbe.nodes(of: cluster, client, as: try TLSCredentials(files), within: .seconds(1))
+      return (found, (nodes ?? []).map(\.identity).filter { $0.revocation(among: Set(found.map(\.hash))) == nil })
+    }
+    func successors(_ row: RevokedRow) -> [String] {
+      Set(accepted.map(\.name).filter { [$0.uri, $0.authorityURI].contains(row.name) }.map(\.name)).sorted()
+    }
     if invocation.isJSON {
       let list = found.map { hash, row -> JSONValue in
         [
           "key_sha256": .string("\(hash)"), "name": .string(row.name), "by": .string(row.by), "at": .string(row.at),
-          "reason": .string(row.reason),
+          "reason": .string(row.reason), "nodes_with_new_key": .array(successors(row).map { .string($0) }),
         ]
       }
       invocation.console.json(["revoked": .array(list)])
@@ -110,10 +125,15 @@ enum RevokeCommands {
     }
     if found.isEmpty { invocation.console.line("Nothing is revoked.") }
     for (hash, row) in found {
-      invocation.console.line(row.name)
+      let back = successors(row).joined(separator: ", ")
+      invocation.console.line(back.isEmpty ? row.name : "a former key of \(row.name)")
       invocation.console.line("  key SHA-256  \(hash)")
       invocation.console.line("  revoked      \(row.at) by \(row.by)")
       invocation.console.line("  reason       \(row.reason)")
+      if !back.isEmpty { invocation.console.line("  since then   a new key is accepted, in use at \(back)") }
+    }
+    if !found.isEmpty {
+      invocation.console.line("Only these keys are refused. A name is accepted again with a new key.")
     }
     return .ok
   }

@@ -19,6 +19,13 @@ enum ShowCertificate {
       root: invocation.text("--tls-root"), certificate: invocation.required(0), key: invocation.text("--tls-key"))
     var chain = try Certificate.all(in: files.certificate)
     var problems: [String] = []
+    do {
+      _ = try Certificate.chain(in: try SmallFile(files.certificate))
+    } catch {
+      problems.append("\(error)")
+      // The other checks go on as if the order were right.
+      chain = chain.filter { !$0.isAuthority } + chain.filter(\.isAuthority)
+    }
     if invocation.has("--tls-key") || LocalFiles.exists(files.key) {
       do {
         if try !PrivateKey(path: files.key).belongs(to: chain[0]) {

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetClient
 import QuartetNetwork
 
 /// Finds out which certificates nodes show, by one handshake with each.
@@ -30,6 +31,17 @@ final class TLSProbe: ReactorHandler {
       } catch {
         waiter.resume(throwing: error)
       }
+    }
+  }
+
+  /// The nodes that answer, among those that the cluster or its file names.
+  static func nodes(
+    of cluster: ClusterFile, _ client: QuartetClient, as credentials: TLSCredentials, within timeout: Interval
+  ) async throws -> [(address: Address, identity: TLSIdentity)] {
+    let texts = Set(try await client.cluster().nodes.map(\.client) + cluster.nodes.map(\.client))
+    let addresses = texts.compactMap { try? Address(parsing: $0) }
+    return zip(addresses, try await ask(addresses, as: credentials, within: timeout)).compactMap { address, answer in
+      if case .node(let identity) = answer { (address, identity) } else { nil }
     }
   }
 

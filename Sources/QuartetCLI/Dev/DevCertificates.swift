@@ -33,8 +33,9 @@ struct DevCertificates {
       CertificateFolder("\(directory)/\(TLSName.label(ofSupplier: supplier))", stem: "authority")
     }
     for supplier in Set(nodes.map(\.supplier.name) + [Self.administrators]) {
-      try Issuing(into: authority(supplier))
-        .authority(of: supplier, ofAdministrators: supplier == Self.administrators, by: root)
+      var issuing = Issuing(into: authority(supplier))
+      issuing.allowsAnyName = true
+      try issuing.authority(of: supplier, ofAdministrators: supplier == Self.administrators, by: root)
     }
     for node in nodes {
       // A certificate has a name in lower case and without a final dot.
