@@ -177,6 +177,9 @@ public final class Gateway: Sendable {
   // MARK: The node
 
   private func answerReadiness(_ exchange: Exchange) {
+    if let problem = tls?().dateProblem {
+      return exchange.respond(Readiness.response(to: ["no new client can connect: \(problem)"]))
+    }
     let asksForWrites = Readiness.writes(exchange.request)
     let judge = asksForWrites ? Readiness.writable : Readiness.ready
     guard Readiness.syncs(exchange.request) else {
@@ -204,7 +207,7 @@ public final class Gateway: Sendable {
   private func metricsPage(_ answer: StatusProbe.Answer?) -> HTTPResponse {
     var text = PrometheusText()
     text.single("node_alive", .gauge, "Whether the node's reactor answers.", answer == nil ? 0 : 1)
-    if let answer { text.write(answer.status, isReady: answer.isReady) }
+    if let answer { text.write(answer.status, isReady: answer.isReady && tls?().dateProblem == nil) }
     if let expiry = tls?().expires {
       text.single(
         "certificate_expiry_timestamp_seconds", .gauge, "When the node's certificate, its authority or its root expires.",

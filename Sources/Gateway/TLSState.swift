@@ -7,6 +7,8 @@ extension Gateway {
     public var expires: WallTime
     /// Until the node knows what is revoked, nothing is passed on: other nodes see only this node's certificate.
     public var knowsRevocations: Bool
+    /// Why clients refuse the node's certificate now, by its dates; nil if they accept it.
+    public var dateProblem: String?
 
     public init(expires: WallTime, knowsRevocations: Bool) {
       self.expires = expires

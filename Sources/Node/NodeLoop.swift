@@ -138,6 +138,7 @@ final class NodeLoop: ReactorHandler {
     if clients.awaitsPreamble(connection) {
       guard try takePreamble(&bytes, .client) else { return }
       clients.passedPreamble(connection)
+      logHolder(of: connection)
     }
     let number = clients.number(connection)
     while requests.count + refusals.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {

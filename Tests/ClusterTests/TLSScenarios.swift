@@ -26,6 +26,8 @@ extension ClusterScenarios {
         try await refusals(lab, pki)
         try await controlRows(lab, pki)
         try await replacement(lab)
+        try await lostAdministrator(lab, pki)
+        try await firstImport(lab)
         try await revokedCertificate(lab, pki)
       }
     }
@@ -37,6 +39,8 @@ extension ClusterScenarios {
         try await lab.untilCaughtUp()
         try await revokedAuthority(lab, pki)
         try await renewal(lab, pki)
+        try await formerKey(lab, pki)
+        try await expiredNode(lab, pki)
         try await peers(lab, pki)
       }
     }
@@ -159,6 +163,30 @@ extension ClusterScenarios {
       try await lab.untilCaughtUp()
     }
 
+    /// The log has the hash by which a certificate is revoked without its file.
+    private func lostAdministrator(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let (lost, node) = (try pki.issue("health", "person/lost"), lab.node("england-1"))
+      #expect(try await lab.quartet("cert", "check", node.client, "--tls-certificate", lost.certificate).code == 0)
+      let line = lab.log(node.name).split(separator: "\n").first { $0.contains("administrator connects: person lost") }
+      let hash = String(try #require(line).suffix(64))
+      #expect(try await lab.quartet("cert", "revoke", hash, "--reason", "lost").code == 0)
+      try await lab.untilCaughtUp()
+      #expect(try await lab.refusal(of: lost, at: node.name).contains("revoked"))
+    }
+
+    /// An import without index keys warns before it seals the public ones.
+    private func firstImport(_ lab: LabCluster) async throws {
+      let (patients, cluster) = (lab.directory + "/patient.ndjson", lab.directory + "/real.json")
+      try LabFiles.write(#"{"resourceType":"Patient","id":"p"}"#, to: patients)
+      // A cluster file with process ids is that of `quartet dev`, where there is no warning.
+      try LabFiles.write(LabFiles.text(of: lab.clusterFile).replacing("\"pid\"", with: "\"x\""), to: cluster)
+      for (nation, file) in [("wales", cluster), ("scotland", lab.clusterFile)] {
+        let done = try await lab.quartet(
+          "fhir", "import", patients, "--nation", nation, "--source", "gp-\(nation)", "--cluster", file)
+        #expect(done.code == 0 && done.errors.contains("development index keys") == (file == cluster), "\(done.errors)")
+      }
+    }
+
     /// A revoked certificate loses its connections and is refused everywhere, also after a restart.
     private func revokedCertificate(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let stolen = try pki.issue("a", "service/stolen")
@@ -169,7 +197,8 @@ extension ClusterScenarios {
         #expect(try await RawConnection.http(node.http, "/version", as: stolen).text.hasPrefix("HTTP/1.1 200"))
       }
       #expect(open.allSatisfy { !$0.record.isClosed })
-      let revoked = try await lab.quartet("cert", "revoke", stolen.certificate, "--reason", "a laptop was lost")
+      let revoked = try await lab.quartet(
+        "cert", "revoke", stolen.certificate, "--reason", "a laptop was lost\n\u{1B}c")
       try #require(revoked.code == 0, "\(revoked.errors)")
       let begun = Clock.now()
       for connection in open { _ = try await connection.end() }
@@ -178,7 +207,7 @@ extension ClusterScenarios {
         #expect(try await lab.refusal(of: stolen, at: node.name).contains("revoked"))
         try await lab.logs(node.name, "service stolen", "is revoked")
       }
-      #expect(try await lab.quartet("cert", "revoked").text.contains("a laptop was lost"))
+      #expect(try await lab.quartet("cert", "revoked").text.contains(#"a laptop was lost\n\x1bc"#))
 
       // This node was down at the time. It must serve no data before it has heard of it.
       try lab.start("wales-1")
@@ -239,7 +268,7 @@ extension ClusterScenarios {
         }
       }
       try await lab.whileWriting {
-        let validity = Validity(days: 20)
+        let validity = Validity(fromDay: -70, days: 20)
         for node in lab.nodes { try pki.issue(node.supplier, "node/\(node.nation)/\(node.name)", validity) }
         for node in lab.nodes {
           let hash = try Certificate.all(in: pki.files(node.name).certificate)[0].keyHash
@@ -256,6 +285,41 @@ extension ClusterScenarios {
         let metrics = try await RawConnection.http(lab.node("wales-1").http, "/metrics", as: pki.person).text
         #expect(metrics.contains("certificate_expiry_timestamp_seconds \(validity.until.milliseconds / 1_000)\n"))
       }
+    }
+
+    /// The list of revocations tells a name that is in use with a new key from one that is out.
+    private func formerKey(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let former = try LabCertificates(in: lab.directory + "/former").files("b").certificate
+      for file in [former, try pki.issue("b", "service/gone").certificate] {
+        #expect(try await lab.quartet("cert", "revoke", file, "--reason", "ransomware").code == 0)
+      }
+      let listed = try await eventually("both nodes of supplier b answer in time") {
+        let text = try await lab.quartet("cert", "revoked").text
+        return text.contains("in use at scotland-1, wales-1") ? text : nil
+      }
+      #expect(listed.split(separator: "\n").filter { $0.contains("former") } == ["a former key of spiffe://b.lab.test"])
+    }
+
+    /// A node with an expired certificate is not ready, until the certificate is renewed.
+    private func expiredNode(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      guard (try? LabFiles.run("curl", "--version")) != nil else {
+        return try Missing("curl", remedy: "apt-get install curl").skip()
+      }
+      func untilReadiness(has words: String) async throws {
+        let output = lab.directory + "/readyz"
+        _ = try await eventually("/readyz says '\(words)'", every: .milliseconds(100)) {
+          // Like most probes, it does not check the certificate.
+          let curl = ["curl", "-sk", "-w", "%{http_code}", "https://\(lab.node("wales-1").http)/readyz"]
+          _ = try await LabProcess(curl, output: output, errors: output).end()
+          return LabFiles.text(of: output).contains(words) ? true : nil
+        }
+      }
+      // The step before has left expired files, which a running node does not take.
+      try await lab.stop("wales-1")
+      try lab.start("wales-1")
+      try await untilReadiness(has: "no new client can connect: the certificate of node wales-1")
+      try pki.issue("b", "node/wales/wales-1")
+      try await untilReadiness(has: "ok\n200")
     }
 
     /// 250 clients reconnect to a node at once; all are served, and writes go on.

@@ -58,6 +58,13 @@ extension NodeLoop {
 
   // MARK: Clients
 
+  /// A lost certificate is revoked by the hash of its key, and the log may be the only place that still has it.
+  func logHolder(of connection: ConnectionID) {
+    guard let holder = reactor.identity(of: connection), holder.name.kind != .node else { return }
+    let role = holder.isAdministrator ? "an administrator" : "a client"
+    context.log.info("\(role) connects: \(holder.name), key SHA-256 \(holder.keyHash)")
+  }
+
   func refusal(of request: ClientRequest.Body, from connection: ConnectionID) -> (code: FailureCode, message: String)? {
     guard context.tls != nil else { return nil }
     if revocationWait != nil, record.genesis != nil, RevocationWait.holdsBack(request) {

@@ -71,9 +71,13 @@ final class NodeTLS: Sendable {
 
   var gatewayState: Gateway.TLSState {
     state.withLock { state in
-      Gateway.TLSState(
+      var result = Gateway.TLSState(
         expires: WallTime(milliseconds: state.chain.lazy.map(\.validity.until.milliseconds).min() ?? 0),
         knowsRevocations: state.knowsRevocations)
+      let now = Clock.wall()
+      result.dateProblem =
+        state.chain.compactMap { part in part.validity.problem(at: now).map { "\(part.title) \($0)" } }.first
+      return result
     }
   }
 }
