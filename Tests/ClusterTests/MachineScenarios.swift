@@ -14,6 +14,10 @@ extension ClusterScenarios {
       try await Machines.with { machines in
         try await checkPackage(machines)
         try await machines.start()
+        let withoutKeys = try await machines.shell("quartet encounter open --service wales/7A1AU 2>&1 || true")
+        #expect(withoutKeys.contains("wrong-index-keys"))
+        // The kernel gives these files to root if it will not dump the process.
+        #expect(try await machines.shell("stat -c %u /proc/$(cat england-1/pid)/status") == "0\n")
         try await MachineDesks.working(on: machines) { desks in
           var replacements: [Interval] = []
           for name in Lab.isLong ? machines.names : ["england-2"] {
@@ -38,6 +42,8 @@ extension ClusterScenarios {
         COMP_WORDS=(quartet cluster replace wales-1 --b) COMP_CWORD=4; _quartet; echo "${COMPREPLY[@]}"
         """)
       #expect(completed == "replace remove\n--by\n")
+      let control = try await machines.shell("dpkg-deb --field quartet.deb; ls package package/usr/share/doc/quartet")
+      #expect(control.contains("libsqlite3-0 (>=") && control.contains("changelog.gz") && !control.contains("\nlib\n"))
       let page = try await machines.shell("zcat package/usr/share/man/man1/quartet.1.gz")
       #expect(page.contains("quartet cluster replace NODE") && page.contains("\\-\\-accept\\-loss\\-of"))
     }

@@ -14,7 +14,7 @@ struct ShellPages {
 
   var manual: String {
     var lines = [
-      ".TH QUARTET 1 \"\" \"Quartet \(Versions.program)\"", ".ad l", ".SH NAME", "quartet \\- \(root.summary)",
+      ".TH QUARTET 1 \"\" \"Quartet \(Versions.program)\"", ".ad l", ".nh", ".SH NAME", "quartet \\- \(root.summary)",
       ".SH SYNOPSIS", "quartet COMMAND [options]", ".SH OPTIONS",
     ]
     for option in CommandSpec.common { lines += Self.item(option.usage, option.doc) }
@@ -26,7 +26,13 @@ struct ShellPages {
       for option in page.spec.options { lines += Self.item(option.usage, option.doc) }
       for example in page.spec.examples { lines += Self.item("$ \(example.command)", example.meaning) }
     }
-    for topic in topics { lines += [".SH \(topic.name.uppercased())", ".nf", Self.roff(topic.text), ".fi"] }
+    for topic in topics {
+      lines.append(".SH \(topic.name.uppercased())")
+      // Prose is filled. An indented line belongs to a table: it stays apart, and is wrapped if the page is narrow.
+      for line in topic.text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init) {
+        lines += line.isEmpty ? [".PP"] : line.hasPrefix(" ") ? [".br", Self.roff(line), ".br"] : [Self.roff(line)]
+      }
+    }
     lines += [".SH SEE ALSO", "/usr/share/doc/quartet/MACHINES.md, /usr/share/doc/quartet/RECOVERY.md"]
     return lines.joined(separator: "\n") + "\n"
   }
