@@ -8,10 +8,12 @@ public enum Library {
   /// As `3.40.1`.
   public static var versionText: String { String(cString: sqlite3_libversion()) }
   /// Whether a checkpoint may run beside a commit of the same file: false from 3.7.0 to 3.51.2, where the two together
-  /// can damage a WAL that is being reset (sqlite.org/wal.html, "The WAL-reset bug").
+  /// can damage a WAL that is being reset (sqlite.org/wal.html, "The WAL-reset bug"). 3.44.6 and 3.50.7 have the fix too.
   public static var hasWALResetFix: Bool { hasWALResetFix(version: version) }
 
-  static func hasWALResetFix(version: Int) -> Bool { !(3_007_000...3_051_002).contains(version) }
+  static func hasWALResetFix(version: Int) -> Bool {
+    ![3_007_000..<3_044_006, 3_045_000..<3_050_007, 3_051_000..<3_051_003].contains { $0.contains(version) }
+  }
 
   /// Starts SQLite's generator, which the whole process shares (WAL salts, `random()`), from `seed`. For simulations
   /// that want the same bytes in files on each run, before their only thread opens its databases.

@@ -340,7 +340,8 @@ final class OpenFile {
     try wrote(count)
   }
 
-  /// SQLite tells when a checkpoint begins and ends, the first before it syncs the WAL.
+  /// SQLite tells when a checkpoint begins and ends. It has synced the WAL before it tells of the beginning. So the frames
+  /// noted here are durable only because the writing thread alone checkpoints, and commits nothing in between.
   private func control(_ code: Int32) -> Int32 {
     guard let shared else { return SQLITE_NOTFOUND }
     switch code {

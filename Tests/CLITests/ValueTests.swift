@@ -231,7 +231,7 @@ import Testing
         "10/1/2026 09:30"
       ),
       (.moment, ["10/1/26 09:30"], "four digits"), (.moment, ["1/13/2026 09:30"], "the day before the month"),
-      (.moment, ["29/3/2026 01:30", "25/10/2026 01:30"], "GMT or BST"),
+      (.moment, ["29/3/2026 01:30", "25/10/2026 01:30", "25/10/1995 12:00", "1/1/1970 12:00"], "GMT or BST"),
       (.duration, ["10", "5 apples", "s", "-5s", "1h 5"], "with its unit"),
       (.wholeNumber, ["1.5", "1,00", "0x10", "1e3", "ten", "1,,000"], "whole number"),
       (.postcode, ["123", "M1 1AE1", "M?"], "M1 1AE"),

@@ -1,8 +1,9 @@
 import QuartetBase
 import QuartetRig
-import QuartetSQLite
 import QuartetStorage
 import Testing
+
+@testable import QuartetSQLite
 
 @Suite struct VFSTests {
   @Test func `temporary tables and large sorts work and never reach the disk`() throws {
@@ -78,7 +79,8 @@ import Testing
   @Test func `versions with the WAL-reset fault are known`() {
     #expect(Library.version >= 3_007_000)
     #expect(Library.versionText.hasPrefix("3."))
-    #expect(Library.hasWALResetFix == !(3_007_000...3_051_002).contains(Library.version))
+    #expect([3_044_006, 3_050_007, 3_051_003, 3_053_000].allSatisfy(Library.hasWALResetFix(version:)))
+    #expect(![3_007_000, 3_044_005, 3_045_000, 3_050_006, 3_051_002].contains(where: Library.hasWALResetFix(version:)))
   }
 
   @Test func `a seed makes SQLite's own randomness repeat`() async {

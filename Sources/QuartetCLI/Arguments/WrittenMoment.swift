@@ -84,6 +84,9 @@ enum WrittenMoment {
   /// Summer time lasts from the last Sunday of March to the last of October, each at 01:00 UTC. Of the hour that the clocks
   /// leave out, and of the one that they show twice, nobody can tell what is meant.
   private static func offset(_ day: WrittenDay, _ time: String) throws(ValueKind.Problem) -> String {
+    guard !(1970..<1996).contains(day.year) else {
+      throw Problem("names a time before 1996, when summer time had other dates: write GMT or BST behind it")
+    }
     guard let start = lastSunday(day.year, "03"), let end = lastSunday(day.year, "10"),
       let shown = Instant("\(day)T\(time)Z")
     else { return "Z" }
