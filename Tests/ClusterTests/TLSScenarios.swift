@@ -170,8 +170,10 @@ extension ClusterScenarios {
       let line = lab.log(node.name).split(separator: "\n").first { $0.contains("administrator connects: person lost") }
       let hash = String(try #require(line).suffix(64))
       #expect(try await lab.quartet("cert", "revoke", hash, "--reason", "lost").code == 0)
-      try await lab.untilCaughtUp()
-      #expect(try await lab.refusal(of: lost, at: node.name).contains("revoked"))
+      _ = try await eventually("the lost certificate is refused") {
+        let checked = try await lab.quartet("cert", "check", node.client, "--tls-certificate", lost.certificate)
+        return checked.text.contains("revoked") ? true : nil
+      }
     }
 
     /// An import without index keys warns before it seals the public ones.
