@@ -36,14 +36,20 @@ package struct Issuer: Sendable {
   /// - Parameters:
   ///   - permitting: further name constraints, as `DNS:example.net` or `IP:10.1.0.0/255.255.0.0`.
   ///   - previous: the certificate that is renewed. Its constraints are kept if `permitting` is empty, and its key
-  ///     identifier if the key is the same and no request names one.
+  ///     identifier and subject if the key is the same and no request names them.
   package func authority(
     of host: String, _ subject: Subject, _ validity: Validity, permitting: [String] = [],
     previous: Certificate? = nil, ofAdministrators: Bool = false
   ) throws(TLSError) -> Certificate {
     let made = try Self.draft("authority of \(host)", subject, bounded(validity))
-    if let previous, previous.keyHash == made.keyHash, !Self.has(NID_subject_key_identifier, made) {
-      try Self.copyKeyIdentifier(from: X509_get0_extensions(previous.pointer), to: made)
+    if let previous, previous.keyHash == made.keyHash {
+      if !Self.has(NID_subject_key_identifier, made) {
+        try Self.copyKeyIdentifier(from: X509_get0_extensions(previous.pointer), to: made)
+      }
+      if case .key = subject {
+        let named = X509_set_subject_name(made.pointer, X509_get_subject_name(previous.pointer))
+        try OpenSSL.require(named == 1, "the subject cannot be copied")
+      }
     }
     var extensions = Self.signing(host: host, depth: 0, ofAdministrators: ofAdministrators)
     if permitting.isEmpty, let previous, previous.permittedHosts == [host] {
