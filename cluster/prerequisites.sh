@@ -1,7 +1,7 @@
 # Sourced by cluster/up and Tests/run: the system libraries that Quartet is built on, and the tools that are named.
 
-# What Tests/Machines/net needs.
-machine_tools=(ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter)
+# What Tests/Machines/net and cluster/package need.
+machine_tools=(ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter dpkg-shlibdeps:dpkg-dev)
 
 install_prerequisites() {
   if ! command -v swift >/dev/null 2>&1; then

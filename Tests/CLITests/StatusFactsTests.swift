@@ -116,6 +116,7 @@ extension MadeUpCluster {
   func rivalMembers() throws {
     func view(rivalsRemove: Bool) throws -> ClusterView {
       try MadeUpCluster().view { status, facts in
+        status.groups[0].keyspace = "system"
         let isRival = status.node.hasPrefix("england")
         var rows = Array(try MadeUpCluster.rows().prefix(isRival ? 3 : 5))
         if isRival, rivalsRemove { rows[2] = try rows[2].with(state: .removed) }
