@@ -229,7 +229,7 @@ public final class World {
     while violation == nil, let next = queue.pop() {
       now = max(now, next.at)
       turn?.clock.move(to: now)
-      if lived > options.faultyTime + options.healingTime { break }
+      if lived > options.faultyTime + healingTime { break }
       if !isHealing, lived >= options.faultyTime { heal() }
       eventCount += 1
       carryOut(next.what)
@@ -260,6 +260,11 @@ public final class World {
       },
       probes: Probe.allCases.map { SimulationReport.ProbeCount(probe: $0, count: probes[$0.rawIndex]) },
       injections: injections.all, fingerprint: fingerprint, trace: trace)
+  }
+
+  /// Every new member needs a snapshot. In the smallest pieces one takes twenty seconds.
+  private var healingTime: Interval {
+    options.healingTime * (administrator != nil && plan.knobs.snapshotChunkBytes < 1_000 ? 3 : 1)
   }
 
   /// Time that the world has lived through; what was leapt over does not count.
