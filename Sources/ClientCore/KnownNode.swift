@@ -50,7 +50,7 @@ struct KnownNode: Sendable {
   var isForeign = false
   /// Another entry has its name, and gets what is meant for that name.
   var isRetired = false
-  /// A caller has asked for whoever answers at its address.
+  /// A caller has asked for the machine at its address.
   var isAskedByAddress = false
   /// The address that its last map lists for itself, if that map names no leader.
   var listedWhileLeaderless: String?

@@ -43,7 +43,7 @@ extension Replicas {
   }
 
   /// Whether a replica that no leader has confirmed since its start counts as ready for stale reads. It first waits as
-  /// long as a start may take, so that whoever waits for a restarted node does not go on too early.
+  /// long as a start may take, so that a script that waits for a restart does not go on too early.
   func servesByDate(_ slot: Int, at now: Moment) -> Bool {
     now - groups[slot].reads.agesKeptSince > configuration.timing.patience && dateOfState(slot) != nil
   }

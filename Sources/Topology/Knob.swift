@@ -5,7 +5,7 @@ public struct Knob: Hashable, Sendable {
   public enum Form: Hashable, Sendable {
     /// Any text that is not empty.
     case text
-    /// Of a file or a directory.
+    /// The value names a file or a directory.
     case path
     case nodeName
     case nation
@@ -86,7 +86,7 @@ public struct Knob: Hashable, Sendable {
   /// Why `value` may not stand here; nil when it may.
   func refusal(of value: SettingsValue) -> SettingsProblem.Kind? {
     guard let refusal = plainRefusal(of: value) else { return nil }
-    // The line would look right to whoever reads the usual message.
+    // The line would look right beside the usual message.
     guard let odd = TypedText.oddCharacter(in: value.description.unicodeScalars) else { return refusal }
     return .unwanted(key: key, what: odd, mend: SettingsProblem.retype)
   }
