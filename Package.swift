@@ -179,7 +179,7 @@ let package = Package(
       "EncountersTests",
       [
         "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport",
-      ]),
+      ], exclude: ["Golden"]),
     tests(
       "ImportTests",
       ["Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "JSON", "Wire", "Model", "Base"],

@@ -1,0 +1,102 @@
+import QuartetBase
+import QuartetJSON
+import QuartetTestSupport
+import Testing
+
+@testable import QuartetEncounters
+
+/// A request record holds the digest of its operation's arguments: of their names, their order and their values. If a
+/// digest changes, the repeat of a stored request is refused. So lines are added to the golden file and never changed.
+@Suite struct ArgumentDigestTests {
+  private static func id(_ role: String) -> ResourceID {
+    ResourceID(home: .england, request: Identifier(high: 1, low: 2), role: role)
+  }
+
+  private static func resource<Kind: R4Resource>() -> Kind {
+    Kind(json: ["resourceType": .string(Kind.type), "language": "cy"])!
+  }
+
+  /// Every operation, with every optional argument and every case of an argument that has a payload.
+  private static let samples: [any EncounterOperation] = {
+    let (one, other) = (id("one"), id("other"))
+    let (provider, urgency, at) = (service(.wales, "RT4"), priority(.england, "C2"), instant("2026-01-10T09:00:00Z"))
+    let coding = Coding(system: "urn:example", code: "Dx011", display: "shown")
+    let times = [SlotTimes(at, at.minutes(15))]
+    var link = SourceLink(SourceID(source: "a", type: "Patient", id: "1"), to: one)
+    link.isDisputed = true
+    return [
+      RegisterPatient(at: .wales, resource()),
+      AmendPatient(one, to: resource()),
+      LinkPatient(one, to: other),
+      MergePatients(one, into: other),
+      AnnounceMerge(of: one, into: other),
+      WithdrawMerge(of: one, into: other),
+      OpenEncounter(at: provider, for: .patient(one), resource()),
+      OpenEncounter(at: provider, for: .new(resource()), resource(), status: .inProgress),
+      RecordTriage(one, resource(), replacing: other),
+      SetDisposition(one, coding, priority: urgency, advice: resource() as R4.CarePlan),
+      MoveEncounter(one, .comeBack),
+      TransferCare(one, to: provider, reason: "why"),
+      CloseEncounter(one, outcome: coding, message: .send(to: ["A81001"])),
+      CloseEncounter(one, outcome: coding, message: .suppressed(reason: "why")),
+      CancelEncounter(one, reason: "why", duplicateOf: other),
+      MarkEnteredInError(one, reason: "why"),
+      ReopenEncounter(one),
+      RequestAmbulance(for: one, from: provider, urgency, at: resource(), clockStart: at),
+      RequestAmbulance(for: one, from: provider, urgency, at: resource()),
+      UpgradePriority(of: one, to: urgency, reason: "why"),
+      DowngradePriority(of: one, to: urgency, reason: "why"),
+      ClaimTask(one, holder: "desk"),
+      ReleaseTask(one, lease: 7),
+      AllocateUnit(unit("A1"), to: one, as: .support, lease: 7),
+      UpdateUnitStatus(unit("A1"), on: one, .onScene),
+      StandDown(one, reason: "why"),
+      RejectTask(one, reason: "why"),
+      ReassignTask(task: one, service: provider, reason: "why"),
+      TakeOverTask(origin: one, service: provider, reason: "why", for: Identifier(high: 3, low: 4)),
+      HandOverTask(task: one, successor: other, reason: "why"),
+      ReceiveTask(task: one),
+      RequestCallback(for: one, by: provider, urgency, due: at),
+      ClaimCallback(one, holder: "desk"),
+      CompleteCallback(one, lease: 7, outcome: "advised"),
+      PutBackCallback(one, lease: 7, due: at, reason: "why"),
+      CancelCallback(one, reason: "why"),
+      PublishSlots(at: .wales, of: .existing(one), times),
+      PublishSlots(at: .wales, of: .new(resource()), times),
+      BookAppointment(one, for: other, patient: id("third"), resource()),
+      RebookAppointment(one, to: other, reason: "why"),
+      CancelAppointment(one, reason: "why"),
+      MarkAttendance(one, .noShow),
+      TakeOverBooking(origin: one, slot: other),
+      GiveBackBooking(appointment: one, successor: other, reason: "why"),
+      IssuePrescription(for: one, number: "N1", .electronic, [resource()], to: "FA001"),
+      CancelPrescription(one, reason: "why"),
+      RecordDispense(one, by: "FA001", isWhole: false),
+      ClaimMessage(one, holder: "desk"),
+      AcknowledgeMessage(one, lease: 7),
+      PutBackMessage(one, lease: 7, due: at),
+      GiveUpMessage(one, reason: "why"),
+      StoreResources(at: .wales, [["resourceType": "Basic"]]),
+      StoreResources(at: .wales, [["resourceType": "Basic"]], replaces: true, links: [link]),
+      MarkIntent<R4.Task>(subject: one, nation: .wales, target: "RT4", reason: "why", request: "1"),
+      MarkIntent<R4.Appointment>(subject: one, nation: .wales, target: "RT4", reason: "why", request: "1"),
+      MarkIntent<R4.Patient>(subject: one, nation: .wales, target: "RT4", reason: "why", request: "1"),
+      GiveUp<R4.Task>(subject: one),
+      GiveUp<R4.Appointment>(subject: one),
+      GiveUp<R4.Patient>(subject: one),
+      ForgoStep(nation: .wales),
+    ]
+  }()
+
+  @Test("every operation has the digest of its golden line")
+  func digests() throws {
+    let golden = try ProjectFiles.text(ProjectFiles.folder() + "/Golden/argument-digests.txt")
+      .split(separator: "\n").map(String.init)
+    let lines = Self.samples.map { sample in
+      "\(type(of: sample).name) "
+        + ArgumentDigest.of(sample).bytes.map { String(256 + Int($0), radix: 16).dropFirst() }.joined()
+    }
+    for line in lines where !golden.contains(line) { Issue.record("the golden file lacks: \(line)") }
+    for line in golden where !lines.contains(line) { Issue.record("no sample gives: \(line)") }
+  }
+}
