@@ -1,9 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Every target is built in language mode 6 with warnings as errors. The list of dependencies of each
-// target is the drawing in ARCHITECTURE.md; `--explicit-target-dependency-import-check error`, which
-// Tests/run and cluster/up pass, makes an import that is not listed here fail the build.
+// Every target is built in language mode 6 with warnings as errors. Tests/run and cluster/up pass
+// `--explicit-target-dependency-import-check error`, so an import that is not listed here fails the build.
 let strict: [SwiftSetting] = [
   .swiftLanguageMode(.v6),
   .treatAllWarnings(as: .error),
@@ -32,7 +31,7 @@ func library(
   _ folder: String, _ uses: [String], _ settings: [SwiftSetting] = hot, hasPage: Bool = false
 ) -> Target {
   .target(
-    name: name(folder), dependencies: dependencies(uses), path: "Sources/\(folder)", exclude: hasPage ? ["README.md"] : [],
+    name: name(folder), dependencies: dependencies(uses), path: folder, exclude: hasPage ? ["README.md"] : [],
     swiftSettings: settings)
 }
 
@@ -58,6 +57,127 @@ func program(_ name: String, _ uses: [String], path: String? = nil, _ settings: 
   .executableTarget(name: name, dependencies: dependencies(uses), path: path, swiftSettings: settings)
 }
 
+// The folders under Sources and Tests. Sources/README.md says what each target holds.
+let layers: KeyValuePairs<String, [Target]> = [
+  "Common": [
+    .systemLibrary(name: "CQuartetOpenSSL", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(name: "CQuartetTLS", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(name: "CQuartetSQLite", providers: [.apt(["libsqlite3-dev"])]),
+    .systemLibrary(name: "CQuartetZlib", providers: [.apt(["zlib1g-dev"])]),
+    .systemLibrary(name: "CQuartetLinux"),
+    library("Base", ["CQuartetOpenSSL"]),
+    library("JSON", ["Base"]),
+    library("Network", ["Base", "CQuartetLinux", "CQuartetTLS"]),
+    library("HTTP", ["Base", "Network"]),
+    tests("BaseTests", ["Base"]),
+    tests("JSONTests", ["JSON", "Base"]),
+    tests("NetworkTests", ["Network", "Base", "CQuartetTLS"]),
+    tests("HTTPTests", ["HTTP", "Network", "Base"]),
+  ],
+  "Store": [
+    library("Raft", ["Base"], hasPage: true),
+    library("Model", ["Base"]),
+    library("Wire", ["Base", "Raft", "Model"]),
+    library("Topology", ["Base"], cold),
+    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"], cold, hasPage: true),
+    library("SQLite", ["CQuartetSQLite", "Base"]),
+    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration"]),
+    library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
+    // It computes more than it waits for the compiler.
+    tests("RaftTests", ["Raft", "Base", "TestSupport"], exclude: ["Scenarios"], strict),
+    tests("ModelTests", ["Model", "Base"]),
+    tests("WireTests", ["Wire", "Raft", "Model", "Base"], exclude: ["Golden"]),
+    tests("TopologyTests", ["Topology", "Base"]),
+    tests("AdministrationTests", ["Administration", "JSON", "Topology", "Raft", "Model", "Base", "TestSupport"]),
+    tests("SQLiteTests", ["SQLite", "CQuartetSQLite", "Rig", "Storage", "Base", "TestSupport"]),
+    tests("ReplicaTests", ["Replica", "Administration", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
+    tests(
+      "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport"]),
+  ],
+  "Client": [
+    library("ClientCore", ["Base", "Model", "Wire"]),
+    library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], hasPage: true),
+    tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
+    tests("QuartetClientTests", ["QuartetClient", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
+  ],
+  "Health": [
+    library("Identifiers", ["Base"]),
+    library("FHIR", ["Base", "JSON", "Identifiers"], beside),
+    library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
+    library("Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient"], beside, hasPage: true),
+    library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside),
+    tests(
+      "IdentifiersTests", ["Identifiers", "Base", "TestSupport"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
+    tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base"]),
+    tests("SyntheticTests", ["Synthetic", "FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
+    tests(
+      "EncountersTests",
+      [
+        "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport",
+      ], exclude: ["Golden"]),
+    tests(
+      "ImportTests",
+      ["Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "JSON", "Wire", "Model", "Base"],
+      exclude: ["Packed"]),
+  ],
+  "Server": [
+    library("Gateway", ["Base", "Model", "Wire", "JSON", "HTTP", "QuartetClient"], hasPage: true),
+    library(
+      "Node",
+      [
+        "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
+        "QuartetClient", "Gateway", "CQuartetLinux", "Administration",
+      ]),
+    tests("GatewayTests", ["Gateway", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
+    tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
+  ],
+  "Commands": [
+    library(
+      "QuartetCLI",
+      [
+        "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
+        "Encounters", "Import", "Raft", "Administration",
+      ], cold),
+    program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
+    tests(
+      "CLITests",
+      [
+        "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Synthetic", "Network", "Topology", "JSON", "Wire",
+        "Model", "Base", "TestSupport", "Administration", "Raft", "Replica", "Rig", "Storage",
+      ],
+      exclude: ["Golden", "Released.txt"]),
+  ],
+  "Testing": [
+    library("Rig", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite"]),
+    library(
+      "Simulator",
+      [
+        "Base", "Raft", "Model", "Wire", "Replica", "Storage", "Rig", "SQLite", "ClientCore", "Encounters", "Identifiers",
+        "JSON", "Topology", "Administration",
+      ], unchecked),
+    library(
+      "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),
+    program(
+      "quartet-drill", ["Base", "QuartetCLI", "Simulator", "Network", "Node", "Rig", "Storage", "Topology"], hot),
+    tests(
+      "SimulatorTests", ["Simulator", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport"],
+      exclude: ["Seeds.txt"]),
+    tests("BenchmarkingTests", ["Benchmarking", "JSON", "Model", "Base"]),
+  ],
+]
+
+// A target may use only its own layer and the layers before it. Tests may use any.
+var usable: Set<String> = []
+for (layer, targets) in layers {
+  usable.formUnion(targets.map(\.name))
+  for target in targets {
+    target.path = "\(target.isTest ? "Tests" : "Sources")/\(layer)/\(target.path ?? target.name)"
+    for case .targetItem(let used, _) in target.dependencies where !target.isTest {
+      precondition(usable.contains(used), "\(target.name) may not use \(used), which lies in a later layer")
+    }
+  }
+}
+
 let package = Package(
   name: "quartet",
   products: [
@@ -69,74 +189,7 @@ let package = Package(
     .executable(name: "quartet-bench", targets: ["quartet-bench"]),
   ],
   dependencies: [],
-  targets: [
-    // Header shims over the system's libraries.
-    .systemLibrary(name: "CQuartetOpenSSL", providers: [.apt(["libssl-dev"])]),
-    .systemLibrary(name: "CQuartetTLS", providers: [.apt(["libssl-dev"])]),
-    .systemLibrary(name: "CQuartetSQLite", providers: [.apt(["libsqlite3-dev"])]),
-    .systemLibrary(name: "CQuartetZlib", providers: [.apt(["zlib1g-dev"])]),
-    .systemLibrary(name: "CQuartetLinux"),
-
-    // base
-    library("Base", ["CQuartetOpenSSL"]),
-    // cores: pure, each on Base alone
-    library("Raft", ["Base"], hasPage: true),
-    library("Model", ["Base"]),
-    library("Topology", ["Base"], cold),
-    library("JSON", ["Base"]),
-    library("Identifiers", ["Base"]),
-    library("SQLite", ["CQuartetSQLite", "Base"]),
-    // who belongs to a cluster; pure
-    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"], cold, hasPage: true),
-    // made-up encounters for load and tests; pure
-    library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
-    // formats
-    library("FHIR", ["Base", "JSON", "Identifiers"], beside),
-    library("Wire", ["Base", "Raft", "Model"]),
-    // drive
-    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration"]),
-    library("ClientCore", ["Base", "Model", "Wire"]),
-    // adapters
-    library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
-    library("Network", ["Base", "CQuartetLinux", "CQuartetTLS"]),
-    library("HTTP", ["Base", "Network"]),
-    // stores in memory, and disks that lose power and fail: for tests, drills and the simulator
-    library("Rig", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite"]),
-    // client
-    library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], hasPage: true),
-    // domain
-    library("Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient"], beside, hasPage: true),
-    // files of FHIR into the store and out of it
-    library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside),
-    // edge
-    library("Gateway", ["Base", "Model", "Wire", "JSON", "HTTP", "QuartetClient"], hasPage: true),
-    library(
-      "Node",
-      [
-        "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
-        "QuartetClient", "Gateway", "CQuartetLinux", "Administration",
-      ]),
-    library(
-      "Simulator",
-      [
-        "Base", "Raft", "Model", "Wire", "Replica", "Storage", "Rig", "SQLite", "ClientCore", "Encounters", "Identifiers",
-        "JSON", "Topology", "Administration",
-      ], unchecked),
-    library(
-      "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),
-    // apps
-    // everything of the command but the node and the simulator themselves, which the executables hand in
-    library(
-      "QuartetCLI",
-      [
-        "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
-        "Encounters", "Import", "Raft", "Administration",
-      ], cold),
-    program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
-    // the simulator, which 'quartet simulate' hands over to, and nodes whose disks fail
-    program(
-      "quartet-drill", ["Base", "QuartetCLI", "Simulator", "Network", "Node", "Rig", "Storage", "Topology"], hot),
-
+  targets: layers.flatMap(\.value) + former + [
     // what benchmarks compute, without a clock or a cluster
     .target(
       name: name("Benchmarking"), dependencies: dependencies(["Base", "Model", "JSON"]), path: "Benchmarks/Core",
@@ -147,59 +200,16 @@ let package = Package(
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
         "QuartetClient",
       ], path: "Benchmarks/Load", beside),
-
     // a prescribing service that tests kill
     program(
       "quartet-prescriber", ["Base", "Encounters", "Identifiers", "Network", "QuartetClient"], path: "Tests/Prescriber", cold),
     // threads for tests that wait for one another
     .target(name: name("TestSupport"), path: "Tests/Support", swiftSettings: cold),
-    tests("BaseTests", ["Base"]),
-    tests("BenchmarkingTests", ["Benchmarking", "JSON", "Model", "Base"]),
-    // It computes more than it waits for the compiler.
-    tests("RaftTests", ["Raft", "Base", "TestSupport"], exclude: ["Scenarios"], strict),
-    tests("ModelTests", ["Model", "Base"]),
-    tests("WireTests", ["Wire", "Raft", "Model", "Base"], exclude: ["Golden"]),
-    tests("TopologyTests", ["Topology", "Base"]),
-    tests("JSONTests", ["JSON", "Base"]),
-    tests("AdministrationTests", ["Administration", "JSON", "Topology", "Raft", "Model", "Base", "TestSupport"]),
-    tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base"]),
-    tests(
-      "IdentifiersTests", ["Identifiers", "Base", "TestSupport"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
-    tests("SyntheticTests", ["Synthetic", "FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
-    tests("SQLiteTests", ["SQLite", "CQuartetSQLite", "Rig", "Storage", "Base", "TestSupport"]),
-    tests("ReplicaTests", ["Replica", "Administration", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
-    tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
-    tests("QuartetClientTests", ["QuartetClient", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
-    tests(
-      "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport"]),
-    tests("NetworkTests", ["Network", "Base", "CQuartetTLS"]),
-    tests("HTTPTests", ["HTTP", "Network", "Base"]),
-    tests("GatewayTests", ["Gateway", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
-    tests(
-      "EncountersTests",
-      [
-        "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport",
-      ], exclude: ["Golden"]),
-    tests(
-      "ImportTests",
-      ["Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "JSON", "Wire", "Model", "Base"],
-      exclude: ["Packed"]),
-    tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
-    tests(
-      "SimulatorTests", ["Simulator", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport"],
-      exclude: ["Seeds.txt"]),
-    tests(
-      "CLITests",
-      [
-        "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Synthetic", "Network", "Topology", "JSON", "Wire",
-        "Model", "Base", "TestSupport", "Administration", "Raft", "Replica", "Rig", "Storage",
-      ],
-      exclude: ["Golden", "Released.txt"]),
     tests(
       "ClusterTests",
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
         "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport",
       ], exclude: ["Stored"]),
-  ] + former
+  ]
 )
