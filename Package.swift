@@ -114,7 +114,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "EncountersTests",
       [
         "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport",
-      ], exclude: ["Golden"]),
+      ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",
       ["Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "JSON", "Wire", "Model", "Base"],

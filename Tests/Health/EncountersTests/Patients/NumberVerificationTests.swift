@@ -83,7 +83,7 @@ struct NumberVerificationTests {
   func vocabulary() throws {
     let active = try (PublishedList.read("number-verification.txt") + PublishedList.read("uk-core-extensions.txt"))
       .filter { $0.status == "active" }.map(\.system)
-    let root = #filePath.split(separator: "/").dropLast(4).reduce("") { $0 + "/" + $1 }
+    let root = #filePath.split(separator: "/").dropLast(5).reduce("") { $0 + "/" + $1 }
     let file = try #require(fopen("\(root)/Sources/Health/Encounters/Resources/Vocabulary.swift", "r"))
     defer { fclose(file) }
     var bytes = [UInt8](repeating: 0, count: 1 << 20)
