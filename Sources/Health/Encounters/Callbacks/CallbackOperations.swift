@@ -1,5 +1,3 @@
-public import QuartetBase
-
 /// Puts an encounter into the queue of a clinical assessment service. A repeat caller's callback ranks no lower than
 /// ``Priority/clinicianCallbackRank``.
 public struct RequestCallback: EncounterOperation {
@@ -19,6 +17,19 @@ public struct RequestCallback: EncounterOperation {
   }
 
   public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
+    let (loaded, _) = try view.encounter(encounter, .arrange)
+    try view.require(provider.nation == view.home, "provider", "the queue is of the encounter's own nation")
+    var task = R4.Task(.callback, encounter: encounter, patient: loaded.resource.json["subject"], at: view.at)
+    task.setService(provider.code)
+    task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
+    let deadline = due ?? priority.targetSeconds.map { view.at.adding(seconds: $0) }
+    task.setClock(start: view.at, deadline: deadline)
+    let made = try view.create(task, role: "task")
+    return Arranged(
+      encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version), made: ["task": made])
+  }
 }
 
 /// A clinician takes a callback for some time, as ``ClaimTask`` does a task.
@@ -35,9 +46,13 @@ public struct ClaimCallback: EncounterOperation {
   }
 
   public var home: Nation? { callback.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Claimed {
+    try view.claim(try view.callback(callback, .claim), holder: holder, seconds: seconds)
+  }
 }
 
-/// The call was made. Refused to whoever's claim was followed by another's.
+/// Records that the call was made. It is refused if another claim has followed the caller's.
 public struct CompleteCallback: EncounterOperation {
   public static let name = "completeCallback"
   public var callback: ResourceID
@@ -51,6 +66,15 @@ public struct CompleteCallback: EncounterOperation {
   }
 
   public var home: Nation? { callback.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let item = try view.callback(callback, .complete)
+    try view.requireLease(lease, on: item.loaded.resource.lease, of: item.loaded.reference)
+    return try view.advance(item) {
+      $0.endLease()
+      $0.json.setMember("output", to: [["type": ["text": "outcome"], "valueString": .string(outcome)]])
+    }
+  }
 }
 
 /// Nobody answered: to be tried again.
@@ -69,6 +93,16 @@ public struct PutBackCallback: EncounterOperation {
   }
 
   public var home: Nation? { callback.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let item = try view.callback(callback, .putBack)
+    try view.requireLease(lease, on: item.loaded.resource.lease, of: item.loaded.reference)
+    let start = item.loaded.resource.clockStart ?? view.at
+    return try view.advance(item, because: reason) {
+      $0.endLease()
+      $0.setClock(start: start, deadline: due)
+    }
+  }
 }
 
 /// It is needed no more.
@@ -83,4 +117,8 @@ public struct CancelCallback: EncounterOperation {
   }
 
   public var home: Nation? { callback.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    try view.advance(try view.callback(callback, .cancel), because: reason) { $0.endLease() }
+  }
 }

@@ -1,4 +1,4 @@
-public import QuartetBase
+import QuartetBase
 public import QuartetJSON
 
 extension R4 {
@@ -123,33 +123,5 @@ extension JSONValue {
   /// The nation's own code in it.
   var priorityCode: String? {
     self["coding"]?.array?.first { $0["system"]?.string != Vocabulary.rank }?["code"]?.string
-  }
-}
-
-/// What is known of earlier calls of a caller, by the rules of the Repeat Caller Service.
-public struct RepeatCaller: Hashable, Sendable {
-  public enum Answer: String, Hashable, Sendable, CaseIterable {
-    /// Fewer than two earlier calls.
-    case no
-    /// Two or more earlier calls of the same verified number, or that agree in four of the five demographics.
-    case yes
-    /// Two or more, if those are counted that agree in three of five: ask the caller.
-    case partial
-  }
-
-  public var answer: Answer
-  /// The earlier calls found, newest first.
-  public var earlier: [ResourceID]
-  /// Nations of whose calls not all are known: none of their nodes answered, or calls that would count were forgotten. Ask
-  /// the caller.
-  public var unheard: [Nation]
-
-  /// How long a call counts.
-  public static let windowSeconds: Int64 = 96 * 3_600
-
-  public init(answer: Answer, earlier: [ResourceID], unheard: [Nation]) {
-    self.answer = answer
-    self.earlier = earlier
-    self.unheard = unheard
   }
 }

@@ -193,18 +193,6 @@ extension R4 {
   }
 }
 
-/// Where a unit is in its work. In this order, without going back; steps may be left out.
-public enum UnitStatus: String, Hashable, Sendable, CaseIterable, Encodable {
-  case mobile
-  case onScene = "on-scene"
-  case conveying
-  case atHospital = "at-hospital"
-  /// Free for the next task.
-  case clear
-
-  var order: Int { Self.allCases.firstIndex(of: self) ?? 0 }
-}
-
 /// A claim for a time. Its number rises with each claim of the same item and never falls, so that a claimant who comes
 /// late, after another has claimed, is told apart and refused.
 public struct Lease: Hashable, Sendable {

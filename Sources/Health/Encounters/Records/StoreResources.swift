@@ -1,7 +1,27 @@
 import QuartetBase
-import QuartetJSON
 
-extension StoreResources {
+/// Stores resources as they are, with the ids they have: bulk import, and types that no operation makes. Each becomes
+/// the next version of what is there; one that is there already, byte for byte, is left alone. A patient's record never
+/// becomes another person's, whatever is asked for.
+public struct StoreResources: EncounterOperation {
+  public static let name = "storeResources"
+  public var nation: Nation
+  /// Each with `resourceType` and `id`.
+  public var resources: [JSONValue]
+  /// Whether a resource that differs from the stored one replaces it, or is refused (`duplicate`).
+  public var replaces: Bool
+  /// Ids of sources that mean records of this nation: those given here, or such that are stored. Nil: none.
+  public var links: [SourceLink]?
+
+  public init(at nation: Nation, _ resources: [JSONValue], replaces: Bool = false, links: [SourceLink] = []) {
+    self.nation = nation
+    self.resources = resources
+    self.replaces = replaces
+    self.links = links.isEmpty ? nil : links
+  }
+
+  public var home: Nation? { nation }
+
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let links = links ?? []
     try view.require(!resources.isEmpty || !links.isEmpty, "resources", "there is none")
@@ -56,8 +76,8 @@ extension StoreResources {
     view.put(key, SourceRow(claim: claim, source: link.id.source, isDisputed: link.isDisputed ?? false).bytes)
   }
 
-  /// Refuses what would make one person's record another's, or file what is one patient's under another. A source may put right
-  /// whom something of its own is about; of a resource without a source nobody knows that it is the same one.
+  /// Refuses what would make one person's record another's, or file what is one patient's under another. A source may
+  /// put right whom something of its own is about; of a resource without a source nobody knows that it is the same one.
   private func requireSameRecord(
     _ before: JSONValue, _ json: JSONValue, _ type: String, _ id: ResourceID
   ) throws(DecisionStop) {
@@ -127,8 +147,8 @@ extension StoreResources {
     try view.need(writers)
   }
 
-  /// Whether the version as it stands came by import. What an operation has made of an imported resource since, as that a
-  /// prescription was dispensed, must not be undone by the same file read again.
+  /// Whether the version as it stands came by import. What an operation has made of an imported resource since, as that
+  /// a prescription was dispensed, must not be undone by the same file read again.
   private func isAsImported(_ view: inout DecisionView, _ head: ResourceHead) throws(DecisionStop) -> Bool {
     guard head.isImported, let bytes = try view.row(Keys.request(head.request)) else { return false }
     return RequestRecord(bytes, request: head.request, home: view.home)?.operation == Self.name
@@ -162,7 +182,8 @@ extension StoreResources {
         throw .refused(
           EncounterError(
             .duplicate,
-            replaces ? "it was made or changed by an operation, and only operations change it" : "another is stored there",
+            replaces
+              ? "it was made or changed by an operation, and only operations change it" : "another is stored there",
             about: ["\(type)/\(id)"]))
       }
     }

@@ -1,51 +1,22 @@
-import QuartetBase
-import QuartetJSON
+/// Sends a unit. A unit is on one task at most; a task has one leading unit, others support it.
+public struct AllocateUnit: EncounterOperation {
+  public static let name = "allocateUnit"
+  public enum Part: String, Hashable, Sendable, CaseIterable, Encodable { case lead, support }
+  public var task: ResourceID
+  public var unit: Unit
+  public var part: Part
+  /// The claim on the task; needed to send the leading unit.
+  public var lease: UInt64?
 
-// MARK: Priority
-
-extension UpgradePriority {
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let loaded = try view.task(task, .dispatch)
-    try view.requireAmbulance(priority)
-    guard priority.rank <= (loaded.resource.rank ?? 9) else {
-      throw .refused(
-        .broken(
-          rule: 8, "an upgrade must not lower the place in the queue: this would be a downgrade", [loaded.reference]))
-    }
-    return try view.reprioritise(loaded, to: priority, reason: reason)
+  public init(_ unit: Unit, to task: ResourceID, as part: Part = .lead, lease: UInt64?) {
+    self.task = task
+    self.unit = unit
+    self.part = part
+    self.lease = lease
   }
-}
 
-extension DowngradePriority {
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let loaded = try view.task(task, .dispatch)
-    // No ambulance's priority ranks below a clinician's callback, so that a repeat caller keeps theirs.
-    try view.requireAmbulance(priority)
-    try view.require(
-      priority.rank > (loaded.resource.rank ?? 0), "priority", "it is not less urgent than what the task has")
-    return try view.reprioritise(loaded, to: priority, reason: reason)
-  }
-}
+  public var home: Nation? { task.home }
 
-// MARK: Claims
-
-extension ClaimTask {
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Claimed {
-    try view.claim(try view.dispatch(task, .claim), holder: holder, seconds: seconds)
-  }
-}
-
-extension ReleaseTask {
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let item = try view.dispatch(task, .release)
-    try view.requireLease(lease, on: item.loaded.resource.lease, of: item.loaded.reference)
-    return try view.advance(item) { $0.endLease() }
-  }
-}
-
-// MARK: Units
-
-extension AllocateUnit {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let (loaded, status) = try view.dispatch(task, part == .lead ? .allocate : .support)
     try view.require(
@@ -68,7 +39,22 @@ extension AllocateUnit {
   }
 }
 
-extension UpdateUnitStatus {
+/// Where a unit is in its work. The leading unit's status is the task's; clear ends the task and frees every unit on
+/// it.
+public struct UpdateUnitStatus: EncounterOperation {
+  public static let name = "updateUnitStatus"
+  public var task: ResourceID
+  public var unit: Unit
+  public var status: UnitStatus
+
+  public init(_ unit: Unit, on task: ResourceID, _ status: UnitStatus) {
+    self.task = task
+    self.unit = unit
+    self.status = status
+  }
+
+  public var home: Nation? { task.home }
+
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.task(task, .dispatch)
     try view.require(
@@ -121,40 +107,32 @@ extension UpdateUnitStatus {
   }
 }
 
-// MARK: Ways out
+/// The unit cannot go, or go on: the task returns to its old place in the queue, its units are free.
+public struct RejectTask: EncounterOperation {
+  public static let name = "rejectTask"
+  public var task: ResourceID
+  public var reason: String
 
-extension StandDown {
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let item = try view.dispatch(task, .standDown)
-    try view.endRequest(of: item.loaded.resource, "revoked")
-    return try view.advance(item, because: reason) { $0.endLease() }
+  public init(_ task: ResourceID, reason: String) {
+    self.task = task
+    self.reason = reason
   }
-}
 
-extension RejectTask {
+  public var home: Nation? { task.home }
+
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     try view.advance(try view.dispatch(task, .reject), because: reason) { $0.clearCrew() }
   }
 }
 
-// MARK: Mutual aid
+/// Where a unit is in its work. In this order, without going back; steps may be left out.
+public enum UnitStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+  case mobile
+  case onScene = "on-scene"
+  case conveying
+  case atHospital = "at-hospital"
+  /// Free for the next task.
+  case clear
 
-/// Into the queue of another service of the same nation.
-struct ReassignTask: EncounterOperation {
-  static let name = "reassignTask"
-  var task: ResourceID
-  var service: Service
-  var reason: String
-
-  var home: Nation? { task.home }
-
-  func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let item = try view.dispatch(task, .reassign)
-    try view.require(service.nation == view.home, "service", "it is of another nation")
-    try view.require(service.code != item.loaded.resource.service, "service", "the task stands in this queue already")
-    return try view.advance(item, because: reason) {
-      $0.endLease()
-      $0.setService(service.code)
-    }
-  }
+  var order: Int { Self.allCases.firstIndex(of: self) ?? 0 }
 }

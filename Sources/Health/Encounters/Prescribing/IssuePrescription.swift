@@ -1,8 +1,31 @@
-import QuartetBase
 import QuartetIdentifiers
-import QuartetJSON
 
-extension IssuePrescription {
+/// Issues a prescription of one to four items. A number is used once for ever, and a second use is refused
+/// (`duplicate`). A token's number is unique in all four nations, and a paper form's in its own nation.
+public struct IssuePrescription: EncounterOperation {
+  public static let name = "issuePrescription"
+  public static let itemsMax = 4
+  public var encounter: ResourceID
+  /// An electronic token's number, or the serial number of a paper form.
+  public var number: String
+  public var form: PrescriptionForm
+  public var items: [R4.MedicationRequest]
+  /// ODS code of the pharmacy that is to dispense it: needed for a token, as urgent care sends to a named pharmacy.
+  public var pharmacy: String?
+
+  public init(
+    for encounter: ResourceID, number: String, _ form: PrescriptionForm, _ items: [R4.MedicationRequest],
+    to pharmacy: String?
+  ) {
+    self.encounter = encounter
+    self.number = number
+    self.form = form
+    self.items = items
+    self.pharmacy = pharmacy.map { codeText($0) }
+  }
+
+  public var home: Nation? { encounter.home }
+
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try checkArguments(&view)
     let number = try canonicalNumber()
@@ -47,12 +70,15 @@ extension IssuePrescription {
     }
   }
 
-  /// A pharmacy would be told of another medicine, or of none: one wrong digit of a code of dm+d shows by its check digit.
+  /// A pharmacy would be told of another medicine, or of none: one wrong digit of a code of dm+d shows by its check
+  /// digit.
   private func checkMedication(
     _ item: R4.MedicationRequest, _ path: String, _ view: DecisionView
   ) throws(DecisionStop) {
     for (place, coding) in (item.json["medicationCodeableConcept"]?["coding"]?.array ?? []).enumerated() {
-      guard let fault = SNOMEDCode.fault(system: coding["system"]?.string, code: coding["code"]?.string) else { continue }
+      guard let fault = SNOMEDCode.fault(system: coding["system"]?.string, code: coding["code"]?.string) else {
+        continue
+      }
       throw .refused(.invalid("\(path).coding[\(place)].code", "the code \(fault)"))
     }
   }
@@ -88,63 +114,5 @@ extension IssuePrescription {
       item.json.setMember("dispenseRequest", to: request)
     }
     return item
-  }
-}
-
-extension DecisionView {
-  /// The item that the operation is about, which must have been issued here.
-  fileprivate mutating func item(_ id: ResourceID) throws(DecisionStop) -> Loaded<R4.MedicationRequest> {
-    let loaded = try subject(R4.MedicationRequest.self, id)
-    note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
-    return loaded
-  }
-}
-
-extension CancelPrescription {
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-    let loaded = try view.item(item)
-    guard let form = loaded.resource.form, let group = loaded.resource.group else {
-      throw .refused(.invalid("item", "it is no item of a prescription with a number"))
-    }
-    let registry = IndexEntries.registry(of: form, home: view.home)
-    let code = view.secrets.code(ofPrescription: group.value, system: group.system, registry: registry)
-    let row = try view.sharedRow(from: try view.row(Keys.items(ofPrescription: code)))
-    var written: [VersionedID] = []
-    let ids = row.entries.compactMap { ResourceID($0.id, at: view.home) }
-    try view.need(ids.flatMap {
-      [Keys.head(R4.MedicationRequest.type, $0), Keys.body(R4.MedicationRequest.type, $0)]
-    })
-    for id in ids {
-      let item = try view.require(R4.MedicationRequest.self, id)
-      let status = try view.next(LifeCycles.prescription, item.resource.status, .cancel, of: item.reference)
-      guard !item.resource.isPartlyGiven else {
-        throw .refused(
-          EncounterError(.invalidTransition, "a part of it was given out: it is too late", about: [item.reference]))
-      }
-      var changed = item.resource
-      changed.setStatus(status, reason: reason)
-      written.append(try view.update(item, changed))
-    }
-    if form == .electronic {
-      let message = R4.Communication(
-        .prescriptions, about: .reference(R4.MedicationRequest.type, item), encounter: loaded.resource.encounter,
-        patient: loaded.resource.json["subject"], recipients: loaded.resource.pharmacy.map { [$0] } ?? [], at: view.at)
-      written.append(try view.create(message, role: "message"))
-    }
-    return Written(written)
-  }
-}
-
-extension RecordDispense {
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-    try view.require(Service.isCode(pharmacy), "pharmacy", "it is an ODS code")
-    let loaded = try view.item(item)
-    let event: PrescriptionEvent = isWhole ? .dispense : .dispensePart
-    let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
-    let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
-    var changed = loaded.resource
-    changed.setStatus(status)
-    if !isWhole { changed.setPartlyGiven() }
-    return Written([try view.update(loaded, changed), try view.create(given, role: "dispense")])
   }
 }

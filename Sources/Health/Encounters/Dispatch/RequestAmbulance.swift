@@ -1,7 +1,33 @@
-import QuartetBase
-import QuartetJSON
+/// Asks for an ambulance: a request and a task in the queue of a service. A second request for the same need while the
+/// first is open is merged into it: it raises the priority if it is the higher, and another location becomes where the
+/// patient is now. When another nation's service has taken the first over it is refused (`duplicate`), and names the
+/// task.
+public struct RequestAmbulance: EncounterOperation {
+  public static let name = "requestAmbulance"
+  public var encounter: ResourceID
+  /// Whose queue; of the encounter's own nation. ``MutualAid`` carries the task to another's.
+  public var service: Service
+  public var priority: Priority
+  public var location: R4.Location
+  /// What for: one open task for each.
+  public var need: String
+  /// From which the waiting counts; nil: the request's time.
+  public var clockStart: Instant?
 
-extension RequestAmbulance {
+  public init(
+    for encounter: ResourceID, from service: Service, _ priority: Priority, at location: R4.Location,
+    need: String = "ambulance", clockStart: Instant? = nil
+  ) {
+    self.encounter = encounter
+    self.service = service
+    self.priority = priority
+    self.location = location
+    self.need = need
+    self.clockStart = clockStart
+  }
+
+  public var home: Nation? { encounter.home }
+
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     let (loaded, _) = try view.encounter(encounter, .arrange)
     try view.require(
@@ -22,7 +48,8 @@ extension RequestAmbulance {
     let patient = loaded.resource.json["subject"]
     let place = try view.create(location, role: "location")
     var request = R4.ServiceRequest(
-      encounter: encounter, patient: patient, code: .concept(Vocabulary.needCode, need), performer: service, at: view.at)
+      encounter: encounter, patient: patient, code: .concept(Vocabulary.needCode, need), performer: service, at: view.at
+    )
     request.json.setMember("locationReference", to: [.reference(R4.Location.type, place.id)])
     let requested = try view.create(request, role: "request")
 
@@ -79,63 +106,5 @@ extension RequestAmbulance {
     changed.json.setMember("locationReference", to: .array([.reference(R4.Location.type, place.id)] + places))
     try view.update(request, changed)
     return place
-  }
-}
-
-extension DecisionView {
-  /// Refuses what no ambulance is sent for: the task would stand in a queue where it has no place.
-  func requireAmbulance(_ priority: Priority) throws(DecisionStop) {
-    try require(
-      priority.isAmbulance(of: home), "priority",
-      """
-      '\(priority.code)' is no ambulance priority of \(home): who needs no ambulance is given a disposition instead, and \
-      what was sent is stood down
-      """)
-  }
-
-  /// A task of dispatch and the status that `event` leads to. One that another nation hands over has to have arrived, unless
-  /// it is stood down.
-  mutating func dispatch(
-    _ id: ResourceID, _ event: DispatchEvent
-  ) throws(DecisionStop) -> (loaded: Loaded<R4.Task>, status: TaskStatus) {
-    var loaded = try task(id, .dispatch)
-    if event != .standDown, let intent = loaded.resource.intent, intent.origin != id {
-      loaded = try received(loaded, by: intent)
-    }
-    return (loaded, try next(LifeCycles.dispatch, loaded.resource.status, event, of: loaded.reference))
-  }
-
-  /// The task that the operation is about, which must be of this kind.
-  mutating func task(_ id: ResourceID, _ kind: R4.Task.Kind) throws(DecisionStop) -> Loaded<R4.Task> {
-    let loaded = try subject(R4.Task.self, id)
-    try require(loaded.resource.kind == kind, "task", "it is no task of \(kind.rawValue)")
-    note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
-    return loaded
-  }
-
-  /// Another priority in the same place of time: the clock stays, and so does the earlier deadline.
-  mutating func reprioritise(
-    _ loaded: Loaded<R4.Task>, to priority: Priority, reason: String?
-  ) throws(DecisionStop) -> VersionedID {
-    let status = try next(LifeCycles.dispatch, loaded.resource.status, .reprioritise, of: loaded.reference)
-    let isUpgrade = priority.rank <= (loaded.resource.rank ?? 9)
-    let start = loaded.resource.clockStart ?? at
-    let target = priority.targetSeconds.map { start.adding(seconds: $0) }
-    var changed = loaded.resource
-    changed.setPriority(priority, rank: priority.rank)
-    let deadlines = [target, isUpgrade ? loaded.resource.deadline : nil].compactMap { $0 }
-    changed.setClock(start: start, deadline: deadlines.min())
-    changed.setReason(reason)
-    changed.setStatus(status, at: at)
-    return try update(loaded, changed)
-  }
-
-  /// The request that a task serves ends with it. Of a task taken over from another nation it is at home there.
-  mutating func endRequest(of task: R4.Task, _ status: String) throws(DecisionStop) {
-    guard let focus = task.focus, (focus.home ?? home) == home else { return }
-    let request = try require(R4.ServiceRequest.self, focus)
-    var changed = request.resource
-    changed.setStatus(status)
-    try update(request, changed)
   }
 }

@@ -1,0 +1,49 @@
+/// R4's Appointment.status.
+public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+  case proposed, pending, booked, arrived, fulfilled, cancelled, noshow
+  case enteredInError = "entered-in-error"
+  case checkedIn = "checked-in"
+  case waitlist
+
+  /// Whether the slot is taken by it, or was used up.
+  public var holdsSlot: Bool {
+    switch self {
+    case .booked, .arrived, .checkedIn, .fulfilled, .noshow: true
+    case .proposed, .pending, .cancelled, .enteredInError, .waitlist: false
+    }
+  }
+}
+
+public enum AppointmentEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+  case arrive, fulfil, miss, cancel
+}
+
+/// R4's Slot.status.
+public enum SlotStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+  case busy, free
+  case busyUnavailable = "busy-unavailable"
+  case busyTentative = "busy-tentative"
+  case enteredInError = "entered-in-error"
+}
+
+public enum SlotEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+  case book
+  /// Its appointment was cancelled.
+  case free
+}
+
+extension LifeCycles {
+  /// The status changes of an appointment.
+  public static let appointment = LifeCycle<AppointmentStatus, AppointmentEvent>([
+    (from: [.booked], event: .arrive, to: .arrived),
+    (from: [.arrived, .checkedIn], event: .fulfil, to: .fulfilled),
+    (from: [.booked], event: .miss, to: .noshow),
+    (from: [.booked], event: .cancel, to: .cancelled),
+  ])
+
+  /// The status changes of a slot.
+  public static let slot = LifeCycle<SlotStatus, SlotEvent>([
+    (from: [.free], event: .book, to: .busy),
+    (from: [.busy], event: .free, to: .free),
+  ])
+}

@@ -1,0 +1,110 @@
+/// Moves a booking to another slot of the same nation, in one transaction. To a slot elsewhere
+/// ``EncounterStore/rebook(_:to:as:)`` goes in two.
+public struct RebookAppointment: EncounterOperation {
+  public static let name = "rebookAppointment"
+  public var appointment: ResourceID
+  public var slot: ResourceID
+  public var reason: String
+
+  public init(_ appointment: ResourceID, to slot: ResourceID, reason: String) {
+    self.appointment = appointment
+    self.slot = slot
+    self.reason = reason
+  }
+
+  public var home: Nation? { appointment.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    try view.require(
+      (slot.home ?? view.home) == view.home, "slot", "the slot is of another nation: rebook in two steps")
+    let (old, status) = try view.appointment(appointment, .cancel)
+    let new = try view.require(R4.Slot.self, slot)
+    try view.require(old.resource.slot != slot, "slot", "the appointment is in this slot already")
+    try view.take(new)
+    var draft = old.resource
+    draft.json.setMember("id", to: nil)
+    let made = try view.create(view.booked(draft, in: new), role: "appointment")
+    return Written([made, try view.cancel(old, status, because: reason)])
+  }
+}
+
+extension EncounterStore {
+  /// Moves a booking to another slot. Between slots of two nations the new one is booked before the old is cancelled:
+  /// both are held for a moment. Should the old one have changed meanwhile, the request is given up, and the new one is
+  /// cancelled again. Should the caller die half way, ``settle(_:by:at:timeout:)`` does either.
+  ///
+  /// - Returns: the new appointment and the cancelled one.
+  public func rebook(
+    _ rebooking: RebookAppointment, as request: Request
+  ) async throws(EncounterError) -> Performed<Written> {
+    let clock = Deadline(request.deadline)
+    var rebooking = rebooking
+    rebooking.appointment = try await locate(R4.Appointment.type, rebooking.appointment, for: request, within: clock)
+    rebooking.slot = try await locate(R4.Slot.type, rebooking.slot, for: request, within: clock)
+    let old = rebooking.appointment
+    guard let nation = rebooking.slot.home, nation != old.home else {
+      return try await perform(rebooking, as: request.within(clock))
+    }
+    let done = try await cross(
+      .booking(old, to: rebooking.slot, reason: rebooking.reason), R4.Appointment.self, old, as: request, within: clock)
+    return noting(
+      Performed(Written([done.made, done.ended]), nation: nation, revision: done.revision, isRepeat: done.isRepeat),
+      request)
+  }
+}
+
+/// What takes the place of a booking in another nation: the same in another nation's slot. Its arguments are ids alone,
+/// so that a retry after the old booking was cancelled is the same request.
+package struct TakeOverBooking: EncounterOperation {
+  package static let name = "takeOverBooking"
+  package var origin: ResourceID
+  package var slot: ResourceID
+
+  package init(origin: ResourceID, slot: ResourceID) {
+    self.origin = origin
+    self.slot = slot
+  }
+
+  package var home: Nation? { slot.home }
+
+  package func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let old = try view.evidence(R4.Appointment.self, origin)
+    _ = try view.next(LifeCycles.appointment, old.status, .cancel, of: "\(R4.Appointment.type)/\(origin)")
+    let slot = try view.require(R4.Slot.self, slot)
+    view.note(encounter: old.encounter, patient: old.patient)
+    try view.take(slot)
+    var draft = old
+    for member in ["id", "slot"] { draft.json.setMember(member, to: nil) }
+    try view.requireMeaning(of: draft.json)
+    return try view.create(view.booked(draft, in: slot), role: "appointment")
+  }
+}
+
+/// The old booking ends, once the new one stands.
+package struct GiveBackBooking: EncounterOperation {
+  package static let name = "giveBackBooking"
+  package var appointment: ResourceID
+  /// The booking that took its place.
+  package var successor: ResourceID
+  package var reason: String
+
+  package init(appointment: ResourceID, successor: ResourceID, reason: String) {
+    self.appointment = appointment
+    self.successor = successor
+    self.reason = reason
+  }
+
+  package var home: Nation? { appointment.home }
+
+  package func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let (old, status) = try view.appointment(appointment, .cancel)
+    guard try view.evidence(R4.Appointment.self, successor).status?.holdsSlot == true else {
+      throw .refused(
+        EncounterError(
+          .conflict, "the new booking was cancelled: ask anew", about: ["\(R4.Appointment.type)/\(successor)"]))
+    }
+    var free = old
+    free.resource.dropIntent(at: view.at)
+    return try view.cancel(free, status, because: reason)
+  }
+}

@@ -1,0 +1,95 @@
+import QuartetBase
+import QuartetClient
+import QuartetModel
+
+extension IndexEntries {
+  func encounter(_ encounter: R4.Encounter, _ id: ResourceID) -> [IndexEntry] {
+    var entries = ofEncounter(encounter.partOf, R4.Encounter.type, id)
+    guard let status = encounter.status, status != .enteredInError else { return entries }
+    let start = encounter.toldStart
+    let summary =
+      start.moment == nil
+      ? IndexEntry.untold
+      : .object(present: [
+        "status": .string(status.rawValue), "rank": encounter.rank.map { .integer($0) },
+      ])
+    if let patient = encounter.patient {
+      entries.append(IndexEntry(key: Keys.ofPatient(patient, start.earliest, id), place: .own(summary)))
+    }
+    if !status.isTerminal, let service = keyPart(encounter.service) {
+      let isPlain = encounter.json["serviceProvider"]?.hasPlainOrganisationCode == true
+      entries.append(
+        IndexEntry(
+          key: Keys.openEncounter(service, start.latest, id), place: .own(isPlain ? summary : IndexEntry.untold)))
+    }
+    return entries
+  }
+}
+
+/// An encounter in a list.
+public struct EncounterFound: Hashable, Sendable {
+  public var encounter: ResourceID
+  /// If the exact time is not known: the beginning of the day, month or year that is known, or of 1970.
+  public var start: Instant
+  public var status: EncounterStatus
+  public var rank: Int?
+  /// Whether ``start`` is the exact time.
+  public var isStartKnown = true
+  /// What the record has if that is no exact time: `2026-03`. Nil if it has nothing.
+  public var partialStart: String?
+}
+
+extension EncounterFound {
+  /// - Parameter start: according to the row's key.
+  init?(_ row: ListedRow, start: Instant?) {
+    if let encounter = row.resource.flatMap({ R4.Encounter(json: $0) }) {
+      guard let status = encounter.status else { return nil }
+      let told = encounter.toldStart
+      self.init(
+        encounter: row.id, start: told.earliest ?? SharedRow.epoch, status: status, rank: encounter.rank,
+        isStartKnown: told.moment != nil, partialStart: told.moment == nil ? told.text : nil)
+    } else {
+      guard let start, let status = row.json?["status"]?.string.flatMap({ EncounterStatus(rawValue: $0) }) else {
+        return nil
+      }
+      self.init(encounter: row.id, start: start, status: status, rank: row.json?["rank"]?.int64.map { Int($0) })
+    }
+  }
+}
+
+extension EncounterStore {
+  /// The encounters that a service has open, oldest first. Those without a start come last.
+  ///
+  /// Those that another nation's service transferred stay at home there: they are listed as some node knew them within
+  /// the last second, or longer ago where that keyspace has no majority. The service's own nation has to answer.
+  public func openEncounters(
+    at service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [EncounterFound] {
+    let range = Keys.openEncounters(service.code)
+    async let transferred = withTaskGroup(of: [ListedRow].self) { group in
+      for nation in Nation.allCases where nation != service.nation {
+        group.addTask { await lastKnown(range, of: nation, limit: limit, timeout: timeout) }
+      }
+      return await group.reduce(into: []) { $0 += $1 }
+    }
+    let own = try await list(R4.Encounter.type, range, of: service.nation, timeout, limit: limit)
+    let rows = (own + (await transferred)).sorted(by: ListedRow.isBefore)
+    return Array(rows.compactMap { EncounterFound($0, start: Instant(sortText: $0.place)) }.prefix(limit))
+  }
+
+  /// Encounters as some node of a keyspace knows them; none when no node answers.
+  private func lastKnown(_ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval) async -> [ListedRow] {
+    let clock = Deadline(timeout)
+    let query = RangeQuery(range: range, limit: min(limit, Limits.rangeKeysMax))
+    for age in [Interval.seconds(1), .seconds(7 * 24 * 3_600)] {
+      let options = ReadOptions(timeout: min(clock.rest, .seconds(1)))
+      let view = store(of: nation).stale(maxAge: age)
+      guard let reply = try? await view.range(query, options: options) else { continue }
+      let rows = try? await listed(reply.staleValue.items, R4.Encounter.type, of: nation) {
+        (keys) async throws(QuartetError) in try await view.get(keys, options: options).staleValue
+      }
+      if let rows { return rows }
+    }
+    return []
+  }
+}

@@ -1,0 +1,58 @@
+/// R4's Encounter.status.
+public enum EncounterStatus: String, Hashable, Sendable, CaseIterable, Encodable {
+  case planned, arrived, triaged
+  case inProgress = "in-progress"
+  case onLeave = "onleave"
+  case finished, cancelled
+  case enteredInError = "entered-in-error"
+  /// On import only.
+  case unknown
+
+  /// Whether nothing but entering in error can follow.
+  public var isTerminal: Bool {
+    switch self {
+    case .finished, .cancelled, .enteredInError: true
+    case .planned, .arrived, .triaged, .inProgress, .onLeave, .unknown: false
+    }
+  }
+}
+
+public enum EncounterEvent: String, Hashable, Sendable, CaseIterable, Encodable {
+  /// The caller waits in the queue.
+  case arrive
+  /// A triage was saved, so the waiting caller has been answered.
+  case triage
+  /// A disposition was set.
+  case dispose
+  /// A clinician or a crew is with the patient.
+  case attend
+  /// Under observation.
+  case leave
+  case comeBack
+  case close
+  case cancel
+  case enterInError
+  /// Care went to another service, or an ambulance, callback or appointment was arranged: the status stays.
+  case arrange
+}
+
+extension LifeCycles {
+  /// The status changes of an encounter.
+  public static let encounter = LifeCycle<EncounterStatus, EncounterEvent>([
+    (from: [.planned], event: .arrive, to: .arrived),
+    (from: [.planned, .arrived, .inProgress], event: .triage, to: .inProgress),
+    (from: [.triaged], event: .triage, to: .triaged),
+    (from: [.inProgress, .triaged], event: .dispose, to: .triaged),
+    (from: [.planned, .arrived, .triaged], event: .attend, to: .inProgress),
+    (from: [.inProgress], event: .leave, to: .onLeave),
+    (from: [.onLeave], event: .comeBack, to: .inProgress),
+    (from: [.inProgress, .triaged], event: .close, to: .finished),
+    (from: [.planned, .arrived, .inProgress, .triaged], event: .cancel, to: .cancelled),
+    (
+      from: EncounterStatus.allCases.filter { $0 != .enteredInError }, event: .enterInError, to: .enteredInError
+    ),
+    (from: [.planned], event: .arrange, to: .planned), (from: [.arrived], event: .arrange, to: .arrived),
+    (from: [.inProgress], event: .arrange, to: .inProgress), (from: [.triaged], event: .arrange, to: .triaged),
+    (from: [.onLeave], event: .arrange, to: .onLeave),
+  ])
+}

@@ -1,0 +1,122 @@
+/// Ends an encounter: with an outcome, nothing left to do, and the practice told or a reason why not.
+public struct CloseEncounter: EncounterOperation {
+  public static let name = "closeEncounter"
+
+  /// The post event message to the patient's practice.
+  public enum Message: Hashable, Sendable, Encodable {
+    /// ODS codes of those who get it: the first for action, the others for information.
+    case send(to: [String])
+    /// It is owed to nobody, for example after some dispositions.
+    case suppressed(reason: String)
+  }
+
+  public var encounter: ResourceID
+  public var outcome: Coding
+  public var message: Message
+
+  public init(_ encounter: ResourceID, outcome: Coding, message: Message) {
+    self.encounter = encounter
+    self.outcome = outcome
+    self.message = message
+  }
+
+  public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
+    let (loaded, status) = try view.encounter(encounter, .close)
+    try view.requireNoOpenWork(encounter)
+    var changed = loaded.resource
+    changed.json.setExtension(Vocabulary.outcome, "valueCodeableConcept", outcome.concept)
+    changed.setStatus(status, at: view.at)
+    let version = try view.update(loaded, changed)
+    let about = JSONValue.reference(R4.Encounter.type, encounter)
+    var recipients: [String] = []
+    if case .send(let to) = message {
+      try view.require(
+        !to.isEmpty && to.allSatisfy(Service.isCode), "message", "recipients are ODS codes, one at least")
+      recipients = to
+    }
+    var communication = R4.Communication(
+      .postEvent, about: about, encounter: encounter, patient: loaded.resource.json["subject"], recipients: recipients,
+      at: view.at)
+    if case .suppressed(let reason) = message {
+      try view.require(!reason.isEmpty, "message", "say why nobody is told")
+      communication.setStatus(.notDone, reason: reason)
+    }
+    return Arranged(encounter: version, made: ["message": try view.create(communication, role: "message")])
+  }
+}
+
+/// The caller hung up, or it is a second record of one incident.
+public struct CancelEncounter: EncounterOperation {
+  public static let name = "cancelEncounter"
+  public var encounter: ResourceID
+  public var reason: String
+  /// The encounter that is kept.
+  public var duplicateOf: ResourceID?
+
+  public init(_ encounter: ResourceID, reason: String, duplicateOf: ResourceID? = nil) {
+    self.encounter = encounter
+    self.reason = reason
+    self.duplicateOf = duplicateOf
+  }
+
+  public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let (loaded, status) = try view.encounter(encounter, .cancel)
+    try view.requireNoOpenWork(encounter)
+    var changed = loaded.resource
+    if let duplicateOf {
+      try view.require(duplicateOf != encounter, "duplicateOf", "an encounter is no duplicate of itself")
+      // Two desks may each keep the other's: then nobody would be sent. Of another nation's encounter it is not known
+      // for certain what has just become of it, so there the lower id stays.
+      guard try view.home(of: R4.Encounter.type, duplicateOf) == view.home || duplicateOf < encounter else {
+        throw .refused(
+          EncounterError(
+            .conflict,
+            "of two nations' encounters the other can only be cancelled as the duplicate of this one: do so, or cancel this one"
+              + " without naming the other", about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
+      }
+      let kept = try view.evidence(R4.Encounter.self, duplicateOf).status
+      guard kept != .cancelled, kept != .enteredInError else {
+        throw .refused(
+          EncounterError(
+            .conflict,
+            "the encounter that would be kept was cancelled itself: go on with this one, or with one that follows it",
+            about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
+      }
+      changed.json.setExtension(
+        R4.Encounter.duplicateURL, "valueReference", .reference(R4.Encounter.type, duplicateOf))
+      // One incident, one call.
+      _ = try view.forgetCall(encounter)
+    }
+    changed.setReason(reason)
+    changed.setStatus(status, at: view.at)
+    return try view.update(loaded, changed)
+  }
+}
+
+/// It should never have been recorded. It is kept, hidden by default, and nothing can follow.
+public struct MarkEnteredInError: EncounterOperation {
+  public static let name = "markEnteredInError"
+  public var encounter: ResourceID
+  public var reason: String
+
+  public init(_ encounter: ResourceID, reason: String) {
+    self.encounter = encounter
+    self.reason = reason
+  }
+
+  public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let (loaded, status) = try view.encounter(encounter, .enterInError)
+    try view.requireNoOpenWork(encounter)
+    _ = try view.forgetCall(encounter)
+    var changed = loaded.resource
+    changed.setReason(reason)
+    changed.setStatus(status, at: view.at)
+    return try view.update(loaded, changed, isHidden: true)
+  }
+}

@@ -1,0 +1,61 @@
+import QuartetClient
+
+extension EncounterStore {
+  /// The encounter and all that was recorded for it, wherever it is at home: the encounter first, then its
+  /// patient, what names it by nation, type and id, and the places where help was asked for.
+  public func everything(
+    of encounter: ResourceID, timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [StoredJSON] {
+    let clock = Deadline(timeout)
+    let encounter = try await locate(R4.Encounter.type, encounter, timeout: clock.rest)
+    let head = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
+    var found = [StoredJSON(type: R4.Encounter.type, id: head.id, nation: head.nation, json: head.resource.json)]
+    if let patient = head.resource.patient,
+      let located = try? await locate(R4.Patient.type, patient, near: head.nation, timeout: clock.rest),
+      let read = try? await read(R4.Patient.self, located, timeout: clock.rest)
+    {
+      found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
+    }
+    let others = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
+    for nation in Nation.allCases where !others.contains(nation) {
+      var parts: [(String, ResourceID)] = []
+      try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
+        guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), let type = row.key.part(fromEnd: 1)
+        else { return }
+        parts.append((type, id))
+      }
+      guard !parts.isEmpty else { continue }
+      let bodies = try await reading { () async throws(QuartetError) in
+        try await store(of: nation).get(parts.map { Keys.body($0.0, $0.1) }, options: clock.reading)
+      }
+      for ((type, id), body) in zip(parts, bodies.value) {
+        guard let json = body?.json else {
+          throw .damaged("an index names a resource that is not there", ["\(type)/\(id)"])
+        }
+        found.append(StoredJSON(type: type, id: id, nation: nation, json: json))
+      }
+    }
+    return found + (try await places(namedBy: found, clock))
+  }
+
+  /// Where the patient is, and was: a Location names no encounter, the requests for help name it.
+  private func places(
+    namedBy resources: [StoredJSON], _ clock: Deadline
+  ) async throws(EncounterError) -> [StoredJSON] {
+    var places: [StoredJSON] = []
+    for request in resources where request.type == R4.ServiceRequest.type {
+      for place in request.json["locationReference"]?.array ?? [] {
+        guard let id = place.referenced(R4.Location.type), !places.contains(where: { $0.id == id }) else { continue }
+        do {
+          let located = try await locate(R4.Location.type, id, near: request.nation, timeout: clock.rest)
+          let found = try await read(R4.Location.self, located, includingHidden: true, timeout: clock.rest)
+          places.append(
+            StoredJSON(type: R4.Location.type, id: found.id, nation: found.nation, json: found.resource.json))
+        } catch  where error.code == .notFound {
+          // What was imported may name a place that was not.
+        }
+      }
+    }
+    return places
+  }
+}

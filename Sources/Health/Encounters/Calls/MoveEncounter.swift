@@ -1,0 +1,72 @@
+/// A step of the life cycle that carries nothing else: the caller waits, somebody is with the patient, observation.
+public struct MoveEncounter: EncounterOperation {
+  public static let name = "moveEncounter"
+  public enum Step: String, Hashable, Sendable, CaseIterable, Encodable {
+    case arrive, attend, leave, comeBack
+  }
+  public var encounter: ResourceID
+  public var step: Step
+
+  public init(_ encounter: ResourceID, _ step: Step) {
+    self.encounter = encounter
+    self.step = step
+  }
+
+  public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let (loaded, status) = try view.encounter(encounter, step.event)
+    return try view.move(loaded, to: status)
+  }
+}
+
+extension MoveEncounter.Step {
+  var event: EncounterEvent {
+    switch self {
+    case .arrive: .arrive
+    case .attend: .attend
+    case .leave: .leave
+    case .comeBack: .comeBack
+    }
+  }
+}
+
+/// Another service takes over, of whichever nation; the encounter stays where it is at home.
+public struct TransferCare: EncounterOperation {
+  public static let name = "transferCare"
+  public var encounter: ResourceID
+  public var service: Service
+  public var reason: String
+
+  public init(_ encounter: ResourceID, to service: Service, reason: String) {
+    self.encounter = encounter
+    self.service = service
+    self.reason = reason
+  }
+
+  public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
+    let (loaded, _) = try view.encounter(encounter, .arrange)
+    let code = JSONValue.concept("http://snomed.info/sct", "3457005", "Patient referral")
+    var request = R4.ServiceRequest(
+      encounter: encounter, patient: loaded.resource.json["subject"], code: code, performer: service, at: view.at)
+    request.json.setMember("reasonCode", to: [["text": .string(reason)]])
+    var changed = loaded.resource
+    changed.setService(service)
+    let made = try view.create(request, role: "request")
+    return Arranged(encounter: try view.update(loaded, changed), made: ["request": made])
+  }
+}
+
+extension DecisionView {
+  /// Another status, if it is another.
+  mutating func move(_ loaded: Loaded<R4.Encounter>, to status: EncounterStatus) throws(DecisionStop) -> VersionedID {
+    guard loaded.resource.status != status else {
+      return VersionedID(type: R4.Encounter.type, id: loaded.id, version: loaded.version)
+    }
+    var changed = loaded.resource
+    changed.setStatus(status, at: at)
+    return try update(loaded, changed)
+  }
+}

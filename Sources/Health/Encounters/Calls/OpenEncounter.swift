@@ -1,0 +1,148 @@
+/// Opens an encounter, at home with the service's nation, and says in the same transaction whether the caller has
+/// called before.
+public struct OpenEncounter: EncounterOperation {
+  public static let name = "openEncounter"
+
+  /// Whom it is about.
+  public enum Subject: Hashable, Sendable, Encodable {
+    /// Somebody on record, at home wherever.
+    case patient(ResourceID)
+    /// A record made with the encounter: of somebody unknown, or known for the first time.
+    case new(R4.Patient)
+  }
+
+  public var service: Service
+  public var subject: Subject
+  /// What is known at the start; status, subject and service are filled in.
+  public var encounter: R4.Encounter
+  /// `planned`, `arrived` or `in-progress`.
+  public var status: EncounterStatus
+
+  public init(
+    at service: Service, for subject: Subject, _ encounter: R4.Encounter, status: EncounterStatus = .arrived
+  ) {
+    self.service = service
+    self.subject = subject
+    self.encounter = encounter
+    self.status = status
+  }
+
+  public var home: Nation? { service.nation }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
+    try view.requireNew(encounter, "Encounter")
+    try view.require(
+      [.planned, .arrived, .inProgress].contains(status), "Encounter.status",
+      "an encounter begins planned, arrived or in-progress")
+    try view.require(encounter.json["class"] != nil, "Encounter.class", "R4 asks for a class")
+    let (patientID, patient) = try subject(&view)
+    return try view.open(encounter, of: patientID, patient, at: service.code, status: status)
+  }
+
+  private func subject(_ view: inout DecisionView) throws(DecisionStop) -> (ResourceID, R4.Patient) {
+    switch subject {
+    case .patient(let id): return (id, try view.activePatient(id))
+    case .new(let patient):
+      try view.requireNew(patient, R4.Patient.type)
+      try view.requireValidNumbers(patient)
+      return (try view.create(patient, role: "patient").id, patient)
+    }
+  }
+}
+
+/// Goes on where a finished or cancelled encounter ended: a new one of the same patient that is part of it.
+public struct ReopenEncounter: EncounterOperation {
+  public static let name = "reopenEncounter"
+  public var encounter: ResourceID
+  public var status: EncounterStatus
+
+  public init(_ encounter: ResourceID, status: EncounterStatus = .arrived) {
+    self.encounter = encounter
+    self.status = status
+  }
+
+  public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
+    try view.require(
+      [.planned, .arrived, .inProgress].contains(status), "Encounter.status",
+      "an encounter begins planned, arrived or in-progress")
+    let old = try view.subject(R4.Encounter.self, encounter)
+    guard old.resource.status == .finished || old.resource.status == .cancelled else {
+      throw .refused(
+        EncounterError(
+          .invalidTransition, "only a finished or cancelled encounter is followed by another", about: [old.reference]))
+    }
+    guard let patientID = old.resource.patient else {
+      throw .refused(.damaged("an encounter has no patient", [old.reference]))
+    }
+    // Whoever has taken the patient's place since is the patient of the new one.
+    var followed = patientID
+    var patient = try view.evidence(R4.Patient.self, patientID)
+    for _ in 0..<8 {
+      guard !patient.isActive, let next = patient.replacedBy else { break }
+      followed = next
+      patient = try view.evidence(R4.Patient.self, next)
+    }
+    var draft = R4.Encounter(.virtual)
+    if let `class` = old.resource.json["class"] { draft.json.setMember("class", to: `class`) }
+    draft.json.setMember("partOf", to: .reference(R4.Encounter.type, encounter))
+    return try view.open(draft, of: followed, patient, at: old.resource.service, status: status)
+  }
+}
+
+extension DecisionView {
+  /// A new encounter in the role `encounter`, counted as a call of its patient.
+  fileprivate mutating func open(
+    _ draft: R4.Encounter, of patientID: ResourceID, _ patient: R4.Patient, at service: String?, status: EncounterStatus
+  ) throws(DecisionStop) -> Opened {
+    let id = ResourceID(home: home, request: request.id, role: "encounter")
+    let verdict = try recordCall(of: patient, patientID, by: id, since: at)
+    var encounter = draft
+    encounter.setStatus(status, at: at)
+    encounter.setPatient(patientID)
+    if let service { encounter.json.setMember("serviceProvider", to: .organisation(service)) }
+    var period = encounter.json["period"] ?? .object([])
+    period.setMember("start", to: .instant(at))
+    encounter.json.setMember("period", to: period)
+    encounter.setRepeatCaller(verdict.answer)
+    note(encounter: id, patient: patientID)
+    let version = try create(encounter, role: "encounter")
+    return Opened(encounter: version, patient: patientID, repeatCaller: verdict)
+  }
+}
+
+/// An encounter was opened.
+public struct Opened: RecordedResult {
+  public var encounter: VersionedID
+  public var patient: ResourceID
+  public var repeatCaller: RepeatCaller
+
+  public init(encounter: VersionedID, patient: ResourceID, repeatCaller: RepeatCaller) {
+    self.encounter = encounter
+    self.patient = patient
+    self.repeatCaller = repeatCaller
+  }
+
+  public var recorded: JSONValue {
+    [
+      "encounter": encounter.recorded, "patient": .string(patient.text),
+      "repeatCaller": .string(repeatCaller.answer.rawValue),
+      "earlier": .array(repeatCaller.earlier.map { .string($0.text) }),
+      "unheard": .array(repeatCaller.unheard.map { .string($0.description) }),
+    ]
+  }
+
+  public init?(recorded: JSONValue, home: Nation) {
+    guard let encounter = recorded["encounter"].flatMap({ VersionedID(recorded: $0, home: home) }),
+      let patient = recorded["patient"]?.string.flatMap({ ResourceID($0, at: home) }),
+      let answer = recorded["repeatCaller"]?.string.flatMap({ RepeatCaller.Answer(rawValue: $0) }),
+      let earlier = recorded["earlier"]?.array, let unheard = recorded["unheard"]?.array
+    else { return nil }
+    self.init(
+      encounter: encounter, patient: patient,
+      repeatCaller: RepeatCaller(
+        answer: answer, earlier: earlier.compactMap { $0.string.flatMap { ResourceID($0, at: home) } },
+        unheard: unheard.compactMap { $0.string.flatMap { Nation($0) } }))
+  }
+}

@@ -1,0 +1,30 @@
+import QuartetClient
+
+extension EncounterStore {
+  /// Tasks that wait for a unit: most urgent first, then longest waiting. Those of unknown urgency come last.
+  public func dispatchQueue(
+    of service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [QueueItem] {
+    try await queue(Keys.dispatch(service.nation, service.code), of: service.nation, limit, timeout)
+  }
+
+  /// Returns the waiting tasks whose target passes before `instant`, soonest first.
+  public func breaching(
+    before instant: Instant, of service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [QueueItem] {
+    try await queue(
+      Keys.breaches(service.nation, service.code, before: instant), of: service.nation, limit, timeout)
+  }
+
+  /// The task that a unit is on; nil when it is free.
+  public func task(of unit: Unit, timeout: Interval = .seconds(5)) async throws(EncounterError) -> ResourceID? {
+    let key = Keys.task(ofUnit: unit.callsign, service: unit.service.code)
+    let reply = try await reading { () async throws(QuartetError) in
+      try await store(of: unit.service.nation).get(key, options: ReadOptions(timeout: timeout))
+    }
+    guard let bytes = reply.value?.value?.bytes else { return nil }
+    return LocalReference(String(decoding: bytes, as: UTF8.self)).flatMap {
+      ResourceID($0.id.text, at: unit.service.nation)
+    }
+  }
+}

@@ -1,0 +1,112 @@
+/// Makes a task more urgent. Its place in the queue never falls: the clock stays.
+public struct UpgradePriority: EncounterOperation {
+  public static let name = "upgradePriority"
+  public var task: ResourceID
+  public var priority: Priority
+  public var reason: String
+
+  public init(of task: ResourceID, to priority: Priority, reason: String) {
+    self.task = task
+    self.priority = priority
+    self.reason = reason
+  }
+
+  public var home: Nation? { task.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let loaded = try view.task(task, .dispatch)
+    try view.requireAmbulance(priority)
+    guard priority.rank <= (loaded.resource.rank ?? 9) else {
+      throw .refused(
+        .broken(
+          rule: 8, "an upgrade must not lower the place in the queue: this would be a downgrade", [loaded.reference]))
+    }
+    return try view.reprioritise(loaded, to: priority, reason: reason)
+  }
+}
+
+/// Makes a task less urgent.
+public struct DowngradePriority: EncounterOperation {
+  public static let name = "downgradePriority"
+  public var task: ResourceID
+  public var priority: Priority
+  public var reason: String
+
+  public init(of task: ResourceID, to priority: Priority, reason: String) {
+    self.task = task
+    self.priority = priority
+    self.reason = reason
+  }
+
+  public var home: Nation? { task.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let loaded = try view.task(task, .dispatch)
+    // No ambulance's priority ranks below a clinician's callback, so that a repeat caller keeps theirs.
+    try view.requireAmbulance(priority)
+    try view.require(
+      priority.rank > (loaded.resource.rank ?? 0), "priority", "it is not less urgent than what the task has")
+    return try view.reprioritise(loaded, to: priority, reason: reason)
+  }
+}
+
+/// A desk takes a task from the queue for some time. One claim at a time; when its time is over the next claim gets the
+/// next number, and the first can do nothing with the task any more.
+public struct ClaimTask: EncounterOperation {
+  public static let name = "claimTask"
+  public var task: ResourceID
+  public var holder: String
+  public var seconds: Int64
+
+  public init(_ task: ResourceID, holder: String, seconds: Int64 = 120) {
+    self.task = task
+    self.holder = holder
+    self.seconds = seconds
+  }
+
+  public var home: Nation? { task.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Claimed {
+    try view.claim(try view.dispatch(task, .claim), holder: holder, seconds: seconds)
+  }
+}
+
+/// Gives a claimed task back.
+public struct ReleaseTask: EncounterOperation {
+  public static let name = "releaseTask"
+  public var task: ResourceID
+  public var lease: UInt64
+
+  public init(_ task: ResourceID, lease: UInt64) {
+    self.task = task
+    self.lease = lease
+  }
+
+  public var home: Nation? { task.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let item = try view.dispatch(task, .release)
+    try view.requireLease(lease, on: item.loaded.resource.lease, of: item.loaded.reference)
+    return try view.advance(item) { $0.endLease() }
+  }
+}
+
+/// No ambulance is needed any more: the task is cancelled, its units are free.
+public struct StandDown: EncounterOperation {
+  public static let name = "standDown"
+  public var task: ResourceID
+  public var reason: String
+
+  public init(_ task: ResourceID, reason: String) {
+    self.task = task
+    self.reason = reason
+  }
+
+  public var home: Nation? { task.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let item = try view.dispatch(task, .standDown)
+    try view.endRequest(of: item.loaded.resource, "revoked")
+    return try view.advance(item, because: reason) { $0.endLease() }
+  }
+}

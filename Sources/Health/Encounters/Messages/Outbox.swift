@@ -1,0 +1,49 @@
+import QuartetModel
+
+/// Where messages to the outside go.
+public enum OutboxChannel: String, Hashable, Sendable, CaseIterable, Encodable {
+  /// Post event messages to the patient's practice.
+  case postEvent = "pem"
+  /// The electronic prescription service.
+  case prescriptions = "eps"
+}
+
+extension IndexEntries {
+  func message(_ message: R4.Communication, _ id: ResourceID) -> [IndexEntry] {
+    var entries = ofEncounter(message.encounter, R4.Communication.type, id)
+    if let channel = message.channel, message.status?.isQueued == true, let due = message.due {
+      entries.append(
+        IndexEntry(
+          key: Keys.outbox(channel, due, id),
+          place: .own(
+            .object(present: [
+              "lease": message.lease.map { .integer($0.number) },
+              "until": message.lease.flatMap { $0.isHeld ? .integer($0.until.milliseconds) : nil },
+            ]))))
+    }
+    return entries
+  }
+}
+
+/// A message that waits to be sent.
+public struct MessageFound: Hashable, Sendable {
+  public var message: ResourceID
+  public var due: Instant
+}
+
+extension EncounterStore {
+  /// Messages that are due before `instant`, soonest first.
+  public func outbox(
+    _ channel: OutboxChannel, of nation: Nation, before instant: Instant, limit: Int = 500,
+    timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [MessageFound] {
+    var found: [MessageFound] = []
+    try await scan(Keys.outbox(channel, before: instant), of: nation, timeout, limit: limit) { row in
+      guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }),
+        let due = row.key.part(fromEnd: 1).flatMap({ Instant(sortText: $0) })
+      else { return }
+      found.append(MessageFound(message: id, due: due))
+    }
+    return found
+  }
+}

@@ -1,0 +1,86 @@
+/// Takes a whole prescription back, before anything of it was given out.
+public struct CancelPrescription: EncounterOperation {
+  public static let name = "cancelPrescription"
+  /// Any item of it.
+  public var item: ResourceID
+  public var reason: String
+
+  public init(_ item: ResourceID, reason: String) {
+    self.item = item
+    self.reason = reason
+  }
+
+  public var home: Nation? { item.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    let loaded = try view.item(item)
+    guard let form = loaded.resource.form, let group = loaded.resource.group else {
+      throw .refused(.invalid("item", "it is no item of a prescription with a number"))
+    }
+    let registry = IndexEntries.registry(of: form, home: view.home)
+    let code = view.secrets.code(ofPrescription: group.value, system: group.system, registry: registry)
+    let row = try view.sharedRow(from: try view.row(Keys.items(ofPrescription: code)))
+    var written: [VersionedID] = []
+    let ids = row.entries.compactMap { ResourceID($0.id, at: view.home) }
+    try view.need(
+      ids.flatMap {
+        [Keys.head(R4.MedicationRequest.type, $0), Keys.body(R4.MedicationRequest.type, $0)]
+      })
+    for id in ids {
+      let item = try view.require(R4.MedicationRequest.self, id)
+      let status = try view.next(LifeCycles.prescription, item.resource.status, .cancel, of: item.reference)
+      guard !item.resource.isPartlyGiven else {
+        throw .refused(
+          EncounterError(.invalidTransition, "a part of it was given out: it is too late", about: [item.reference]))
+      }
+      var changed = item.resource
+      changed.setStatus(status, reason: reason)
+      written.append(try view.update(item, changed))
+    }
+    if form == .electronic {
+      let message = R4.Communication(
+        .prescriptions, about: .reference(R4.MedicationRequest.type, item), encounter: loaded.resource.encounter,
+        patient: loaded.resource.json["subject"], recipients: loaded.resource.pharmacy.map { [$0] } ?? [], at: view.at)
+      written.append(try view.create(message, role: "message"))
+    }
+    return Written(written)
+  }
+}
+
+/// An item was given out, in part or whole.
+public struct RecordDispense: EncounterOperation {
+  public static let name = "recordDispense"
+  public var item: ResourceID
+  /// ODS code of the pharmacy.
+  public var pharmacy: String
+  public var isWhole: Bool
+
+  public init(_ item: ResourceID, by pharmacy: String, isWhole: Bool = true) {
+    self.item = item
+    self.pharmacy = codeText(pharmacy)
+    self.isWhole = isWhole
+  }
+
+  public var home: Nation? { item.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    try view.require(Service.isCode(pharmacy), "pharmacy", "it is an ODS code")
+    let loaded = try view.item(item)
+    let event: PrescriptionEvent = isWhole ? .dispense : .dispensePart
+    let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
+    let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
+    var changed = loaded.resource
+    changed.setStatus(status)
+    if !isWhole { changed.setPartlyGiven() }
+    return Written([try view.update(loaded, changed), try view.create(given, role: "dispense")])
+  }
+}
+
+extension DecisionView {
+  /// The item that the operation is about, which must have been issued here.
+  fileprivate mutating func item(_ id: ResourceID) throws(DecisionStop) -> Loaded<R4.MedicationRequest> {
+    let loaded = try subject(R4.MedicationRequest.self, id)
+    note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
+    return loaded
+  }
+}

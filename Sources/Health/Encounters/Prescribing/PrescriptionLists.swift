@@ -1,0 +1,113 @@
+import QuartetClient
+import QuartetIdentifiers
+
+extension IndexEntries {
+  func prescription(_ item: R4.MedicationRequest, _ id: ResourceID) -> [IndexEntry] {
+    var entries = ofEncounter(item.encounter, R4.MedicationRequest.type, id)
+    if let group = item.group, let form = item.form {
+      let registry = Self.registry(of: form, home: home)
+      let code = secrets.code(ofPrescription: group.value, system: group.system, registry: registry)
+      let entry = SharedRow.Entry(
+        id: id.text, at: SharedRow.epoch, value: item.item.map { .integer($0) } ?? .null)
+      entries.append(IndexEntry(key: Keys.items(ofPrescription: code), place: .shared(entry, .whole)))
+      // The first item of a prescription that was issued here owns the number. An import does not say which items
+      // belong together, so all its items with one number count as one prescription.
+      let owner =
+        switch item.item {
+        case nil: "\(home)/import"
+        case 1: "\(R4.MedicationRequest.type)/\(id)"
+        default: nil as String?
+        }
+      if let owner {
+        let place = IndexEntry.Place.claim(registry, rule: 3, owner: owner)
+        entries.append(IndexEntry(key: Keys.claim(ofPrescription: code), place: place))
+      }
+    }
+    if let status = item.status, status != .enteredInError, let pharmacy = keyPart(item.pharmacy) {
+      let issued = item.toldIssue
+      let isPlain =
+        issued.moment != nil && item.json["dispenseRequest"]?["performer"]?.hasPlainOrganisationCode == true
+      entries.append(
+        IndexEntry(
+          key: Keys.item(forPharmacy: pharmacy, issued.earliest, id),
+          place: .own(isPlain ? ["status": .string(status.rawValue)] : IndexEntry.untold)))
+    }
+    return entries
+  }
+
+  /// Where it is known which prescriptions there are: tokens of the electronic service, which nations share, in
+  /// England; forms where they were signed.
+  static func registry(of form: PrescriptionForm, home: Nation) -> Nation {
+    switch form {
+    case .electronic: .england
+    case .paper: home
+    }
+  }
+}
+
+/// An item of a prescription as a pharmacy's list shows it.
+public struct PrescriptionFound: Hashable, Sendable {
+  public var item: ResourceID
+  /// If the exact time is not known: the beginning of the day, month or year that is known, or of 1970.
+  public var issued: Instant
+  public var status: PrescriptionStatus
+  /// Whether ``issued`` is the exact time.
+  public var isIssueKnown = true
+  /// What the record has if that is no exact time: `2026-03`. Nil if it has nothing.
+  public var partialIssue: String?
+}
+
+extension PrescriptionFound {
+  fileprivate init?(_ row: ListedRow) {
+    if let item = row.resource.flatMap({ R4.MedicationRequest(json: $0) }) {
+      guard let status = item.status else { return nil }
+      let told = item.toldIssue
+      self.init(
+        item: row.id, issued: told.earliest ?? SharedRow.epoch, status: status, isIssueKnown: told.moment != nil,
+        partialIssue: told.moment == nil ? told.text : nil)
+    } else {
+      guard let issued = Instant(reverseSortText: row.place),
+        let status = row.json?["status"]?.string.flatMap({ PrescriptionStatus(rawValue: $0) })
+      else { return nil }
+      self.init(item: row.id, issued: issued, status: status)
+    }
+  }
+}
+
+extension EncounterStore {
+  /// Items for a pharmacy that were issued in a nation, latest first. Those without a time come last.
+  public func prescriptions(
+    forPharmacy ods: String, issuedIn nation: Nation, limit: Int = 500, timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [PrescriptionFound] {
+    let ods = codeText(ods)
+    guard Service.isCode(ods) else { throw .invalid("pharmacy", "it is an ODS code") }
+    return try await list(
+      R4.MedicationRequest.type, Keys.items(forPharmacy: ods), of: nation, timeout, limit: limit
+    ).compactMap { PrescriptionFound($0) }
+  }
+
+  /// The items of a prescription as they stand: none means that its number was never used.
+  public func prescription(
+    _ number: String, _ form: PrescriptionForm, timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
+    let clock = Deadline(timeout)
+    try await requireOwnKeys(timeout: clock.rest)
+    var ids: [ResourceID] = []
+    let number = form == .electronic ? (try? PrescriptionNumber(number).text) ?? number : number
+    for nation in Nation.allCases {
+      let registry = IndexEntries.registry(of: form, home: nation)
+      let key = Keys.items(
+        ofPrescription: secrets.code(ofPrescription: number, system: form.system, registry: registry))
+      let reply = try await reading { () async throws(QuartetError) in
+        try await store(of: nation).get(key, options: clock.reading)
+      }
+      let row = reply.value?.value.flatMap { SharedRow($0.bytes) }
+      ids += (row?.entries ?? []).compactMap { ResourceID($0.id, at: nation) }
+    }
+    var items: [Found<R4.MedicationRequest>] = []
+    for id in ids {
+      items.append(try await read(R4.MedicationRequest.self, id, includingHidden: true, timeout: clock.rest))
+    }
+    return items
+  }
+}

@@ -1,0 +1,81 @@
+/// A queue's item was claimed.
+public struct Claimed: RecordedResult {
+  public var item: VersionedID
+  /// To be given with everything that the claimant does with the item.
+  public var lease: UInt64
+  public var until: Instant
+
+  public init(item: VersionedID, lease: UInt64, until: Instant) {
+    self.item = item
+    self.lease = lease
+    self.until = until
+  }
+
+  public var recorded: JSONValue {
+    ["item": item.recorded, "lease": .integer(lease), "until": .integer(until.milliseconds)]
+  }
+
+  public init?(recorded: JSONValue, home: Nation) {
+    guard let item = recorded["item"].flatMap({ VersionedID(recorded: $0, home: home) }),
+      let lease = recorded["lease"]?.uint64,
+      let until = recorded["until"]?.int64.flatMap({ Instant(milliseconds: $0) })
+    else { return nil }
+    self.init(item: item, lease: lease, until: until)
+  }
+}
+
+extension DecisionView {
+  /// The task that the operation is about, which must be of this kind.
+  mutating func task(_ id: ResourceID, _ kind: R4.Task.Kind) throws(DecisionStop) -> Loaded<R4.Task> {
+    let loaded = try subject(R4.Task.self, id)
+    try require(loaded.resource.kind == kind, "task", "it is no task of \(kind.rawValue)")
+    note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
+    return loaded
+  }
+
+  /// An item, dispatch's or a callback, in the status that was found to be next, with what else `change` does to it.
+  mutating func advance(
+    _ item: (loaded: Loaded<R4.Task>, status: TaskStatus), because reason: String? = nil,
+    _ change: (inout R4.Task) -> Void = { _ in }
+  ) throws(DecisionStop) -> VersionedID {
+    var changed = item.loaded.resource
+    change(&changed)
+    if let reason { changed.setReason(reason) }
+    changed.setStatus(item.status, at: at)
+    return try update(item.loaded, changed)
+  }
+
+  /// The next claim on an item.
+  mutating func claim(
+    _ item: (loaded: Loaded<R4.Task>, status: TaskStatus), holder: String, seconds: Int64
+  ) throws(DecisionStop) -> Claimed {
+    let lease = try claim(
+      after: item.loaded.resource.lease, holder: holder, seconds: seconds, of: item.loaded.reference)
+    return Claimed(item: try advance(item) { $0.setLease(lease) }, lease: lease.number, until: lease.until)
+  }
+
+  /// The next claim, if the one before has ended.
+  func claim(after lease: Lease?, holder: String, seconds: Int64, of about: String) throws(DecisionStop) -> Lease {
+    try require(!holder.isEmpty && holder.utf8.count <= 255, "holder", "it has 1 to 255 bytes")
+    try require((1...86_400).contains(seconds), "seconds", "a claim lasts 1 s to a day")
+    if let lease, let intent = lease.intent, lease.isRunning(at: now) {
+      throw .refused(
+        EncounterError(
+          .conflict, "it is being handed over to '\(intent.nation)' until \(lease.until): claim it then", about: [about]
+        ))
+    }
+    if let lease, lease.holder != holder, lease.isRunning(at: now) {
+      throw .refused(
+        EncounterError(.conflict, "another has claimed it until \(lease.until): take the next", about: [about]))
+    }
+    return Lease(number: (lease?.number ?? 0) + 1, holder: holder, until: now.adding(seconds: seconds), isHeld: true)
+  }
+
+  /// Refuses a caller whose claim is not the running one.
+  func requireLease(_ number: UInt64?, on lease: Lease?, of about: String) throws(DecisionStop) {
+    guard let lease, lease.number == number, lease.isRunning(at: now), lease.intent == nil else {
+      throw .refused(
+        EncounterError(.leaseLost, "the claim is over, or another's: claim it again", about: [about]))
+    }
+  }
+}
