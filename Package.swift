@@ -69,9 +69,11 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("JSON", ["Base"]),
     library("Network", ["Base", "CQuartetLinux", "CQuartetTLS"]),
     library("HTTP", ["Base", "Network"]),
+    library("System", ["Base", "Network"], cold),
     tests("BaseTests", ["Base"]),
-    tests("JSONTests", ["JSON", "Base"]),
+    tests("JSONTests", ["JSON", "Base", "TestSupport"]),
     tests("NetworkTests", ["Network", "Base", "CQuartetTLS"]),
+    tests("SystemTests", ["System", "Base", "TestSupport"]),
     tests("HTTPTests", ["HTTP", "Network", "Base"]),
   ],
   "Store": [
@@ -84,19 +86,22 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration"]),
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
     // It computes more than it waits for the compiler.
-    tests("RaftTests", ["Raft", "Base", "TestSupport"], exclude: ["Scenarios"], strict),
+    tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], strict),
     tests("ModelTests", ["Model", "Base"]),
-    tests("WireTests", ["Wire", "Raft", "Model", "Base"], exclude: ["Golden"]),
-    tests("TopologyTests", ["Topology", "Base"]),
+    tests("WireTests", ["Wire", "Raft", "Model", "Base", "System", "TestSupport"], exclude: ["Golden"]),
+    tests("TopologyTests", ["Topology", "Base", "System", "TestSupport"]),
     tests("AdministrationTests", ["Administration", "JSON", "Topology", "Raft", "Model", "Base", "TestSupport"]),
     tests("SQLiteTests", ["SQLite", "CQuartetSQLite", "Rig", "Storage", "Base", "TestSupport"]),
     tests("ReplicaTests", ["Replica", "Administration", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
     tests(
-      "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport"]),
+      "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"]),
   ],
   "Client": [
     library("ClientCore", ["Base", "Model", "Wire"]),
     library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], hasPage: true),
+    library(
+      "Operating",
+      ["Base", "JSON", "Network", "System", "Raft", "Model", "Wire", "Topology", "Administration", "QuartetClient"], cold),
     tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
     tests("QuartetClientTests", ["QuartetClient", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
   ],
@@ -107,17 +112,17 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient"], beside, hasPage: true),
     library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside),
     tests(
-      "IdentifiersTests", ["Identifiers", "Base", "TestSupport"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
-    tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base"]),
+      "IdentifiersTests", ["Identifiers", "Base", "TestSupport", "System"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
+    tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
     tests("SyntheticTests", ["Synthetic", "FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
     tests(
       "EncountersTests",
       [
-        "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport",
+        "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
       ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",
-      ["Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "JSON", "Wire", "Model", "Base"],
+      ["Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "JSON", "Wire", "Model", "Base", "System", "TestSupport"],
       exclude: ["Packed"]),
   ],
   "Server": [
@@ -136,14 +141,14 @@ let layers: KeyValuePairs<String, [Target]> = [
       "QuartetCLI",
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
-        "Encounters", "Import", "Raft", "Administration",
+        "Encounters", "Import", "Administration", "System", "Operating",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     tests(
       "CLITests",
       [
         "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Synthetic", "Network", "Topology", "JSON", "Wire",
-        "Model", "Base", "TestSupport", "Administration", "Raft", "Replica", "Rig", "Storage",
+        "Model", "Base", "TestSupport", "Administration", "Raft", "Replica", "Rig", "Storage", "System", "Operating",
       ],
       exclude: ["Golden", "Released.txt"]),
   ],
@@ -157,11 +162,14 @@ let layers: KeyValuePairs<String, [Target]> = [
       ], unchecked),
     library(
       "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),
+    library("Drill", ["Base", "JSON", "Network", "System", "QuartetCLI", "Simulator"], cold),
     program(
-      "quartet-drill", ["Base", "QuartetCLI", "Simulator", "Network", "Node", "Rig", "Storage", "Topology"], hot),
+      "quartet-drill", ["Base", "QuartetCLI", "Drill", "Network", "Node", "Rig", "Storage", "Topology"], hot),
     tests(
-      "SimulatorTests", ["Simulator", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport"],
+      "SimulatorTests", ["Simulator", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"],
       exclude: ["Seeds.txt"]),
+    tests(
+      "DrillTests", ["Drill", "QuartetCLI", "Simulator", "System", "Topology", "JSON", "Base", "TestSupport"], exclude: ["Golden"]),
     tests("BenchmarkingTests", ["Benchmarking", "JSON", "Model", "Base"]),
   ],
 ]
@@ -198,18 +206,18 @@ let package = Package(
       "quartet-bench",
       [
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
-        "QuartetClient",
+        "QuartetClient", "System",
       ], path: "Benchmarks/Load", beside),
     // a prescribing service that tests kill
     program(
       "quartet-prescriber", ["Base", "Encounters", "Identifiers", "Network", "QuartetClient"], path: "Tests/Prescriber", cold),
-    // threads for tests that wait for one another
-    .target(name: name("TestSupport"), path: "Tests/Support", swiftSettings: cold),
+    // what several test targets need: threads, the project's files, temporary directories
+    .target(name: name("TestSupport"), dependencies: dependencies(["System"]), path: "Tests/Support", swiftSettings: cold),
     tests(
       "ClusterTests",
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
-        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport",
+        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System",
       ], exclude: ["Stored"]),
   ]
 )

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetBenchmarking
 import Glibc
 import QuartetNetwork
+import QuartetSystem
 
 /// Debian's etcd as a user would run it: members as processes on loopback, default settings, driven by the Go program
 /// of `Benchmarks/Peers`.
@@ -18,7 +19,7 @@ struct EtcdCluster {
 
   static func start(nodes count: Int, under root: String) throws -> EtcdCluster {
     let directory = "\(root)/etcd-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
-    try System.makeDirectory(directory)
+    try LocalFiles.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
     let base = try Ports.free(count * 2)
     func url(_ port: Int) -> String { "http://127.0.0.1:\(port)" }

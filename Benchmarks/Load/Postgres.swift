@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetBenchmarking
 import Glibc
 import QuartetNetwork
+import QuartetSystem
 
 /// PostgreSQL 15 with two synchronous standbys, driven by its own pgbench with prepared statements.
 struct PostgresCluster {
@@ -12,7 +13,7 @@ struct PostgresCluster {
 
   static func start(_ options: RunOptions, under root: String) throws -> PostgresCluster {
     let directory = "\(root)/postgres-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
-    try System.makeDirectory(directory)
+    try LocalFiles.makeDirectory(directory)
     let script = try Peers.script("postgres")
     let port = try Ports.free(3)
     Children.all.beforeEnd([script, "stop", directory])

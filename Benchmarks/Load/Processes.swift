@@ -3,6 +3,7 @@ import QuartetBenchmarking
 import Glibc
 import QuartetJSON
 import QuartetNetwork
+import QuartetSystem
 import Synchronization
 
 /// Something that this run cannot do without is missing.
@@ -13,23 +14,15 @@ struct Problem: Error, CustomStringConvertible {
 
 /// What /proc and the file system tell.
 enum System {
-  static func text(_ path: String) -> String? {
-    guard let file = fopen(path, "re") else { return nil }
-    defer { fclose(file) }
-    var all: [UInt8] = []
-    var part = [UInt8](repeating: 0, count: 1 << 16)
-    while true {
-      let count = fread(&part, 1, part.count, file)
-      guard count > 0 else { return String(decoding: all, as: UTF8.self) }
-      all += part[..<count]
-    }
-  }
+  static func text(_ path: String) -> String? { try? LocalFiles.text(of: path) }
 
   static func write(_ text: String, to path: String) throws {
-    guard let file = fopen(path, "we") else { throw Problem("cannot write \(path): errno \(errno)") }
-    let bytes = Array(text.utf8)
-    let count = fwrite(bytes, 1, bytes.count, file)
-    guard fclose(file) == 0, count == bytes.count else { throw Problem("cannot write \(path): errno \(errno)") }
+    // Not LocalFiles.replace: the path may be a device, such as /dev/stdout.
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o666)
+    guard descriptor >= 0 else { throw FileProblem("write", path) }
+    defer { close(descriptor) }
+    let failure = LocalFiles.writeAll(Array(text.utf8), to: descriptor)
+    guard failure == 0 else { throw FileProblem("write", path, code: failure) }
   }
 
   static func say(_ line: String) {
@@ -37,16 +30,7 @@ enum System {
     text.withUTF8 { _ = Glibc.write(2, $0.baseAddress, $0.count) }
   }
 
-  static func names(in directory: String) -> [String] {
-    guard let stream = opendir(directory) else { return [] }
-    defer { closedir(stream) }
-    var names: [String] = []
-    while let entry = readdir(stream) {
-      let name = withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-      if name != ".", name != ".." { names.append(name) }
-    }
-    return names
-  }
+  static func names(in directory: String) -> [String] { (try? LocalFiles.names(in: directory)) ?? [] }
 
   /// Bytes of the blocks under a path.
   static func blocks(under path: String) -> Int64 {
@@ -64,14 +48,6 @@ enum System {
     }
   }
 
-  static func makeDirectory(_ path: String) throws {
-    var made = path.hasPrefix("/") ? "" : "."
-    for part in path.split(separator: "/") {
-      made += "/\(part)"
-      guard mkdir(made, 0o755) == 0 || errno == EEXIST else { throw Problem("cannot make \(made): errno \(errno)") }
-    }
-  }
-
   static func absolute(_ path: String) throws -> String {
     guard let resolved = realpath(path, nil) else { throw Problem("there is no \(path)") }
     defer { free(resolved) }
@@ -80,10 +56,7 @@ enum System {
 
   /// The directory of this program's own file.
   static var ownDirectory: String {
-    get throws {
-      let path = try absolute("/proc/self/exe")
-      return path.split(separator: "/").dropLast().reduce("") { $0 + "/" + $1 }
-    }
+    get throws { LocalFiles.directory(of: try ProcessTable.ownExecutable()) }
   }
 
   /// The file system of a directory by name. Memory is no disk: a benchmark of durable writes there would lie.
@@ -278,50 +251,18 @@ final class Children: Sendable {
   /// Starts a program in a process group of its own.
   /// - Parameter log: the file that takes its output, or, with `pipes`, its errors alone.
   func start(_ words: [String], log: String, pipes: Bool = false) throws -> (pid: Int32, pipes: Pipes?) {
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    var toChild: [Int32] = [-1, -1]
-    var fromChild: [Int32] = [-1, -1]
-    if pipes {
-      guard pipe(&toChild) == 0, pipe(&fromChild) == 0 else { throw Problem("no pipe: errno \(errno)") }
-      for end in toChild + fromChild { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-      posix_spawn_file_actions_adddup2(&actions, toChild[0], 0)
-      posix_spawn_file_actions_adddup2(&actions, fromChild[1], 1)
-    } else {
-      posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
-      posix_spawn_file_actions_addopen(&actions, 1, log, O_WRONLY | O_CREAT | O_APPEND, 0o644)
-    }
-    posix_spawn_file_actions_addopen(&actions, 2, log, O_WRONLY | O_CREAT | O_APPEND, 0o644)
-    var attributes = posix_spawnattr_t()
-    posix_spawnattr_init(&attributes)
-    defer { posix_spawnattr_destroy(&attributes) }
-    var none = sigset_t()
-    sigemptyset(&none)
-    posix_spawnattr_setsigmask(&attributes, &none)
-    posix_spawnattr_setpgroup(&attributes, 0)
-    posix_spawnattr_setflags(&attributes, Int16(Int32(POSIX_SPAWN_SETSIGMASK) | Int32(POSIX_SPAWN_SETPGROUP)))
-    let copies = words.map { strdup($0) }
-    let settings = (System.text("/proc/self/environ") ?? "").split(separator: "\0").map { strdup(String($0)) }
-    defer { for copy in copies + settings { free(copy) } }
-    var pid: pid_t = 0
-    let result = posix_spawnp(&pid, words[0], &actions, &attributes, copies + [nil], settings + [nil])
-    if pipes {
-      close(toChild[0])
-      close(fromChild[1])
-    }
-    guard result == 0 else { throw Problem("cannot start \(words[0]): errno \(result)") }
+    let (program, rest) = (words[0], Array(words.dropFirst()))
+    let piped = pipes ? try ChildProcess.spawnWithPipes(program, rest, errors: .file(log)) : nil
+    let pid = try piped?.pid ?? ChildProcess.spawn(program, rest, log: log, isDetached: false)
     pids.withLock { $0.append(pid) }
-    return (pid, pipes ? Pipes(input: toChild[1], output: fromChild[0]) : nil)
+    return (pid, piped.map { Pipes(input: $0.input, output: $0.output) })
   }
 
   /// Waits for a child's end and gives its exit code, or 128 and the signal.
   @discardableResult
   func wait(_ pid: Int32) -> Int32 {
-    var status: Int32 = 0
-    while waitpid(pid, &status, 0) < 0, errno == EINTR {}
-    pids.withLock { $0.removeAll { $0 == pid } }
-    return status & 0x7F == 0 ? status >> 8 & 0xFF : 128 + status & 0x7F
+    defer { pids.withLock { $0.removeAll { $0 == pid } } }
+    return ChildProcess.wait(pid).shellCode
   }
 
   func stop(_ pid: Int32) {
@@ -348,23 +289,16 @@ final class Children: Sendable {
 
   /// Makes Ctrl-C stop the children before it ends this process. Call it before any thread is made.
   func stopOnSignal() throws {
-    var set = sigset_t()
-    sigemptyset(&set)
-    sigaddset(&set, SIGINT)
-    sigaddset(&set, SIGTERM)
-    pthread_sigmask(SIG_BLOCK, &set, nil)
-    signal(SIGPIPE, SIG_IGN)
-    _ = try WorkerThread(name: "signals") {
-      var signal: Int32 = 0
-      sigwait(&set, &signal)
+    var signals = Signals([SIGINT, SIGTERM])
+    signals.block()
+    Signals.ignore(SIGPIPE)
+    _ = try WorkerThread(name: "signals") { [signals] in
+      _ = signals.wait()
       self.ending.store(true, ordering: .releasing)
       let pids = self.pids.withLock { $0 }
       // A script's own children are of its group.
       for pid in pids { kill(-pid, SIGTERM) }
-      for pid in pids {
-        var status: Int32 = 0
-        waitpid(pid, &status, 0)
-      }
+      for pid in pids { ChildProcess.wait(pid) }
       for words in self.lastCommands.withLock({ $0 }) { _ = try? self.output(words, log: "/dev/null") }
       _exit(130)
     }

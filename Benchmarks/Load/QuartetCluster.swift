@@ -5,6 +5,7 @@ import QuartetJSON
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetSystem
 import QuartetWire
 
 /// A cluster that this run started through `quartet dev`, or one that was running.
@@ -33,7 +34,7 @@ struct QuartetCluster {
   /// Starts a cluster with nothing in it, its data under `root`.
   static func start(nodes count: Int, usesTLS: Bool = false, under root: String) async throws -> QuartetCluster {
     let directory = "\(root)/quartet-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
-    try System.makeDirectory(directory)
+    try LocalFiles.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
     let executable = try System.ownDirectory + "/quartet"
     guard access(executable, X_OK) == 0 else {

@@ -4,6 +4,7 @@ import Glibc
 import QuartetJSON
 import QuartetNetwork
 import QuartetClient
+import QuartetSystem
 import Synchronization
 import QuartetWire
 
@@ -20,7 +21,7 @@ enum Run {
   /// Where clusters keep their data; made, and looked at: it must be a disk.
   static func dataRoot(_ options: RunOptions) throws -> (path: String, fileSystem: String) {
     let path = options.data ?? ".quartet-bench"
-    try System.makeDirectory(path)
+    try LocalFiles.makeDirectory(path)
     return (try System.absolute(path), try System.durableFileSystem(of: path))
   }
 

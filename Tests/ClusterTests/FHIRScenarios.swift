@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 import QuartetClient
+import QuartetTestSupport
 import Testing
 
 extension ClusterScenarios {
@@ -102,7 +103,7 @@ extension ClusterScenarios {
 
     /// The resources of the bundles at hand, spread over the nations; else some made here.
     private static func resources() -> [Resource] {
-      let folder = Lab.environment("QUARTET_FHIR_SAMPLES") ?? Lab.package + "/../shared/fhir-samples"
+      let folder = FHIRSamples.folder ?? ""
       var found: [Resource] = []
       for name in ["synthea-r4-transaction-1.json", "eps-prescription-order-acute.json"] {
         guard let bundle = try? JSONValue(parsing: LabFiles.bytes(of: "\(folder)/\(name)")) else { continue }

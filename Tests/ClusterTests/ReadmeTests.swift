@@ -1,6 +1,8 @@
 import QuartetBase
 import QuartetModel
 import QuartetClient
+import QuartetSystem
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
@@ -8,8 +10,8 @@ import Testing
 struct ReadmeTests {
   @Test("The example in README is the file that this suite compiles, to the letter")
   func isCompiled() throws {
-    let readme = try text(of: "../../README.md")
-    let example = try text(of: "ReadmeExample.swift")
+    let readme = try LocalFiles.text(of: ProjectFiles.root + "/README.md")
+    let example = try LocalFiles.text(of: ProjectFiles.folder() + "/ReadmeExample.swift")
     #expect(readme.contains("```swift\n" + example + "```"))
   }
 
@@ -21,10 +23,5 @@ struct ReadmeTests {
     let second = try await write(Array("two".utf8), as: "n1", request: .random(), at: [quartet.address])
     #expect(first > .zero)
     #expect(first == second)
-  }
-
-  private func text(of path: String, here: String = #filePath) throws -> String {
-    let folder = here.split(separator: "/", omittingEmptySubsequences: false).dropLast().joined(separator: "/")
-    return try TextFile.read("\(folder)/\(path)")
   }
 }

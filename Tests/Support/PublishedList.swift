@@ -1,4 +1,4 @@
-import Glibc
+import QuartetSystem
 
 /// A code list as its publisher gives it; see `Tests/Published/README.md`.
 public struct PublishedList: Sendable {
@@ -9,17 +9,9 @@ public struct PublishedList: Sendable {
 
   /// The lists of a file in `Tests/Published`.
   public static func read(_ name: String) throws -> [PublishedList] {
-    let folder = #filePath.split(separator: "/").dropLast(2).reduce("") { $0 + "/" + $1 }
-    guard let file = fopen("\(folder)/Published/\(name)", "r") else {
-      throw Missing("Published/\(name)", remedy: "git checkout")
-    }
-    defer { fclose(file) }
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 65_536)
-    while case let count = fread(&chunk, 1, chunk.count, file), count > 0 { bytes += chunk[..<count] }
-
+    let text = try LocalFiles.text(of: "\(ProjectFiles.root)/Tests/Published/\(name)")
     var lists: [PublishedList] = []
-    for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
+    for line in text.split(separator: "\n") {
       let words = line.split(separator: " ", maxSplits: line.first == " " ? 1 : 2).map(String.init)
       if line.first == " ", let last = lists.popLast() {
         lists.append(

@@ -1,23 +1,24 @@
 import QuartetBase
-import QuartetClient
-import QuartetJSON
-import QuartetNetwork
-import QuartetTopology
+package import QuartetClient
+package import QuartetJSON
+package import QuartetNetwork
+package import QuartetSystem
+package import QuartetTopology
 
 /// Where the nodes of a cluster are: what `quartet dev` writes and every other command reads.
-struct ClusterFile: Hashable, Sendable {
-  struct Node: Hashable, Sendable {
-    var name: String
-    var nation: String
-    var supplier: String
+package struct ClusterFile: Hashable, Sendable {
+  package struct Node: Hashable, Sendable {
+    package var name: String
+    package var nation: String
+    package var supplier: String
     /// 0 when the node does not run, or its process is not known here.
-    var pid: Int32
+    package var pid: Int32
     /// `host:port` for native clients, other nodes, and HTTP.
-    var client: String
-    var peer: String
-    var http: String
+    package var client: String
+    package var peer: String
+    package var http: String
 
-    init(
+    package init(
       name: String, nation: String, supplier: String, pid: Int32, client: String, peer: String, http: String
     ) {
       self.name = name
@@ -30,17 +31,17 @@ struct ClusterFile: Hashable, Sendable {
     }
   }
 
-  var nodes: [Node]
+  package var nodes: [Node]
   /// What commands show unless they are told otherwise. Relative paths count from the file's directory.
-  var tls: TLSFiles?
+  package var tls: TLSFiles?
 
-  init(nodes: [Node], tls: TLSFiles? = nil) {
+  package init(nodes: [Node], tls: TLSFiles? = nil) {
     self.nodes = nodes
     self.tls = tls
   }
 
   /// Of a topology file: no process is known.
-  init(_ cluster: ClusterDescription) {
+  package init(_ cluster: ClusterDescription) {
     nodes = cluster.nodes.map {
       Node(
         name: $0.id.name, nation: $0.nation.description, supplier: $0.supplier.name, pid: 0, client: $0.clientAddress,
@@ -49,7 +50,7 @@ struct ClusterFile: Hashable, Sendable {
   }
 
   /// Reads what ``bytes`` writes, or a topology file.
-  init(parsing bytes: [UInt8]) throws(CommandFailure) {
+  package init(parsing bytes: [UInt8]) throws(OperatingError) {
     guard TypedText.decode(bytes).unicodeScalars.first(where: { !TypedText.isBlank($0) }) == "{" else {
       do {
         self.init(try TopologyFile(parsing: bytes).cluster)
@@ -67,13 +68,13 @@ struct ClusterFile: Hashable, Sendable {
     guard let list = value["nodes"]?.array, !list.isEmpty else { throw .badData("it has no \"nodes\"") }
     var nodes: [Node] = []
     for (position, node) in list.enumerated() {
-      func text(_ member: String) throws(CommandFailure) -> String {
+      func text(_ member: String) throws(OperatingError) -> String {
         guard let text = node[member]?.string, !text.isEmpty else {
           throw .badData("node \(position) has no \"\(member)\"")
         }
         return text
       }
-      func address(_ member: String) throws(CommandFailure) -> String {
+      func address(_ member: String) throws(OperatingError) -> String {
         let text = try text(member)
         guard HostAndPort(text) == nil else { return text }
         throw .badData("\"\(member)\" of node \(position): \(NetworkError.invalidAddress(text))")
@@ -96,7 +97,7 @@ struct ClusterFile: Hashable, Sendable {
     self.init(nodes: nodes, tls: tls)
   }
 
-  var json: JSONValue {
+  package var json: JSONValue {
     var document: JSONValue = [
       "nodes": .array(
         nodes.map {
@@ -111,10 +112,16 @@ struct ClusterFile: Hashable, Sendable {
   }
 
   /// The file's content.
-  var bytes: [UInt8] { json.serialized(.pretty) + [0x0A] }
+  package var bytes: [UInt8] { json.serialized(.pretty) + [0x0A] }
 
-  func node(_ name: String) -> Node? { nodes.first { $0.name == name } }
+  package func node(_ name: String) -> Node? { nodes.first { $0.name == name } }
 
   /// Writes the file in one step.
-  func write(to path: String) throws(FileProblem) { try LocalFiles.replace(path, with: bytes) }
+  package func write(to path: String) throws(FileProblem) { try LocalFiles.replace(path, with: bytes) }
+}
+
+extension ClusterFile.Node {
+  package var mapNode: ClusterMap.Node {
+    ClusterMap.Node(name: name, nation: nation, supplier: supplier, client: client, peer: peer, http: http)
+  }
 }

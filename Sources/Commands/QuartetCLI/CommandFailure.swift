@@ -4,6 +4,8 @@ import QuartetJSON
 import QuartetNetwork
 import QuartetClient
 import QuartetImport
+import QuartetOperating
+import QuartetSystem
 
 /// Why a command did not do what was asked.
 public struct CommandFailure: Error, Hashable, Sendable {
@@ -21,7 +23,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     self.message = message
   }
 
-  static func usage(_ message: String) -> CommandFailure { CommandFailure(.usage, "usage", message) }
+  package static func usage(_ message: String) -> CommandFailure { CommandFailure(.usage, "usage", message) }
   static func badData(_ message: String) -> CommandFailure { CommandFailure(.badData, "badData", message) }
   static func `internal`(_ message: String) -> CommandFailure { CommandFailure(.internal, "internal", message) }
 
@@ -31,6 +33,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     case let failure as CommandFailure: self = failure
     case let error as QuartetError: self.init(error)
     case let error as EncounterError: self.init(error)
+    case let error as OperatingError: self.init(error)
     case let error as ImportError: self.init(error)
     case let error as TLSError: self = .badData(error.description)
     case let problem as FileProblem where problem.what == "read": self = .badData(problem.description)
@@ -62,6 +65,18 @@ public struct CommandFailure: Error, Hashable, Sendable {
     self.init(exit, error.code.name, path + error.message + about, outcome: error.outcome)
   }
 
+  init(_ error: OperatingError) {
+    let exit: ExitCode =
+      switch error.kind {
+      case .notApplied: .notApplied
+      case .unavailable: .unavailable
+      case .partly: .partly
+      case .usage: .usage
+      case .badData: .badData
+      }
+    self.init(exit, error.code, error.message, outcome: error.outcome)
+  }
+
   init(_ error: ImportError) {
     switch error {
     case .unreadable: self = .badData(error.description)
@@ -70,17 +85,13 @@ public struct CommandFailure: Error, Hashable, Sendable {
     }
   }
 
-  private static let waitAndSee: [QuartetError.Code] = [
-    .unavailable, .deadlineExceeded, .overloaded, .notLeader, .tooStale, .notServing, .connectionLost,
-  ]
-
   private static func exit(of error: QuartetError) -> ExitCode {
     switch error.outcome {
     case .unknown: return .unknown
     case .applied: return .partly
     case .notApplied: break
     }
-    if waitAndSee.contains(error.code) { return .unavailable }
+    if error.isTemporary { return .unavailable }
     switch error.code {
     case .internal, .malformedAnswer: return .internal
     case .cancelled: return .interrupted

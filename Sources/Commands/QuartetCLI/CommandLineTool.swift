@@ -1,6 +1,7 @@
 import Glibc
 import QuartetJSON
 import QuartetNetwork
+import QuartetSystem
 
 /// The tool as a function of its words.
 public enum CommandLineTool {

@@ -5,19 +5,19 @@ public import QuartetTopology
 public struct Engine: Sendable {
   /// Starts a node; throws what keeps it from starting.
   public var startNode: @Sendable (NodeConfiguration) throws -> RunningNode
-  /// Nil: ``DrillProgram`` has it.
-  public var simulator: SimulatorEngine?
+  /// Carries out `quartet simulate`. Nil if ``DrillProgram`` must take over.
+  public var simulate: (@Sendable (Invocation) throws -> ExitCode)?
   /// Nil in programs that do without data directories.
   public var aside: AsideEngine?
   /// Whether its nodes can be told to lose power and to have failing disks.
   public var hasDrills: Bool
 
   public init(
-    startNode: @escaping @Sendable (NodeConfiguration) throws -> RunningNode, simulator: SimulatorEngine? = nil,
-    aside: AsideEngine? = nil, hasDrills: Bool = false
+    startNode: @escaping @Sendable (NodeConfiguration) throws -> RunningNode,
+    simulate: (@Sendable (Invocation) throws -> ExitCode)? = nil, aside: AsideEngine? = nil, hasDrills: Bool = false
   ) {
     self.startNode = startNode
-    self.simulator = simulator
+    self.simulate = simulate
     self.aside = aside
     self.hasDrills = hasDrills
   }

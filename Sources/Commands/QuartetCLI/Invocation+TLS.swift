@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetClient
 import QuartetNetwork
+import QuartetOperating
 
 extension OptionSpec {
   /// Of every command that connects to a cluster.

@@ -1,7 +1,9 @@
-import QuartetBase
+package import QuartetBase
 import Glibc
 import QuartetNetwork
 import QuartetClient
+import QuartetOperating
+import QuartetSystem
 import QuartetTopology
 import QuartetWire
 
@@ -34,7 +36,7 @@ public struct Invocation: Sendable {
     return command.arguments[position]
   }
 
-  func integer<Integer: FixedWidthInteger>(
+  package func integer<Integer: FixedWidthInteger>(
     _ option: String, in range: ClosedRange<Integer>
   ) throws(CommandFailure) -> Integer? {
     guard let text = text(option) else { return nil }
@@ -44,7 +46,7 @@ public struct Invocation: Sendable {
     return value
   }
 
-  func interval(_ option: String) throws(CommandFailure) -> Interval? {
+  package func interval(_ option: String) throws(CommandFailure) -> Interval? {
     guard let text = text(option) else { return nil }
     guard let value = Quantities.interval(text) else {
       throw .usage("\(option) takes a duration such as 250ms, 1.5s, 10s, 5m, 4h")
@@ -52,7 +54,7 @@ public struct Invocation: Sendable {
     return value
   }
 
-  func choice(_ option: String, of words: [String], default standard: String) throws(CommandFailure) -> String {
+  package func choice(_ option: String, of words: [String], default standard: String) throws(CommandFailure) -> String {
     guard let text = text(option) else { return standard }
     guard let text = ValueKind.word(text, of: words) else { throw .usage("\(option) takes \(words.joined(separator: " or "))") }
     return text

@@ -50,32 +50,9 @@ enum ResponseWriter {
 public enum HTTPDate {
   /// `Sun, 06 Nov 1994 08:49:37 GMT`.
   public static func text(_ time: WallTime) -> String {
-    let seconds = time.milliseconds / 1_000 - (time.milliseconds % 1_000 < 0 ? 1 : 0)
-    let days = (seconds - modulo(seconds, 86_400)) / 86_400
-    let second = modulo(seconds, 86_400)
-    let (year, month, day) = civil(days)
-    let weekday = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"][Int(modulo(days, 7))]
+    let (day, clock, _) = UTCText.parts(milliseconds: time.milliseconds)
+    let weekday = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"][(day.daysSince1970 % 7 + 7) % 7]
     let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-    let clock = "\(two(second / 3_600)):\(two(second / 60 % 60)):\(two(second % 60))"
-    return "\(weekday), \(two(day)) \(months[Int(month) - 1]) \(year) \(clock) GMT"
-  }
-
-  private static func two(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
-  private static func modulo(_ number: Int64, _ divisor: Int64) -> Int64 {
-    (number % divisor + divisor) % divisor
-  }
-
-  /// The date of a day counted from 1970-01-01, in the Gregorian calendar. Years are counted from March, so that the
-  /// leap day is the last of its year, in cycles of 400 years, which have 146,097 days.
-  private static func civil(_ days: Int64) -> (year: Int64, month: Int64, day: Int64) {
-    let shifted = days + 719_468
-    let dayOfCycle = modulo(shifted, 146_097)
-    let cycle = (shifted - dayOfCycle) / 146_097
-    let yearOfCycle = (dayOfCycle - dayOfCycle / 1_460 + dayOfCycle / 36_524 - dayOfCycle / 146_096) / 365
-    let dayOfYear = dayOfCycle - (365 * yearOfCycle + yearOfCycle / 4 - yearOfCycle / 100)
-    let monthFromMarch = (5 * dayOfYear + 2) / 153
-    let month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-    let year = yearOfCycle + cycle * 400 + (month <= 2 ? 1 : 0)
-    return (year, month, dayOfYear - (153 * monthFromMarch + 2) / 5 + 1)
+    return "\(weekday), \(padded(Int64(day.day), 2)) \(months[day.month - 1]) \(day.year) \(clock) GMT"
   }
 }

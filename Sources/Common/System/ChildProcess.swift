@@ -1,19 +1,27 @@
 import Glibc
 
 /// Starting and reaping processes.
-enum ChildProcess {
+package enum ChildProcess {
   /// How a process ended.
-  enum End: Hashable, Sendable, CustomStringConvertible {
+  package enum End: Hashable, Sendable, CustomStringConvertible {
     case exited(Int32)
     case killed(signal: Int32)
 
     /// - Parameter status: what waitpid reports (its layout is the kernel's).
-    init(status: Int32) {
+    package init(status: Int32) {
       let signal = status & 0x7F
       self = signal == 0 ? .exited(status >> 8 & 0xFF) : .killed(signal: signal)
     }
 
-    var description: String {
+    /// The exit code, or 128 plus the signal, as a shell reports it.
+    package var shellCode: Int32 {
+      switch self {
+      case .exited(let code): code
+      case .killed(let signal): 128 + signal
+      }
+    }
+
+    package var description: String {
       switch self {
       case .exited(let code): "ended with exit code \(code)"
       case .killed(let signal): "was killed by signal \(signal) (\(Self.name(signal)))"
@@ -37,26 +45,62 @@ enum ChildProcess {
   /// glibc's POSIX_SPAWN_SETSID, which its header shows only under _GNU_SOURCE.
   private static let setSession: Int32 = 0x80
 
-  /// Starts a program whose output is appended to a file. It gets no signals of the terminal: whoever starts it stops it.
-  /// - Parameter isDetached: in a session of its own, so that it outlives this process's terminal.
-  static func spawn(
+  /// Where a child's standard input, output or errors are connected.
+  package enum Stream {
+    case null
+    /// Output is appended to it.
+    case file(String)
+    case descriptor(Int32)
+  }
+
+  /// Starts a program whose output is appended to a file.
+  package static func spawn(
     _ executable: String, _ words: [String], log: String, isDetached: Bool
+  ) throws(FileProblem) -> Int32 {
+    try spawn(executable, words, output: .file(log), errors: .file(log), isDetached: isDetached)
+  }
+
+  /// Starts a program with pipes to its standard input and from its standard output. The caller closes them.
+  package static func spawnWithPipes(
+    _ executable: String, _ words: [String], errors: Stream, environment: [String] = ownEnvironment
+  ) throws(FileProblem) -> (pid: Int32, input: Int32, output: Int32) {
+    var toChild: [Int32] = [-1, -1]
+    var fromChild: [Int32] = [-1, -1]
+    defer { for end in [toChild[0], fromChild[1]] { close(end) } }
+    do throws(FileProblem) {
+      guard pipe(&toChild) == 0, pipe(&fromChild) == 0 else { throw FileProblem("make", "a pipe") }
+      for end in toChild + fromChild { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+      let pid = try spawn(
+        executable, words, input: .descriptor(toChild[0]), output: .descriptor(fromChild[1]), errors: errors,
+        environment: environment)
+      return (pid, toChild[1], fromChild[0])
+    } catch {
+      for end in [toChild[1], fromChild[0]] { close(end) }
+      throw error
+    }
+  }
+
+  /// Starts a program in a process group of its own. It gets no signals from the terminal, so its caller must stop it.
+  /// - Parameters:
+  ///   - executable: a path, or a name to look for on the PATH.
+  ///   - isDetached: in a session of its own, so that it outlives this process's terminal.
+  ///   - environment: each as `NAME=value`.
+  package static func spawn(
+    _ executable: String, _ words: [String], input: Stream = .null, output: Stream, errors: Stream,
+    isDetached: Bool = false, environment: [String] = ownEnvironment
   ) throws(FileProblem) -> Int32 {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
     defer { posix_spawn_file_actions_destroy(&actions) }
-    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
-    posix_spawn_file_actions_addopen(&actions, 1, log, O_WRONLY | O_CREAT | O_APPEND, 0o644)
-    posix_spawn_file_actions_adddup2(&actions, 1, 2)
-    return try spawn(executable, words, &actions, isDetached: isDetached)
-  }
-
-  /// Starts a program with files as `actions` say, in a process group of its own.
-  /// - Parameter settings: `NAME=value`, besides the environment of this process.
-  static func spawn(
-    _ executable: String, _ words: [String], _ actions: inout posix_spawn_file_actions_t, isDetached: Bool,
-    settings: [String] = []
-  ) throws(FileProblem) -> Int32 {
+    for (number, stream) in zip(Int32(0)..., [input, output, errors]) {
+      switch stream {
+      case .null: posix_spawn_file_actions_addopen(&actions, number, "/dev/null", O_RDWR, 0)
+      case .file(let path):
+        let flags = number == 0 ? O_RDONLY : O_WRONLY | O_CREAT | O_APPEND
+        posix_spawn_file_actions_addopen(&actions, number, path, flags, 0o644)
+      case .descriptor(let descriptor): posix_spawn_file_actions_adddup2(&actions, descriptor, number)
+      }
+    }
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
@@ -74,8 +118,8 @@ enum ChildProcess {
 
     var pid: pid_t = 0
     let result = withStrings([executable] + words) { words in
-      withStrings(settings + environment()) { environment in
-        posix_spawn(&pid, executable, &actions, &attributes, words, environment)
+      withStrings(environment) { environment in
+        posix_spawnp(&pid, executable, &actions, &attributes, words, environment)
       }
     }
     guard result == 0 else { throw FileProblem("start", executable, code: result) }
@@ -83,13 +127,13 @@ enum ChildProcess {
   }
 
   /// Goes on as another program, with the same files and environment. Returns only by throwing.
-  static func become(_ executable: String, _ words: [String]) throws(FileProblem) -> Never {
+  package static func become(_ executable: String, _ words: [String]) throws(FileProblem) -> Never {
     withStrings([executable] + words) { _ = execv(executable, $0) }
     throw FileProblem("start", executable)
   }
 
   /// As this process was given it.
-  private static func environment() -> [String] {
+  package static var ownEnvironment: [String] {
     let bytes = (try? LocalFiles.contents(of: "/proc/self/environ")) ?? []
     return bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
   }
@@ -107,13 +151,21 @@ enum ChildProcess {
   }
 
   /// The end of a child, if it has ended.
-  static func reap(_ pid: Int32) -> End? {
+  package static func reap(_ pid: Int32) -> End? {
     var status: Int32 = 0
     return waitpid(pid, &status, WNOHANG) == pid ? End(status: status) : nil
   }
 
+  /// Waits for the end of a child.
+  @discardableResult
+  package static func wait(_ pid: Int32) -> End {
+    var status: Int32 = 0
+    while waitpid(pid, &status, 0) < 0, errno == EINTR {}
+    return End(status: status)
+  }
+
   /// Asks a process to stop; one that is paused is woken, or it would not hear it.
-  static func stop(_ pid: Int32) {
+  package static func stop(_ pid: Int32) {
     kill(pid, SIGTERM)
     kill(pid, SIGCONT)
   }

@@ -1,44 +1,48 @@
-import Glibc
+package import Glibc
 
 /// What the operating system refused to do with a file.
-struct FileProblem: Error, Hashable, Sendable, CustomStringConvertible {
-  let what: String
-  let path: String
-  let code: Int32
+package struct FileProblem: Error, Hashable, Sendable, CustomStringConvertible {
+  package let what: String
+  package let path: String
+  package let code: Int32
 
-  init(_ what: String, _ path: String, code: Int32 = errno) {
+  package init(_ what: String, _ path: String, code: Int32 = errno) {
     self.what = what
     self.path = path
     self.code = code
   }
 
-  var isMissing: Bool { code == ENOENT || code == ENOTDIR }
-  var description: String { "cannot \(what) '\(path)': \(SystemText.error(code))" }
+  package var isMissing: Bool { code == ENOENT || code == ENOTDIR }
+  package var description: String { "cannot \(what) '\(path)': \(SystemText.error(code))" }
 }
 
-enum SystemText {
-  static func error(_ code: Int32) -> String {
+package enum SystemText {
+  package static func error(_ code: Int32) -> String {
     guard let text = strerror(code) else { return "errno \(code)" }
     return String(cString: text)
   }
 }
 
-/// Files that the tool itself reads and writes: settings, cluster files, values. (A node's data goes through the store's
-/// own port.)
-enum LocalFiles {
+/// Files that commands, benchmarks and tests read and write. A node's data goes through `Files` instead.
+package enum LocalFiles {
   /// The whole file.
-  static func contents(of path: String, limit: Int = 64 << 20) throws(FileProblem) -> [UInt8] {
+  package static func contents(of path: String, limit: Int = 64 << 20) throws(FileProblem) -> [UInt8] {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw FileProblem("read", path) }
     defer { close(descriptor) }
     return try contents(descriptor, named: path, limit: limit)
   }
 
-  static func standardInput(limit: Int = 64 << 20) throws(FileProblem) -> [UInt8] {
+  package static func text(of path: String) throws(FileProblem) -> String {
+    String(decoding: try contents(of: path), as: UTF8.self)
+  }
+
+  package static func standardInput(limit: Int = 64 << 20) throws(FileProblem) -> [UInt8] {
     try contents(0, named: "standard input", limit: limit)
   }
 
-  private static func contents(_ descriptor: Int32, named path: String, limit: Int) throws(FileProblem) -> [UInt8] {
+  /// Everything up to the end of a file or a pipe.
+  package static func contents(_ descriptor: Int32, named path: String, limit: Int) throws(FileProblem) -> [UInt8] {
     var bytes: [UInt8] = []
     var chunk = [UInt8](repeating: 0, count: 64 << 10)
     while true {
@@ -52,21 +56,15 @@ enum LocalFiles {
   }
 
   /// Puts `bytes` in the place of the file in one step: a reader sees the old content or the new, also after a crash.
-  static func replace(_ path: String, with bytes: [UInt8], mode: mode_t = 0o644) throws(FileProblem) {
+  package static func replace(_ path: String, with bytes: [UInt8], mode: mode_t = 0o644) throws(FileProblem) {
     let beside = "\(path).new.\(getpid())"
     let descriptor = open(beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
     guard descriptor >= 0 else { throw FileProblem("write", beside) }
-    var done = 0
-    while done < bytes.count {
-      let count = bytes.withUnsafeBytes { write(descriptor, $0.baseAddress.map { $0 + done }, bytes.count - done) }
-      if count < 0, errno == EINTR { continue }
-      guard count > 0 else {
-        let problem = FileProblem("write", beside)
-        close(descriptor)
-        unlink(beside)
-        throw problem
-      }
-      done += count
+    let failure = writeAll(bytes, to: descriptor)
+    guard failure == 0 else {
+      close(descriptor)
+      unlink(beside)
+      throw FileProblem("write", beside, code: failure)
     }
     let isDurable = fsync(descriptor) == 0
     let problem = FileProblem("sync", beside)
@@ -83,6 +81,26 @@ enum LocalFiles {
     try syncDirectory(directory(of: path))
   }
 
+  /// Writes all bytes, and waits where the descriptor would block. Returns the error that ended it early, or 0.
+  @discardableResult
+  package static func writeAll(_ bytes: [UInt8], to descriptor: Int32) -> Int32 {
+    var done = 0
+    while done < bytes.count {
+      let count = bytes.withUnsafeBytes { buffer in
+        Glibc.write(descriptor, buffer.baseAddress.map { $0 + done }, bytes.count - done)
+      }
+      if count < 0, errno == EINTR { continue }
+      if count < 0, errno == EAGAIN {
+        var ready = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        _ = poll(&ready, 1, -1)
+        continue
+      }
+      guard count > 0 else { return count == 0 ? EIO : errno }
+      done += count
+    }
+    return 0
+  }
+
   static func syncDirectory(_ path: String) throws(FileProblem) {
     let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { throw FileProblem("open", path) }
@@ -90,15 +108,15 @@ enum LocalFiles {
     guard fsync(descriptor) == 0 else { throw FileProblem("sync", path) }
   }
 
-  static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+  package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
-  static func isDirectory(_ path: String) -> Bool {
+  package static func isDirectory(_ path: String) -> Bool {
     var status = stat()
     return lstat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
   }
 
   /// Makes the directory and those above it.
-  static func makeDirectory(_ path: String) throws(FileProblem) {
+  package static func makeDirectory(_ path: String) throws(FileProblem) {
     if mkdir(path, 0o755) == 0 || errno == EEXIST { return }
     guard errno == ENOENT else { throw FileProblem("make directory", path) }
     let above = directory(of: path)
@@ -107,8 +125,16 @@ enum LocalFiles {
     guard mkdir(path, 0o755) == 0 || errno == EEXIST else { throw FileProblem("make directory", path) }
   }
 
+  /// Makes a new directory under `$TMPDIR` or `/tmp`, and returns its path.
+  package static func makeTemporaryDirectory(prefix: String) throws(FileProblem) -> String {
+    let pattern = "\(getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp")/\(prefix)-XXXXXX"
+    var template = Array(pattern.utf8CString)
+    guard mkdtemp(&template) != nil else { throw FileProblem("make directory", pattern) }
+    return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+  }
+
   /// Removes a file, or a directory with all in it; links are removed, not followed. A missing one is no error.
-  static func remove(_ path: String) throws(FileProblem) {
+  package static func remove(_ path: String) throws(FileProblem) {
     if isDirectory(path) {
       for name in try names(in: path) { try remove("\(path)/\(name)") }
       guard rmdir(path) == 0 || errno == ENOENT else { throw FileProblem("remove", path) }
@@ -118,7 +144,7 @@ enum LocalFiles {
   }
 
   /// Names in a directory, in byte order.
-  static func names(in path: String) throws(FileProblem) -> [String] {
+  package static func names(in path: String) throws(FileProblem) -> [String] {
     guard let directory = opendir(path) else { throw FileProblem("list", path) }
     defer { closedir(directory) }
     var names: [String] = []
@@ -132,19 +158,19 @@ enum LocalFiles {
   }
 
   /// The part before the last `/`; `.` when there is none.
-  static func directory(of path: String) -> String {
+  package static func directory(of path: String) -> String {
     guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
     return slash == path.utf8.startIndex ? "/" : String(path[..<slash])
   }
 
-  static func workingDirectory() throws(FileProblem) -> String {
+  package static func workingDirectory() throws(FileProblem) -> String {
     guard let text = getcwd(nil, 0) else { throw FileProblem("find", "the working directory") }
     defer { free(text) }
     return String(cString: text)
   }
 
   /// The path from the root, whether or not something is there.
-  static func absolute(_ path: String) throws(FileProblem) -> String {
+  package static func absolute(_ path: String) throws(FileProblem) -> String {
     var parts: [Substring] = path.utf8.first == UInt8(ascii: "/") ? [] : try workingDirectory().split(separator: "/")
     for part in path.split(separator: "/") where part != "." {
       if part == ".." {

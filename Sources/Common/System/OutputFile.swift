@@ -3,7 +3,7 @@ import QuartetBase
 
 /// A file that is written once from beginning to end, or standard output. What stood under its name before stays until
 /// ``finish()``: whoever is broken off, or fails, has destroyed nothing and leaves no half of a file.
-final class OutputFile {
+package final class OutputFile {
   private let descriptor: Int32
   private let path: String
   /// Where it is written until it takes the place of what `path` names; nil of what is no regular file.
@@ -13,7 +13,7 @@ final class OutputFile {
   private static let bufferBytes = 256 << 10
 
   /// - Parameter path: nil or `-` is standard output.
-  init(_ path: String?) throws(FileProblem) {
+  package init(_ path: String?) throws(FileProblem) {
     guard let path, path != "-" else {
       descriptor = 1
       self.path = "standard output"
@@ -52,13 +52,13 @@ final class OutputFile {
   private lazy var isTerminal = isatty(descriptor) == 1
 
   /// - Parameter bytes: JSON, in whole lines.
-  func write(_ bytes: [UInt8]) throws(FileProblem) {
+  package func write(_ bytes: [UInt8]) throws(FileProblem) {
     buffer += isTerminal ? TerminalText.escaped(json: bytes) : bytes
     if buffer.count >= Self.bufferBytes { try flush() }
   }
 
   /// What was written is with the system; a file is on the disk and has its name.
-  func finish() throws(FileProblem) {
+  package func finish() throws(FileProblem) {
     try flush()
     guard let beside else { return }
     guard fsync(descriptor) == 0 else { throw FileProblem("sync", path) }
@@ -68,13 +68,8 @@ final class OutputFile {
   }
 
   private func flush() throws(FileProblem) {
-    var done = 0
-    while done < buffer.count {
-      let count = buffer.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress.map { $0 + done }, buffer.count - done) }
-      if count < 0, errno == EINTR { continue }
-      guard count > 0 else { throw FileProblem("write", path) }
-      done += count
-    }
+    let failure = LocalFiles.writeAll(buffer, to: descriptor)
+    guard failure == 0 else { throw FileProblem("write", path, code: failure) }
     buffer.removeAll(keepingCapacity: true)
   }
 }

@@ -1,19 +1,19 @@
 import Glibc
 
 /// A set of signals that are waited for instead of interrupting.
-struct Signals: Sendable {
+package struct Signals: Sendable {
   private var set = sigset_t()
 
-  init(_ numbers: [Int32]) {
+  package init(_ numbers: [Int32]) {
     sigemptyset(&set)
     for number in numbers { sigaddset(&set, number) }
   }
 
   /// For this thread and those that it makes from now on.
-  mutating func block() { pthread_sigmask(SIG_BLOCK, &set, nil) }
+  package mutating func block() { pthread_sigmask(SIG_BLOCK, &set, nil) }
 
   /// Waits for the next one; they must be blocked in every thread.
-  func wait() -> Int32 {
+  package func wait() -> Int32 {
     var set = set
     var number: Int32 = 0
     while sigwait(&set, &number) != 0 {}
@@ -21,7 +21,7 @@ struct Signals: Sendable {
   }
 
   /// Whether one has come that nobody has waited for; they must be blocked.
-  var hasCome: Bool {
+  package var hasCome: Bool {
     var set = set
     var pending = sigset_t()
     sigpending(&pending)
@@ -30,7 +30,7 @@ struct Signals: Sendable {
 
   /// Those that were not to be ignored when the program began: 'nohup' means it, and a blocked signal would be waited for
   /// all the same.
-  static func heard(among numbers: [Int32]) -> Signals {
+  package static func heard(among numbers: [Int32]) -> Signals {
     Signals(
       numbers.filter { number in
         // The one way to ask for it here: a handler is given back by the call that sets another.
@@ -40,5 +40,5 @@ struct Signals: Sendable {
       })
   }
 
-  static func ignore(_ number: Int32) { signal(number, SIG_IGN) }
+  package static func ignore(_ number: Int32) { signal(number, SIG_IGN) }
 }

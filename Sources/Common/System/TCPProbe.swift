@@ -1,9 +1,9 @@
-import QuartetBase
+package import QuartetBase
 import Glibc
-import QuartetNetwork
+package import QuartetNetwork
 
 /// Whether something listens at an address of this or another machine, and who holds a port here.
-enum TCPProbe {
+package enum TCPProbe {
   /// Waits for the first of some connections.
   private final class Dials: ReactorHandler {
     let reactor: Reactor
@@ -32,10 +32,10 @@ enum TCPProbe {
   private static let options = ConnectionOptions(outputBytesMax: 1)
 
   /// Tries to connect; the connection is closed at once.
-  static func answers(_ text: String, within timeout: Interval) -> Bool { dial([text], within: timeout).isAnswered }
+  package static func answers(_ text: String, within timeout: Interval) -> Bool { dial([text], within: timeout).isAnswered }
 
   /// Whether any of the addresses answers, and why some could not be dialled.
-  static func dial(
+  package static func dial(
     _ texts: [String], within timeout: Interval, loopbackOnly: Bool = false
   ) -> (isAnswered: Bool, problems: [AddressProblem]) {
     guard let dials = try? Dials(until: Clock.now() + timeout) else { return (false, []) }
@@ -47,7 +47,7 @@ enum TCPProbe {
   }
 
   /// Whether this machine would let somebody listen at the address now; errno when not. A host name is not tried.
-  static func refusalToListen(_ text: String) -> Int32? {
+  package static func refusalToListen(_ text: String) -> Int32? {
     do {
       _ = try Reactor().listen(on: Address(parsing: text), options: options)
       return nil
@@ -58,7 +58,7 @@ enum TCPProbe {
   }
 
   /// The process that listens at a port of this machine, when the system lets this user see it.
-  static func holder(of text: String) -> (pid: Int32, name: String)? {
+  package static func holder(of text: String) -> (pid: Int32, name: String)? {
     guard let address = try? Address(parsing: text) else { return nil }
     let port = String(address.port, radix: 16, uppercase: true)
     let suffix = ":" + String(repeating: "0", count: 4 - port.count) + port

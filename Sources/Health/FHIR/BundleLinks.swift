@@ -24,12 +24,6 @@ public struct BundleLinks: Sendable {
     return id
   }
 
-  /// Has everything that points to an entry's resource point to another one, which is on record in its place.
-  public mutating func redirect(_ reference: String, to other: String) {
-    for (name, target) in references where target == reference { references[name] = other }
-    references[reference] = other
-  }
-
   /// What `reference` points to in the store, when it is an entry's `fullUrl` or condition.
   public func target(of reference: String) -> String? { references[reference] }
 

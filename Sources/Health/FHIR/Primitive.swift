@@ -1,3 +1,4 @@
+import QuartetBase
 import QuartetJSON
 
 /// A primitive datatype (http://hl7.org/fhir/R4/datatypes.html).
@@ -146,7 +147,7 @@ struct DateForm: Hashable {
       guard let month = Self.number(parts[1], 2), (1...12).contains(month) else { return nil }
       precision = .month
       if parts.count > 2 {
-        guard let day = Self.number(parts[2], 2), (1...Self.days(month, year)).contains(day) else { return nil }
+        guard let day = Self.number(parts[2], 2), (1...CivilDate.days(inMonth: month, of: year)).contains(day) else { return nil }
         precision = .day
       }
     }
@@ -182,10 +183,5 @@ struct DateForm: Hashable {
   private static func number(_ text: ArraySlice<UInt8>, _ digits: Int) -> Int? {
     guard text.count == digits, text.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
     return text.reduce(0) { $0 * 10 + Int($1 - 0x30) }
-  }
-
-  private static func days(_ month: Int, _ year: Int) -> Int {
-    let isLeap = year % 4 == 0 && year % 100 != 0 || year % 400 == 0
-    return [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31][month - 1]
   }
 }

@@ -17,7 +17,7 @@ struct PatientRegister {
   /// - Parameter born: of a CHI number the register decides it.
   mutating func register(
     _ scheme: PatientNumber.Scheme, male: Bool, _ random: inout SplitMix64
-  ) -> (number: PatientNumber, born: CalendarDate) {
+  ) -> (number: PatientNumber, born: CivilDate) {
     while true {
       let place = given[scheme, default: 0]
       given[scheme] = place + 1
@@ -46,5 +46,5 @@ struct PatientRegister {
 
   /// From 1 January 1930 on, 90 years: none has another's two-digit year and a different century.
   private static let birthdays = 32_850
-  private static func birthday(_ day: Int) -> CalendarDate { CalendarDate(daysSince1970: -14_610 + day) }
+  private static func birthday(_ day: Int) -> CivilDate { CivilDate(daysSince1970: -14_610 + day) }
 }

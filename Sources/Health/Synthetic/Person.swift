@@ -6,7 +6,7 @@ struct Person {
   let given: String
   let family: String
   let male: Bool
-  let born: CalendarDate
+  let born: CivilDate
   let number: PatientNumber
   let phone: String
   let line: String

@@ -146,7 +146,7 @@ struct ResourceAuthor {
       ],
       "telecom": [["system": "phone", "value": .string(person.phone), "use": "mobile", "rank": 1]],
       "gender": person.male ? "male" : "female",
-      "birthDate": .string(person.born.text),
+      "birthDate": .string(person.born.description),
       "address": [
         [
           "use": "home", "text": .string(address), "line": [.string(person.line)], "city": .string(person.city),
@@ -391,4 +391,10 @@ struct ResourceAuthor {
     "Told to rest, drink and call again if it worsens.", "Takes tablets every day and has them at hand.",
     "No change since the first call; agrees with the plan.", "Access by the side gate; there is a small dog.",
   ]
+}
+
+/// Returns seconds since 1970 as FHIR writes an instant.
+func instant(_ seconds: Int) -> String {
+  let (day, clock, _) = UTCText.parts(milliseconds: Int64(seconds) * 1_000)
+  return "\(day)T\(clock)+00:00"
 }

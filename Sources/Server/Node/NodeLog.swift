@@ -50,13 +50,6 @@ public struct NodeLog: Sendable {
 
   /// RFC 3339 in UTC with milliseconds.
   public static func timestamp(_ time: WallTime) -> String {
-    var seconds = time_t(time.milliseconds / 1_000)
-    var parts = tm()
-    gmtime_r(&seconds, &parts)
-    func two(_ number: Int32) -> String { number < 10 ? "0\(number)" : "\(number)" }
-    let millis = time.milliseconds % 1_000
-    let fraction = millis < 10 ? "00\(millis)" : millis < 100 ? "0\(millis)" : "\(millis)"
-    return "\(parts.tm_year + 1900)-\(two(parts.tm_mon + 1))-\(two(parts.tm_mday))T"
-      + "\(two(parts.tm_hour)):\(two(parts.tm_min)):\(two(parts.tm_sec)).\(fraction)Z"
+    UTCText.time(milliseconds: time.milliseconds, showsFraction: true)
   }
 }

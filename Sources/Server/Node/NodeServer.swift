@@ -225,7 +225,7 @@ public final class NodeServer: Sendable {
           usage.store(latest)
           // Where nothing is written the log's thread would not look for room.
           if gauge.lacksReserve, !gauge.isFull { logQueue.put(.takeReserve) }
-          tls?.tend()
+          tls?.reloadCertificates()
           Pause.untilStopping(waker, for: .seconds(1))
         }
       }

@@ -1,29 +1,19 @@
-public import QuartetBase
+import QuartetBase
 public import QuartetModel
 import QuartetReplica
 import QuartetStorage
+public import QuartetWire
 
 /// Histories that a node has set aside, for commands that work on its data directory while it runs or not.
 public struct SetAsideFiles: Sendable {
-  public struct History: Hashable, Sendable {
-    public let id: String
-    public let keyspace: String
-    public let from: UInt64
-    public let through: UInt64
-    public let keys: UInt64?
-    public let at: WallTime
-    /// What was noted of the last export.
-    public let export: String?
-  }
-
   private let directory: AsideDirectory
 
   /// - Parameter path: the node's data directory.
   public init(in path: String) { directory = AsideDirectory(readingBesideNode: path) }
 
-  public func list() throws -> [History] {
+  public func list() throws -> [AsideHistory] {
     try directory.list().map { aside in
-      History(
+      AsideHistory(
         id: aside.id, keyspace: aside.keyspace, from: aside.from.rawValue, through: aside.through.rawValue,
         keys: aside.keys, at: aside.at, export: try directory.export(of: aside))
     }

@@ -104,6 +104,10 @@ struct HostedGroup {
   var revision: Revision { header.revision }
   /// Between the durable change of files and the state's opening, appends of the old log must not be accepted.
   var isInstalling: Bool { receiving?.isInstalling ?? false }
+  /// Whether the state file is in service and is not being replaced.
+  var isStateReadable: Bool { quarantine == nil && !isInstalling }
+  /// Whether others may take this state over. A state in doubt could make a wrong majority.
+  var mayGiveOutState: Bool { isStateReadable && doubt == nil }
 
   /// - Parameter damage: why the state file could not be opened; nil when it could.
   init(

@@ -114,7 +114,6 @@ public final class Connection {
 
   /// Rows that the last INSERT, UPDATE or DELETE touched.
   public var changes: Int { Int(sqlite3_changes64(handle)) }
-  public var lastInsertRowID: Int64 { sqlite3_last_insert_rowid(handle) }
 
   // MARK: transactions
 
@@ -200,7 +199,4 @@ public final class Connection {
     var wanted = count
     try check(sqlite3_file_control(handle, "main", 38, &wanted))
   }
-
-  /// Gives back memory that SQLite caches for this connection.
-  public func releaseMemory() { sqlite3_db_release_memory(handle) }
 }

@@ -1,3 +1,6 @@
+import QuartetSimulator
+import QuartetSystem
+
 /// The file of planted defects: for each the profile and the seed that find it, and the rule that it is found by.
 ///
 /// Lines are `defect profile seed rule`; what `#` begins is for people, and stays.
@@ -6,8 +9,8 @@ struct DefectList {
   static let seedsMax: UInt64 = 200
 
   struct Item: Hashable {
-    var defect: String
-    var profile: String
+    var defect: PlantedDefect
+    var profile: SimulationProfile
     var seed: UInt64
     var rule: String
   }
@@ -21,7 +24,7 @@ struct DefectList {
     self.path = path
     self.simulator = simulator
     let text: String
-    do { text = String(decoding: try LocalFiles.contents(of: path), as: UTF8.self) } catch {
+    do { text = try LocalFiles.text(of: path) } catch {
       guard error.isMissing else { throw error }
       text = ""
     }
@@ -29,22 +32,24 @@ struct DefectList {
     comments = lines.filter { $0.hasPrefix("#") }.map(String.init)
     items = lines.compactMap { line in
       let words = line.prefix { $0 != "#" }.split(separator: " ").map(String.init)
-      guard words.count >= 4, let seed = UInt64(words[2]) else { return nil }
-      return Item(defect: words[0], profile: words[1], seed: seed, rule: words[3...].joined(separator: " "))
+      guard words.count >= 4, let defect = PlantedDefect(rawValue: words[0]),
+        let profile = SimulationProfile(rawValue: words[1]), let seed = UInt64(words[2])
+      else { return nil }
+      return Item(defect: defect, profile: profile, seed: seed, rule: words[3...].joined(separator: " "))
     }
   }
 
   /// Defects that nothing was found for.
-  var missing: [String] { simulator.defects.filter { name in !items.contains { $0.defect == name } } }
+  var missing: [PlantedDefect] { simulator.defects.filter { name in !items.contains { $0.defect == name } } }
 
   /// Keeps what still finds its defect and looks for the rest, from seed 1 on. False when it was interrupted.
   mutating func find(
-    _ runAll: ([SimulatedRequest]) throws -> [SimulatedRun], isInterrupted: () -> Bool, tell: (String) -> Void
+    _ runAll: ([SimulationOptions]) throws -> [SimulationReport], isInterrupted: () -> Bool, tell: (String) -> Void
   ) throws -> Bool {
     let known = items
     items = []
     let requests = known.filter { simulator.defects.contains($0.defect) }.map {
-      SimulatedRequest(seed: $0.seed, profile: $0.profile, defect: $0.defect)
+      SimulationOptions(seed: $0.seed, profile: $0.profile, defect: $0.defect)
     }
     let runs = try runAll(requests)
     guard !isInterrupted() else { return false }
@@ -52,7 +57,7 @@ struct DefectList {
     tell("\(items.count) of \(simulator.defects.count) are found as before")
     for defect in missing {
       let preferred = known.first { $0.defect == defect }?.profile
-      let profiles = [preferred].compactMap { $0 } + simulator.profiles.filter { $0 != preferred }
+      let profiles = [preferred].compactMap { $0 } + SimulationProfile.allCases.filter { $0 != preferred }
       for profile in profiles where !items.contains(where: { $0.defect == defect }) {
         try search(defect, profile, runAll)
         guard !isInterrupted() else { return false }
@@ -65,13 +70,13 @@ struct DefectList {
   }
 
   private mutating func search(
-    _ defect: String, _ profile: String, _ runAll: ([SimulatedRequest]) throws -> [SimulatedRun]
+    _ defect: PlantedDefect, _ profile: SimulationProfile, _ runAll: ([SimulationOptions]) throws -> [SimulationReport]
   ) throws {
     var next: UInt64 = 1
     while next <= Self.seedsMax {
       let seeds = next...min(next + 7, Self.seedsMax)
       next = seeds.upperBound + 1
-      let requests = seeds.map { SimulatedRequest(seed: $0, profile: profile, defect: defect) }
+      let requests = seeds.map { SimulationOptions(seed: $0, profile: profile, defect: defect) }
       // The tests run each of them every time: of a few seeds the one that finds it soonest.
       let runs = zip(requests, try runAll(requests)).sorted { $0.1.events < $1.1.events }
       for (request, run) in runs {
@@ -83,9 +88,9 @@ struct DefectList {
   /// Whether the run found the defect; a seed that breaks a rule without it finds nothing. Nor does one whose process
   /// ends: the tests run their worlds in one process, and what stops there says nothing of the rules.
   private mutating func take(
-    _ request: SimulatedRequest, _ run: SimulatedRun, _ runAll: ([SimulatedRequest]) throws -> [SimulatedRun]
+    _ request: SimulationOptions, _ run: SimulationReport, _ runAll: ([SimulationOptions]) throws -> [SimulationReport]
   ) throws -> Bool {
-    guard let defect = request.defect, let rule = run.rule, rule != SimulatedRun.crash else { return false }
+    guard let defect = request.defect, let rule = run.rule, rule != SimulationReport.crash else { return false }
     var sound = request
     sound.defect = nil
     guard let other = try runAll([sound]).first, other.violation == nil else { return false }

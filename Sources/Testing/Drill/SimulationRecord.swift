@@ -1,6 +1,9 @@
 import QuartetBase
 import Glibc
+import QuartetCLI
 import QuartetJSON
+import QuartetSimulator
+import QuartetSystem
 
 /// Runs in a file, each written as it ends: what was interrupted goes on where it was.
 ///
@@ -13,16 +16,17 @@ final class SimulationRecord {
   private let path: String
   private let descriptor: Int32
   /// Of earlier, in the order in which they ended.
-  let runs: [SimulatedRun]
+  let runs: [SimulationReport]
   /// Real time that these took.
   let elapsed: Interval
 
   /// - Parameter executable: the program that runs the seeds; nil: it is not a file.
-  init(_ path: String, profile: String, defect: String?, executable: String?) throws {
+  init(_ path: String, profile: SimulationProfile, defect: PlantedDefect?, executable: String?) throws {
     self.path = path
     let program = try executable.map { Digest(of: try LocalFiles.contents(of: $0, limit: Self.bytesMax)).short }
     let owner = JSONValue.object(present: [
-      "program": program.map { .string($0) }, "profile": .string(profile), "defect": defect.map { .string($0) },
+      "program": program.map { .string($0) }, "profile": .string(profile.rawValue),
+      "defect": defect.map { .string($0.rawValue) },
     ]).serialized(.compact)
 
     var bytes: [UInt8] = []
@@ -49,7 +53,7 @@ final class SimulationRecord {
 
   deinit { close(descriptor) }
 
-  func add(_ run: SimulatedRun, after elapsed: Interval) throws(FileProblem) {
+  func add(_ run: SimulationReport, after elapsed: Interval) throws(FileProblem) {
     var run = run
     // Whoever looks into a fault repeats its seed.
     if run.violation == nil { run.injections = [] }
@@ -59,13 +63,7 @@ final class SimulationRecord {
   }
 
   private func add(_ line: [UInt8]) throws(FileProblem) {
-    let line = line + [0x0A]
-    var done = 0
-    while done < line.count {
-      let count = line.withUnsafeBytes { write(descriptor, $0.baseAddress.map { $0 + done }, line.count - done) }
-      if count < 0, errno == EINTR { continue }
-      guard count > 0 else { throw FileProblem("write", path) }
-      done += count
-    }
+    let failure = LocalFiles.writeAll(line + [0x0A], to: descriptor)
+    guard failure == 0 else { throw FileProblem("write", path, code: failure) }
   }
 }

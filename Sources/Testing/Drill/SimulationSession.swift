@@ -1,6 +1,9 @@
 import QuartetBase
 import Glibc
+import QuartetCLI
 import QuartetNetwork
+import QuartetSimulator
+import QuartetSystem
 
 /// One use of the simulator from the command line: where its seeds run, and what is told of them.
 struct SimulationSession {
@@ -39,31 +42,32 @@ struct SimulationSession {
 
   // MARK: One seed
 
-  mutating func one(_ request: SimulatedRequest) throws -> ExitCode {
+  mutating func one(_ request: SimulationOptions) throws -> ExitCode {
     let console = console
     let isJSON = isJSON
-    let run: SimulatedRun
+    let run: SimulationReport
     if plan.minimises {
-      run = try pool.runAll([request]).first ?? SimulatedRun(seed: request.seed, violation: nil)
+      run = try pool.runAll([request]).first ?? SimulationReport(seed: request.seed, violation: nil)
     } else {
       run = try simulator.run(request) { if !isJSON { console.line($0) } }
     }
     tally.add(request, run)
     if !isJSON {
       show(request, run)
-      showDetails(run)
+      showDetails(run, in: request.profile)
     }
     if plan.minimises, run.violation != nil { try minimise(request, run) }
     return finish()
   }
 
-  private func show(_ request: SimulatedRequest, _ run: SimulatedRun) {
+  private func show(_ request: SimulationOptions, _ run: SimulationReport) {
     guard let violation = run.violation else { return }
     console.write("seed \(run.seed): \(violation)\n  \(request.replay)\n")
   }
 
-  private func showDetails(_ run: SimulatedRun) {
-    let faults = run.faults.filter { $0.count > 0 }.map { "\($0.name) \($0.count)" }.joined(separator: ", ")
+  private func showDetails(_ run: SimulationReport, in profile: SimulationProfile) {
+    let faults = SeedCounts(run, in: profile).faults.filter { $0.count > 0 }
+      .map { "\($0.name) \($0.count)" }.joined(separator: ", ")
     console.line(
       "seed \(run.seed): fingerprint \(run.fingerprint.short), \(run.unknownOutcomes) outcomes unknown; faults: "
         + (faults.isEmpty ? "none" : faults))
@@ -147,9 +151,10 @@ struct SimulationSession {
 
   // MARK: Minimising
 
-  private func minimise(_ request: SimulatedRequest, _ run: SimulatedRun) throws {
-    let smallest = try simulator.minimise(
-      request, run, { try pool.runAll($0) }, { console.progress($0, isMilestone: false) })
+  private func minimise(_ request: SimulationOptions, _ run: SimulationReport) throws {
+    var minimiser = Minimiser(request, run, attempt: pool.runAll) { console.progress($0, isMilestone: false) }
+    var smallest = try minimiser.run().options
+    smallest.tracing = false
     guard !isInterrupted() else { return }
     console.progress("seed \(request.seed) is as small as it gets", isMilestone: true)
     guard !isJSON, let last = try pool.runAll([smallest]).first else { return }

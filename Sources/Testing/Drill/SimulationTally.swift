@@ -1,5 +1,7 @@
 import QuartetBase
+import QuartetCLI
 import QuartetJSON
+import QuartetSimulator
 
 /// What many seeds gave together.
 struct SimulationTally {
@@ -10,7 +12,7 @@ struct SimulationTally {
 
   private(set) var seeds = 0
   /// Requests that broke a rule, in the order in which they ended.
-  private(set) var failures: [(request: SimulatedRequest, run: SimulatedRun)] = []
+  private(set) var failures: [(request: SimulationOptions, run: SimulationReport)] = []
   private(set) var virtualTime = Interval.zero
   private var events: UInt64 = 0
   private var answeredReads = 0
@@ -19,17 +21,21 @@ struct SimulationTally {
   private var seconds = Distribution()
   private var writes = Distribution()
   private var kinds = Distribution()
-  private var faults: [SimulatedRun.Count] = []
-  private var probes: [SimulatedRun.Count] = []
+  private var faults: [NamedCount] = []
+  private var probes: [NamedCount] = []
 
-  mutating func add(_ request: SimulatedRequest, _ run: SimulatedRun) {
+  mutating func add(_ request: SimulationOptions, _ run: SimulationReport) {
+    add(request, run, SeedCounts(run, in: request.profile))
+  }
+
+  mutating func add(_ request: SimulationOptions, _ run: SimulationReport, _ counts: SeedCounts) {
     seeds += 1
     if run.violation != nil { failures.append((request, run)) }
     virtualTime = virtualTime + run.virtualTime
     events += run.events
     answeredReads += run.answeredReads
     unknownOutcomes += run.unknownOutcomes
-    let kindCount = run.faults.count { $0.count > 0 }
+    let kindCount = counts.faults.count { $0.count > 0 }
     seconds.add(Int(run.virtualTime.milliseconds / 1_000))
     writes.add(run.acknowledgedWrites)
     kinds.add(kindCount)
@@ -38,11 +44,11 @@ struct SimulationTally {
     {
       counting += 1
     }
-    Self.add(run.faults, to: &faults)
-    Self.add(run.probes, to: &probes)
+    Self.add(counts.faults, to: &faults)
+    Self.add(counts.probes, to: &probes)
   }
 
-  private static func add(_ counts: [SimulatedRun.Count], to totals: inout [SimulatedRun.Count]) {
+  private static func add(_ counts: [NamedCount], to totals: inout [NamedCount]) {
     for count in counts {
       if let place = totals.firstIndex(where: { $0.name == count.name }) {
         totals[place].count += count.count
@@ -53,7 +59,7 @@ struct SimulationTally {
   }
 
   /// Failures by seed.
-  private var ordered: [(request: SimulatedRequest, run: SimulatedRun)] {
+  private var ordered: [(request: SimulationOptions, run: SimulationReport)] {
     failures.sorted { $0.request.seed < $1.request.seed }
   }
 
@@ -94,7 +100,7 @@ struct SimulationTally {
     [("virtual seconds", seconds), ("acknowledged writes", writes), ("kinds of fault", kinds)]
   }
 
-  private static func lines(_ heading: String, _ missing: String, _ counts: [SimulatedRun.Count]) -> [String] {
+  private static func lines(_ heading: String, _ missing: String, _ counts: [NamedCount]) -> [String] {
     let met = counts.filter { $0.count > 0 }.map { "\($0.name) \($0.count)" }
     let never = counts.filter { $0.count == 0 }.map(\.name)
     var lines: [String] = []
@@ -131,7 +137,7 @@ struct SimulationTally {
     ]
   }
 
-  private static func json(_ counts: [SimulatedRun.Count]) -> JSONValue {
+  private static func json(_ counts: [NamedCount]) -> JSONValue {
     .object(counts.map { JSONMember($0.name, .integer($0.count)) })
   }
 

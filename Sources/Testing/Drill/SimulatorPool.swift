@@ -1,5 +1,7 @@
 import Glibc
 import QuartetNetwork
+import QuartetSimulator
+import QuartetSystem
 
 /// Runs many requests: in child processes, or one after the other in this one.
 final class SimulatorPool {
@@ -17,7 +19,7 @@ final class SimulatorPool {
   }
 
   /// Runs what `next` gives until that is nil; `done` is told of each run as it ends, in whatever order.
-  func run(_ next: () -> SimulatedRequest?, done: (SimulatedRequest, SimulatedRun) throws -> Void) throws {
+  func run(_ next: () -> SimulationOptions?, done: (SimulationOptions, SimulationReport) throws -> Void) throws {
     // What is under way when it is interrupted is never asked for again.
     guard !isInterrupted() else { return }
     guard !processes.isEmpty else {
@@ -35,10 +37,10 @@ final class SimulatorPool {
   }
 
   /// Runs all of `requests`; runs come in their order. Fewer when it was interrupted.
-  func runAll(_ requests: [SimulatedRequest]) throws -> [SimulatedRun] {
+  func runAll(_ requests: [SimulationOptions]) throws -> [SimulationReport] {
     var place = 0
-    var runs = [SimulatedRun?](repeating: nil, count: requests.count)
-    var under: [(request: SimulatedRequest, place: Int)] = []
+    var runs = [SimulationReport?](repeating: nil, count: requests.count)
+    var under: [(request: SimulationOptions, place: Int)] = []
     try run(
       {
         guard place < requests.count else { return nil }

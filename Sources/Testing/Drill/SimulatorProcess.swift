@@ -1,6 +1,8 @@
 import QuartetBase
 import Glibc
 import QuartetJSON
+import QuartetSimulator
+import QuartetSystem
 
 /// A child process that runs seeds for this one: a request goes in as a line, a run comes out as one.
 ///
@@ -14,7 +16,7 @@ final class SimulatorProcess {
   private var errors: Int32 = -1
   private var buffer: [UInt8] = []
   /// What it is at work on.
-  private(set) var request: SimulatedRequest?
+  private(set) var request: SimulationOptions?
 
   init(_ executable: String) throws(FileProblem) {
     self.executable = executable
@@ -24,49 +26,27 @@ final class SimulatorProcess {
   deinit { stop() }
 
   private func start() throws(FileProblem) {
-    var toChild: [Int32] = [0, 0]
-    var fromChild: [Int32] = [0, 0]
-    guard pipe(&toChild) == 0, pipe(&fromChild) == 0 else { throw FileProblem("make", "a pipe") }
-    for descriptor in toChild + fromChild { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
     // What it says before it dies is read when it is dead: a file without a name.
     errors = open("/tmp", O_RDWR | Self.unnamedFile | O_CLOEXEC, 0o600)
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    posix_spawn_file_actions_adddup2(&actions, toChild[0], 0)
-    posix_spawn_file_actions_adddup2(&actions, fromChild[1], 1)
-    if errors >= 0 { posix_spawn_file_actions_adddup2(&actions, errors, 2) }
-    defer {
-      close(toChild[0])
-      close(fromChild[1])
-    }
-    input = toChild[1]
-    output = fromChild[0]
-    pid = try ChildProcess.spawn(
-      executable, [SimulationWorker.word], &actions, isDetached: false,
-      settings: ["SWIFT_BACKTRACE=enable=yes,color=no,interactive=no,limit=12,threads=crashed,images=none,registers=none"])
+    let backtrace = "SWIFT_BACKTRACE=enable=yes,color=no,interactive=no,limit=12,threads=crashed,images=none,registers=none"
+    (pid, input, output) = try ChildProcess.spawnWithPipes(
+      executable, [SimulationWorker.word], errors: errors >= 0 ? .descriptor(errors) : .null,
+      environment: [backtrace] + ChildProcess.ownEnvironment)
   }
 
   /// glibc's O_TMPFILE, which its header shows only under _GNU_SOURCE.
   private static let unnamedFile: Int32 = 0o20200000
 
-  func begin(_ request: SimulatedRequest) {
+  func begin(_ request: SimulationOptions) {
     precondition(self.request == nil, "a process has one request at a time")
     self.request = request
-    let line = SimulationLine.json(request).serialized(.compact) + [0x0A]
-    var done = 0
-    while done < line.count {
-      let count = line.withUnsafeBytes { write(input, $0.baseAddress.map { $0 + done }, line.count - done) }
-      if count < 0, errno == EINTR { continue }
-      // It is dead; that is found when its output is read.
-      if count <= 0 { return }
-      done += count
-    }
+    // A process that is dead is found when its output is read.
+    LocalFiles.writeAll(SimulationLine.json(request).serialized(.compact) + [0x0A], to: input)
   }
 
   /// Takes in what has come, once `output` can be read; returns the run when it is complete. A process that died gives a
   /// run that broke a rule, and another one takes its place.
-  func take() throws(FileProblem) -> SimulatedRun? {
+  func take() throws(FileProblem) -> SimulationReport? {
     var chunk = [UInt8](repeating: 0, count: 64 << 10)
     let count = chunk.withUnsafeMutableBytes { read(output, $0.baseAddress, $0.count) }
     if count < 0, errno == EINTR { return nil }
@@ -82,17 +62,15 @@ final class SimulatorProcess {
     return run
   }
 
-  private func died() throws(FileProblem) -> SimulatedRun? {
-    var status: Int32 = 0
-    while waitpid(pid, &status, 0) < 0, errno == EINTR {}
+  private func died() throws(FileProblem) -> SimulationReport? {
+    let end = ChildProcess.wait(pid)
     pid = 0
-    let end = ChildProcess.End(status: status)
     let last = CrashReport(lastWords()).summary
     stop()
     guard let request else { throw FileProblem("keep", "a process that \(end)", code: ECHILD) }
     self.request = nil
     try start()
-    return SimulatedRun(seed: request.seed, violation: "\(SimulatedRun.crash): the program \(end)\(last.map { ", \($0)" } ?? "")")
+    return SimulationReport(seed: request.seed, violation: "\(SimulationReport.crash): the program \(end)\(last.map { ", \($0)" } ?? "")")
   }
 
   private func lastWords() -> String {
@@ -108,8 +86,7 @@ final class SimulatorProcess {
     buffer = []
     guard pid > 0 else { return }
     kill(pid, SIGKILL)
-    var status: Int32 = 0
-    while waitpid(pid, &status, 0) < 0, errno == EINTR {}
+    ChildProcess.wait(pid)
     pid = 0
   }
 }

@@ -39,9 +39,9 @@ public struct SimulationReport: Hashable, Sendable {
   }
 
   public init(
-    seed: UInt64, violation: String?, virtualTime: Interval, events: UInt64, acknowledgedWrites: Int,
-    answeredReads: Int, unknownOutcomes: Int, faults: [FaultCount], probes: [ProbeCount],
-    injections: [Injection], fingerprint: Digest, trace: [String]
+    seed: UInt64, violation: String?, virtualTime: Interval = .zero, events: UInt64 = 0, acknowledgedWrites: Int = 0,
+    answeredReads: Int = 0, unknownOutcomes: Int = 0, faults: [FaultCount] = [], probes: [ProbeCount] = [],
+    injections: [Injection] = [], fingerprint: Digest = .zero, trace: [String] = []
   ) {
     self.seed = seed
     self.violation = violation

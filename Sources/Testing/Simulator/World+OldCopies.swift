@@ -121,7 +121,7 @@ extension World {
       nodes[node].isUp && nodes[node].pausedUntil == nil && !nodes[node].clock.isHalted && !returning.contains(node)
         && nodes[node].interruption == nil
     }
-    // Who stands at the ends of most cuts is cut off.
+    // Drop the node with the most broken links until the rest are connected.
     while let worst = healthy.max(by: { cuts(of: $0, healthy) < cuts(of: $1, healthy) }), cuts(of: worst, healthy) > 0 {
       healthy.removeAll { $0 == worst }
     }

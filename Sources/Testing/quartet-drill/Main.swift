@@ -1,5 +1,6 @@
 import Glibc
 import QuartetCLI
+import QuartetDrill
 
 @main
 struct Main {
@@ -8,8 +9,8 @@ struct Main {
       Console.standard.say("quartet-drill: a word is not UTF-8")
       exit(ExitCode.usage.number)
     }
-    if words == [SimulationWorker.word] { exit(SimulationWorker.serve(SimulationEngine.simulator)) }
-    let engine = Engine(startNode: DrillNode.start, simulator: SimulationEngine.simulator, hasDrills: true)
+    if words == [SimulationWorker.word] { exit(SimulationWorker.serve(.real)) }
+    let engine = Engine(startNode: DrillNode.start, simulate: SimulatorEngine.real.simulate, hasDrills: true)
     exit(CommandLineTool.run(words, engine: engine).number)
   }
 }

@@ -11,11 +11,7 @@ enum Lab {
   static var isLong: Bool { LongRun.isOn }
 
   /// The package's directory.
-  static let package: String = {
-    var parts = #filePath.split(separator: "/")
-    parts.removeLast(4)
-    return "/" + parts.joined(separator: "/")
-  }()
+  static let package = ProjectFiles.root
 
   /// The program under test: `QUARTET_BINARY`, else what `swift build -c release` made; nil when there is none.
   static let binary: String? = {

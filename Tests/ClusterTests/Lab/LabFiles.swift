@@ -1,51 +1,20 @@
 import Glibc
+import QuartetSystem
 
 /// The few file operations that scenarios need.
 enum LabFiles {
-  static func temporaryDirectory() throws -> String {
-    let base = Lab.environment("TMPDIR") ?? "/tmp"
-    var template = Array("\(base)/quartet-lab-XXXXXX".utf8CString)
-    guard mkdtemp(&template) != nil else { throw LabFailure("no temporary directory: errno \(errno)") }
-    return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-  }
+  static func temporaryDirectory() throws -> String { try LocalFiles.makeTemporaryDirectory(prefix: "quartet-lab") }
 
   static func write(_ text: String, to path: String) throws { try write(Array(text.utf8), to: path) }
 
   /// Writes the file in one step, so that every reader sees the old or the new.
-  static func write(_ bytes: [UInt8], to path: String) throws {
-    guard let file = fopen(path + ".new", "w") else { throw LabFailure("cannot write \(path): errno \(errno)") }
-    let count = fwrite(bytes, 1, bytes.count, file)
-    guard fclose(file) == 0, count == bytes.count, rename(path + ".new", path) == 0 else {
-      throw LabFailure("cannot write \(path): errno \(errno)")
-    }
-  }
+  static func write(_ bytes: [UInt8], to path: String) throws { try LocalFiles.replace(path, with: bytes) }
 
-  static func bytes(of path: String) -> [UInt8] {
-    guard let file = fopen(path, "r") else { return [] }
-    defer { fclose(file) }
-    var all: [UInt8] = []
-    var buffer = [UInt8](repeating: 0, count: 1 << 20)
-    while true {
-      let count = fread(&buffer, 1, buffer.count, file)
-      if count == 0 { return all }
-      all += buffer[0..<count]
-    }
-  }
+  static func bytes(of path: String) -> [UInt8] { (try? LocalFiles.contents(of: path, limit: .max)) ?? [] }
 
   static func text(of path: String) -> String { String(decoding: bytes(of: path), as: UTF8.self) }
 
-  static func names(in directory: String) -> [String] {
-    guard let stream = opendir(directory) else { return [] }
-    defer { closedir(stream) }
-    var names: [String] = []
-    while let entry = readdir(stream) {
-      let name = withUnsafePointer(to: &entry.pointee.d_name) {
-        $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-      }
-      if name != ".", name != ".." { names.append(name) }
-    }
-    return names.sorted()
-  }
+  static func names(in directory: String) -> [String] { (try? LocalFiles.names(in: directory)) ?? [] }
 
   /// Runs a tool of the system to its end.
   static func run(_ words: String...) throws {

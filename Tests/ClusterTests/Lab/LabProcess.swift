@@ -1,6 +1,7 @@
 import QuartetBase
 import Glibc
 import QuartetNetwork
+import QuartetSystem
 import Synchronization
 
 /// What kept a test from doing what it wanted to do.
@@ -16,46 +17,13 @@ final class LabProcess: Sendable {
 
   /// Starts `words[0]` with the rest as arguments; output is appended to the two files.
   init(_ words: [String], output: String, errors: String, environment: [String: String] = [:]) throws {
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
-    posix_spawn_file_actions_addopen(&actions, 1, output, O_WRONLY | O_CREAT | O_APPEND, 0o644)
-    posix_spawn_file_actions_addopen(&actions, 2, errors, O_WRONLY | O_CREAT | O_APPEND, 0o644)
-    var attributes = posix_spawnattr_t()
-    posix_spawnattr_init(&attributes)
-    defer { posix_spawnattr_destroy(&attributes) }
-    var none = sigset_t()
-    sigemptyset(&none)
-    posix_spawnattr_setsigmask(&attributes, &none)
-    posix_spawnattr_setpgroup(&attributes, 0)
-    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK) | Int16(POSIX_SPAWN_SETPGROUP))
-
     var settings: [String] = []
     for name in ["PATH", "HOME", "TMPDIR", "LD_LIBRARY_PATH", "LANG"] {
       if let value = Lab.environment(name) { settings.append("\(name)=\(value)") }
     }
     settings += environment.map { "\($0.key)=\($0.value)" }
-    var started: pid_t = 0
-    let program = words[0]
-    let result = Self.withStrings(words) { words in
-      Self.withStrings(settings) { settings in
-        posix_spawnp(&started, program, &actions, &attributes, words, settings)
-      }
-    }
-    guard result == 0 else { throw LabFailure("cannot start \(program): errno \(result)") }
-    pid = started
-  }
-
-  private static func withStrings<Result>(
-    _ texts: [String], _ body: (UnsafePointer<UnsafeMutablePointer<CChar>?>) -> Result
-  ) -> Result {
-    let copies = texts.map { strdup($0) }
-    defer { for copy in copies { free(copy) } }
-    return (copies + [nil]).withUnsafeBufferPointer { buffer in
-      guard let base = buffer.baseAddress else { preconditionFailure("a list that ends with nil is not empty") }
-      return body(base)
-    }
+    pid = try ChildProcess.spawn(
+      words[0], Array(words.dropFirst()), output: .file(output), errors: .file(errors), environment: settings)
   }
 
   /// Sends a signal unless the process has ended.
@@ -69,9 +37,7 @@ final class LabProcess: Sendable {
   var exitCode: Int32? {
     status.withLock { status in
       if let status { return status }
-      var raw: Int32 = 0
-      guard waitpid(pid, &raw, WNOHANG) == pid else { return nil }
-      status = Self.code(raw)
+      status = ChildProcess.reap(pid)?.shellCode
       return status
     }
   }
@@ -91,17 +57,10 @@ final class LabProcess: Sendable {
   func wait() -> Int32 {
     status.withLock { status in
       if let status { return status }
-      var raw: Int32 = 0
-      while waitpid(pid, &raw, 0) == -1, errno == EINTR {}
-      let code = Self.code(raw)
+      let code = ChildProcess.wait(pid).shellCode
       status = code
       return code
     }
-  }
-
-  private static func code(_ raw: Int32) -> Int32 {
-    let signal = raw & 0x7F
-    return signal == 0 ? raw >> 8 & 0xFF : 128 + signal
   }
 }
 

@@ -1,3 +1,5 @@
+import QuartetSystem
+import QuartetTestSupport
 import Testing
 
 @testable import QuartetCLI

@@ -2,6 +2,9 @@ import Glibc
 import QuartetBase
 import QuartetJSON
 import QuartetModel
+import QuartetSystem
+import QuartetTestSupport
+import QuartetWire
 import Synchronization
 import Testing
 
@@ -36,7 +39,7 @@ private final class KeepingNode: Sendable {
             state.discarded != nil
               ? []
               : [
-                AsideEngine.History(
+                AsideHistory(
                   id: "england-330", keyspace: "england", from: 328, through: 330, keys: 2,
                   at: WallTime(milliseconds: 1_798_000_000_000), export: state.export)
               ]

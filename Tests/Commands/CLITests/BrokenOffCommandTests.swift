@@ -3,6 +3,7 @@ import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
+import QuartetSystem
 import QuartetTesting
 import QuartetWire
 import Synchronization

@@ -2,6 +2,7 @@ import Glibc
 import QuartetBase
 import QuartetJSON
 import QuartetNetwork
+import QuartetSystem
 import QuartetTestSupport
 import Testing
 

@@ -1,11 +1,13 @@
 import QuartetBase
 import Glibc
 import QuartetJSON
+import QuartetSystem
 import Synchronization
 import QuartetTestSupport
 import Testing
 
 @testable import QuartetCLI
+@testable import QuartetOperating
 
 @Suite struct ClusterFileTests {
   private func sample(pid: Int32 = 11) -> ClusterFile {
@@ -64,7 +66,7 @@ import Testing
     #expect {
       try ClusterFile(parsing: Array(text.utf8))
     } throws: {
-      ($0 as? CommandFailure)?.message.contains(reason) == true
+      CommandFailure($0).message.contains(reason) == true
     }
   }
 
@@ -125,34 +127,5 @@ import Testing
     #expect(torn.load(ordering: .relaxed) == 0)
     #expect(try ClusterFile(parsing: LocalFiles.contents(of: path)).nodes.first?.pid == 200)
     #expect(try LocalFiles.names(in: directory.path) == ["cluster.json"])
-  }
-
-  @Test("What cannot be replaced stays as it was, and nothing is left beside it")
-  func failedReplace() throws {
-    let directory = try TemporaryDirectory()
-    let path = directory.path + "/taken"
-    try LocalFiles.makeDirectory(path + "/inside")
-    #expect(throws: FileProblem.self) { try LocalFiles.replace(path, with: [1]) }
-    #expect(try LocalFiles.names(in: directory.path) == ["taken"])
-  }
-
-  @Test("Paths are made absolute without looking at the disk")
-  func absolutePaths() throws {
-    #expect(try LocalFiles.absolute("/a/./b/../c//d/") == "/a/c/d")
-    #expect(try LocalFiles.absolute("/../..") == "/")
-    #expect(try LocalFiles.absolute("x") == LocalFiles.workingDirectory() + "/x")
-  }
-
-  @Test("Removing a tree does not follow links out of it")
-  func remove() throws {
-    let directory = try TemporaryDirectory()
-    let outside = directory.path + "/outside"
-    let tree = directory.path + "/tree"
-    try LocalFiles.makeDirectory(tree + "/deep/er")
-    try LocalFiles.replace(outside, with: [1])
-    #expect(symlink(outside, tree + "/deep/link") == 0)
-    #expect(symlink(directory.path, tree + "/up") == 0)
-    try LocalFiles.remove(tree)
-    #expect(try LocalFiles.names(in: directory.path) == ["outside"])
   }
 }

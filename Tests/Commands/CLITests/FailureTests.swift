@@ -2,6 +2,7 @@ import QuartetBase
 import Glibc
 import QuartetJSON
 import QuartetClient
+import QuartetSystem
 import Testing
 
 @testable import QuartetCLI
@@ -46,8 +47,8 @@ import Testing
     let recorder = Recorder()
     let console = Console(
       output: { _ in }, errors: { recorder.console.say(raw: String(decoding: $0, as: UTF8.self)) }, lostOutput: { ENOSPC })
-    #expect(CommandLineTool.run(["help"], engine: .simulated, console: console) == .storage)
+    #expect(CommandLineTool.run(["help"], engine: .withoutNode, console: console) == .storage)
     #expect(recorder.errors.contains("not whole"))
-    #expect(CommandLineTool.run(["no-such"], engine: .simulated, console: console) == .usage)
+    #expect(CommandLineTool.run(["no-such"], engine: .withoutNode, console: console) == .usage)
   }
 }

@@ -1,6 +1,8 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetJSON
+import QuartetSystem
+import QuartetTestSupport
 import Testing
 
 @testable import QuartetCLI

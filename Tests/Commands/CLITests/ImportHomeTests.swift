@@ -3,6 +3,7 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetModel
 import QuartetClient
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 

@@ -3,6 +3,8 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetClient
+import QuartetSystem
+import QuartetTestSupport
 import QuartetTesting
 
 @testable import QuartetCLI

@@ -5,6 +5,8 @@ import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
 import QuartetClient
+import QuartetSystem
+import QuartetTestSupport
 import QuartetTesting
 import Synchronization
 import QuartetSynthetic
@@ -381,14 +383,14 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
   }
 
   @Test(
-    "Files as suppliers send them: what is valid comes out with nothing lost, what is not is refused", .enabled(if: Samples.areHere),
-    arguments: Samples.names)
+    "Files as suppliers send them: what is valid comes out with nothing lost, what is not is refused", .enabled(if: FHIRSamples.areHere),
+    arguments: FHIRSamples.names)
   func samples(name: String) async throws {
     let shelf = Shelf()
-    let path = try #require(Samples.folder) + "/" + name
+    let path = try #require(FHIRSamples.folder) + "/" + name
     let report = try await shelf.take(path)
     let json = try JSONValue(parsing: LocalFiles.contents(of: path))
-    guard Samples.isValid(name) else {
+    guard FHIRSamples.isValid(name) else {
       #expect(report.refused > 0)
       return
     }
@@ -399,25 +401,12 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
     // Of what stands there twice alike one is stored.
     #expect(stored.count == Set(resources.map { $0.text() }).count)
     // References to entries of the bundle are changed; with these written alike, everything is as it was.
-    let before = Set(resources.map { Samples.withoutLinks($0).text() })
-    #expect(Set(stored.map { Samples.withoutLinks(Samples.withoutService($0)).text() }) == before)
+    let before = Set(resources.map { FHIRSamples.withoutLinks($0).text() })
+    #expect(Set(stored.map { FHIRSamples.withoutLinks(FHIRSamples.withoutService($0)).text() }) == before)
   }
 }
 
-/// Real FHIR files where they are at hand: in the folder that QUARTET_FHIR_SAMPLES names, or `../shared/fhir-samples`
-/// beside the package.
-private enum Samples {
-  static let folder: String? = {
-    if let named = getenv("QUARTET_FHIR_SAMPLES") { return String(cString: named) }
-    let package = #filePath.split(separator: "/").dropLast(4)
-    let near = (1...2).map { "/" + package.dropLast($0).joined(separator: "/") + "/shared/fhir-samples" }
-    return near.first { LocalFiles.isDirectory($0) }
-  }()
-  static var areHere: Bool { folder != nil }
-  static var names: [String] {
-    folder.flatMap { try? LocalFiles.names(in: $0) }?.filter { $0.hasSuffix(".json") }.sorted() ?? []
-  }
-
+extension FHIRSamples {
   /// What the collection's own list says.
   static func isValid(_ name: String) -> Bool {
     let broken = [

@@ -3,6 +3,7 @@ import QuartetTopology
 import Testing
 
 @testable import QuartetCLI
+@testable import QuartetOperating
 
 @Suite("What status says may be lost, against what happens when it is lost")
 struct InflictedLossTests {

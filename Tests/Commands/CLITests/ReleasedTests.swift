@@ -1,3 +1,4 @@
+import QuartetSystem
 import QuartetTestSupport
 import Testing
 

@@ -50,7 +50,7 @@ struct Shift {
     // No test waits by the clock, however busy the machine is.
     let words = words.contains("--timeout") ? words : words + ["--timeout", "1h"]
     guard case .run(let command) = try ArgumentParser(root: CommandTree.root).parse(words) else { throw NotHere() }
-    let invocation = Invocation(command: command, console: recorder.console, engine: .simulated)
+    let invocation = Invocation(command: command, console: recorder.console, engine: .withoutNode)
     let group = try #require(DeskGroup.all.first { $0.name == command.path.first })
     let work = try #require(group.commands.first { $0.name == command.path.last }).work
     return try await work(try EncounterDesk(invocation) { nations[Int($0.rawValue) - 1] })

@@ -5,6 +5,7 @@ import QuartetWire
 import Testing
 
 @testable import QuartetCLI
+@testable import QuartetOperating
 
 extension MadeUpCluster {
   /// The view after `edit` has changed what each node tells. The nodes speak protocol 3.

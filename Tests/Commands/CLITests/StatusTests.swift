@@ -5,6 +5,7 @@ import QuartetTopology
 import QuartetWire
 
 @testable import QuartetCLI
+@testable import QuartetOperating
 
 /// Five nodes as the reference topology has them, in a state that a test chooses.
 struct MadeUpCluster {

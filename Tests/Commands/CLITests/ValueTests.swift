@@ -1,5 +1,7 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetSystem
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 

@@ -5,6 +5,7 @@ import Testing
 import QuartetWire
 
 @testable import QuartetCLI
+@testable import QuartetOperating
 
 /// A node that holds made-up rows and answers in slices.
 struct FakeSource: DigestSource {

@@ -7,6 +7,7 @@ import QuartetWire
 import Testing
 
 @testable import QuartetCLI
+@testable import QuartetOperating
 @testable import QuartetReplica
 
 /// The real replicas of five nodes with one keyspace, on stores in memory and in virtual time. A node answers for its

@@ -1,37 +1,14 @@
 import QuartetBase
-import Glibc
 import QuartetJSON
+import QuartetTestSupport
 import Testing
 
-/// Real FHIR files where they are at hand (the folder that QUARTET_FHIR_SAMPLES names, or `../shared/fhir-samples`
-/// beside the package), and always a bundle built here.
+/// Real FHIR files where they are at hand, and always a bundle built here.
 private struct Samples {
   var texts: [(name: String, bytes: [UInt8])] = [("built here", Samples.bundle(entries: 400))]
 
   init() {
-    guard let folder = getenv("QUARTET_FHIR_SAMPLES").map({ String(cString: $0) }) ?? Self.besidePackage,
-      let directory = opendir(folder)
-    else { return }
-    defer { closedir(directory) }
-    while let entry = readdir(directory) {
-      let name = withUnsafeBytes(of: entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-      if name.hasSuffix(".json"), let bytes = Self.read("\(folder)/\(name)") { texts.append((name, bytes)) }
-    }
-  }
-
-  private static var besidePackage: String? {
-    // This file is at Tests/JSONTests in the package.
-    let parts = #filePath.split(separator: "/").dropLast(5)
-    return parts.isEmpty ? nil : "/" + parts.joined(separator: "/") + "/shared/fhir-samples"
-  }
-
-  private static func read(_ path: String) -> [UInt8]? {
-    guard let file = fopen(path, "rb") else { return nil }
-    defer { fclose(file) }
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 65_536)
-    while case let count = fread(&chunk, 1, chunk.count, file), count > 0 { bytes.append(contentsOf: chunk[..<count]) }
-    return bytes
+    for name in FHIRSamples.names { texts.append((name, (try? FHIRSamples.bytes(name)) ?? [])) }
   }
 
   static func bundle(entries: Int) -> [UInt8] {

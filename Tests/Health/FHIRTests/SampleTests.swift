@@ -1,5 +1,6 @@
 import QuartetFHIR
 import QuartetJSON
+import QuartetTestSupport
 import Testing
 
 /// What each file that is no whole resource of R4 is refused for.
@@ -32,11 +33,11 @@ private let faults: [String: [String]] = [
   ],
 ]
 
-@Suite("Real FHIR files", .enabled(if: Samples.areHere, "there is no folder of FHIR samples"))
+@Suite("Real FHIR files", .enabled(if: FHIRSamples.areHere, "there is no folder of FHIR samples"))
 struct SampleTests {
-  @Test("Every whole resource of R4 passes, and every other file is refused for its true faults", arguments: Samples.names)
+  @Test("Every whole resource of R4 passes, and every other file is refused for its true faults", arguments: FHIRSamples.names)
   func verdict(name: String) throws {
-    let report = ResourceValidator().validate(try Samples.json(name))
+    let report = ResourceValidator().validate(try JSONValue(parsing: FHIRSamples.bytes(name)))
     if name.hasSuffix(".stu3.json") {
       #expect(report.isSTU3)
       #expect(report.errors.count == 1)
@@ -50,8 +51,8 @@ struct SampleTests {
   @Test("The body of a PATCH passes as what it is, but for what is wrong in it")
   func partial() throws {
     let validator = ResourceValidator(form: .partial)
-    #expect(validator.validate(try Samples.json("bars-appointment-patch.json")).issues == [])
-    let request = validator.validate(try Samples.json("bars-servicerequest-patch.json"))
+    #expect(validator.validate(try JSONValue(parsing: FHIRSamples.bytes("bars-appointment-patch.json"))).issues == [])
+    let request = validator.validate(try JSONValue(parsing: FHIRSamples.bytes("bars-servicerequest-patch.json")))
     #expect(request.errors.map(\.code) == ["notACode", "unknownElement"])
   }
 
@@ -62,7 +63,7 @@ struct SampleTests {
       ("eps-prescription-order-acute.json", "is of a range that is not issued"),
     ])
   func identifiers(name: String, reason: String) throws {
-    let json = try Samples.json(name)
+    let json = try JSONValue(parsing: FHIRSamples.bytes(name))
     let report = ResourceValidator().validate(json)
     #expect(report.isValid)
     #expect(report.issues.contains { $0.reason == reason && $0.severity == .warning })
@@ -71,9 +72,9 @@ struct SampleTests {
     #expect(strict.errors.contains { $0.reason == reason })
   }
 
-  @Test("Judging changes nothing: each file's compact text comes back the same, numbers and order kept", arguments: Samples.names)
+  @Test("Judging changes nothing: each file's compact text comes back the same, numbers and order kept", arguments: FHIRSamples.names)
   func roundTrip(name: String) throws {
-    let json = try Samples.json(name)
+    let json = try JSONValue(parsing: FHIRSamples.bytes(name))
     #expect(try JSONValue(parsing: json.serialized()) == json)
   }
 }

@@ -1,5 +1,6 @@
 import Glibc
 import QuartetIdentifiers
+import QuartetSystem
 import QuartetTestSupport
 import Testing
 
@@ -67,21 +68,12 @@ private struct Oracle {
       verdicts.count, differing.count { $0.isKnownDifference }, differing.filter { !$0.isKnownDifference }.map(\.digits)
     )
   }
-
-  static func contents(_ file: UnsafeMutablePointer<FILE>) -> String {
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 65_536)
-    while case let count = fread(&chunk, 1, chunk.count, file), count > 0 { bytes += chunk[..<count] }
-    return String(decoding: bytes, as: UTF8.self)
-  }
 }
 
 @Suite struct OracleTests {
   @Test("We agree with the verdicts kept of another implementation on thousands of numbers")
   func kept() throws {
-    let file = try #require(fopen(Oracle.folder + "/Golden/nhs-number-verdicts.txt", "r"))
-    defer { fclose(file) }
-    let result = try Oracle.judge(Oracle.contents(file))
+    let result = try Oracle.judge(LocalFiles.text(of: Oracle.folder + "/Golden/nhs-number-verdicts.txt"))
     #expect(result.differing == [])
     #expect(result.count == 4_000)
     #expect(result.known > 300, "CHI numbers by the rule of 2026 are among them")
@@ -91,7 +83,7 @@ private struct Oracle {
   func fresh() throws {
     let seed = UInt32.random(in: 0...UInt32.max)
     let pipe = try #require(popen("'\(Oracle.folder)/nhs-number-verdicts' 100000 \(seed) 2>&1", "r"))
-    let text = Oracle.contents(pipe)
+    let text = String(decoding: try LocalFiles.contents(fileno(pipe), named: "a pipe", limit: 64 << 20), as: UTF8.self)
     let status = pclose(pipe)
     if status == 75 << 8 {
       try Missing("the package nhs-number", remedy: "apt-get install python3-venv, and let pip reach an index").skip()

@@ -1,6 +1,8 @@
 import Glibc
 import QuartetBase
 import QuartetJSON
+import QuartetSystem
+import QuartetTestSupport
 import Testing
 
 @testable import QuartetImport
@@ -28,13 +30,7 @@ import Testing
 
   /// Made by gzip from what ``text`` gives.
   private static func packed(_ name: String) throws -> [UInt8] {
-    let path = #filePath.split(separator: "/").dropLast().joined(separator: "/")
-    let descriptor = open("/\(path)/Packed/\(name).gz", O_RDONLY)
-    defer { close(descriptor) }
-    var bytes = [UInt8](repeating: 0, count: 1 << 20)
-    let count = bytes.withUnsafeMutableBytes { read(descriptor, $0.baseAddress, $0.count) }
-    try #require(count > 0)
-    return Array(bytes.prefix(count))
+    try LocalFiles.contents(of: "\(ProjectFiles.folder())/Packed/\(name).gz")
   }
 
   private static func unpacked(_ bytes: [UInt8], partBytes: Int = 1_000) throws -> [UInt8] {

@@ -1,4 +1,6 @@
 import QuartetBase
+import QuartetSystem
+import QuartetTestSupport
 import Testing
 import QuartetTopology
 
@@ -91,7 +93,7 @@ private let identity = """
 
 @Suite struct TopologyFileTests {
   private func topology(_ name: String) throws -> TopologyFile {
-    try TopologyFile(parsing: try #require(packageFile("cluster/\(name).topology")))
+    try TopologyFile(parsing: LocalFiles.contents(of: "\(ProjectFiles.root)/cluster/\(name).topology"))
   }
 
   private func outline(_ file: TopologyFile) -> [String] {

@@ -1,5 +1,6 @@
 import QuartetBase
 import Glibc
+import QuartetSystem
 import Testing
 import QuartetWire
 
@@ -34,37 +35,11 @@ import QuartetWire
     Golden.samples.map { "\($0.name)\n\(hexDump($0.bytes))\n" }.joined(separator: "\n")
   }
 
-  private func read(_ path: String) -> [UInt8] {
-    guard let file = fopen(path, "r") else { return [] }
-    defer { fclose(file) }
-    var bytes: [UInt8] = []
-    var buffer = [UInt8](repeating: 0, count: 65_536)
-    while true {
-      let count = fread(&buffer, 1, buffer.count, file)
-      guard count > 0 else { return bytes }
-      bytes += buffer[..<count]
-    }
-  }
+  private func read(_ path: String) -> [UInt8] { (try? LocalFiles.contents(of: path)) ?? [] }
 
   private func write(_ bytes: [UInt8], to path: String) {
-    guard let file = fopen(path, "w") else {
-      Issue.record("\(path) cannot be written")
-      return
-    }
-    #expect(fwrite(bytes, 1, bytes.count, file) == bytes.count)
-    fclose(file)
+    #expect(throws: Never.self) { try LocalFiles.replace(path, with: bytes) }
   }
 
-  private func files() -> [String] {
-    guard let folder = opendir(Self.folder) else { return [] }
-    defer { closedir(folder) }
-    var names: [String] = []
-    while let entry = readdir(folder) {
-      let name = withUnsafePointer(to: &entry.pointee.d_name) {
-        $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-      }
-      if name != ".", name != ".." { names.append(name) }
-    }
-    return names
-  }
+  private func files() -> [String] { (try? LocalFiles.names(in: Self.folder)) ?? [] }
 }

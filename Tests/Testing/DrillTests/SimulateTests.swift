@@ -1,9 +1,13 @@
 import QuartetBase
 import Glibc
+import QuartetCLI
 import QuartetJSON
+import QuartetSimulator
+import QuartetSystem
+import QuartetTestSupport
 import Testing
 
-@testable import QuartetCLI
+@testable import QuartetDrill
 
 @Suite("quartet simulate")
 struct SimulateTests {
@@ -41,21 +45,30 @@ struct SimulateTests {
       kinds of fault           3       3     3
       4 of 5 seeds count: at least 60 virtual seconds, 500 acknowledged writes and 3 kinds of fault in effect
       faults: crash 10, pause 5, partition 10
-      faults that never took effect: never
-      situations met: a rare one 1
+      faults that never took effect: reboot
+      situations met: hintUsed 1
 
       """))
-    #expect(try await run("simulate", "--seeds", "3..5").output.contains("situations never met: a rare one"))
+    #expect(try await run("simulate", "--seeds", "3..5").output.contains("situations never met: hintUsed"))
   }
 
   @Test("JSON has its documented shape")
   func json() async throws {
-    let output = try await run("simulate", "--seeds", "1..3", "--json").output
-    // How long it took is the one thing that differs between two runs.
-    let lines = output.split(separator: "\n", omittingEmptySubsequences: false).map { line in
-      line.contains("\"elapsed_ms\"") ? "  \"elapsed_ms\": 0," : String(line)
+    var tally = SimulationTally()
+    for options in (1...3).map({ SimulationOptions(seed: $0) }) {
+      let report = madeUpWorld(options) { _ in }
+      var counts = SeedCounts(report, in: .core)
+      // The shape does not depend on which faults and situations the simulator has.
+      counts.faults[3] = NamedCount(name: "never", count: 0)
+      counts.probes[0] = NamedCount(name: "a rare one", count: counts.probes[0].count)
+      tally.add(options, report, counts)
     }
-    try expectGolden(lines.joined(separator: "\n"), "simulate.json")
+    let document = tally.json(after: .zero)
+    let text = document.text(.pretty) + "\n"
+    #expect(try text == ProjectFiles.golden(ProjectFiles.folder() + "/Golden/simulate.json", rewritingWith: text))
+    let printed = try JSONValue(parsing: try await run("simulate", "--seeds", "1..3", "--json").output)
+    #expect(printed.members?.map(\.name) == document.members?.map(\.name))
+    #expect(printed["failures"] == document["failures"])
   }
 
   @Test("What was interrupted goes on where it was, if it is the same that is run")
@@ -79,7 +92,7 @@ struct SimulateTests {
     #expect(try await simulated("1..5") == whole)
     #expect(try LocalFiles.contents(of: path).count { $0 == 0x0A } == 6)
     // Runs of two kinds prove nothing together.
-    #expect(try await simulated("1..5", "--defect", "votesTwice").exit == .usage)
+    #expect(try await simulated("1..5", "--defect", "forgetsVotes").exit == .usage)
     try LocalFiles.replace(path, with: Array("somebody's only copy".utf8))
     #expect(try await simulated("1..5").exit == .usage)
     #expect(try LocalFiles.contents(of: path) == Array("somebody's only copy".utf8))
@@ -93,10 +106,10 @@ struct SimulateTests {
     #expect(result.output.contains("""
       seed 3, made small: a rule: it broke
         fault 7 at 0.700s: fault of a kind
-        quartet simulate --seed 3 --keep 7 --until 14200ms --trace
+        quartet simulate --seed 3 --keep 7 --until 15000ms --trace
 
       """))
-    let words = ["simulate", "--seed", "3", "--keep", "7", "--until", "14200ms", "--trace"]
+    let words = ["simulate", "--seed", "3", "--keep", "7", "--until", "15000ms", "--trace"]
     #expect(try await run(words: words).exit == .no)
     #expect(try await run("simulate", "--seed", "3", "--keep", "none").exit == .ok)
   }
@@ -105,33 +118,35 @@ struct SimulateTests {
   func defects() async throws {
     let directory = try TemporaryDirectory()
     let path = directory.path + "/Defects.txt"
-    try LocalFiles.replace(path, with: Array("# for people\nvotesTwice core 7 another rule\n".utf8))
+    try LocalFiles.replace(path, with: Array("# for people\nforgetsVotes core 7 another rule\n".utf8))
     let result = try await run("simulate", "--find-defects", path)
     #expect(result.exit == .no)
-    #expect(result.output.contains("hidden: no seed through 200 finds it"))
+    #expect(result.output.contains("acknowledgesBeforeDurable: no seed through 200 finds it"))
     func text() throws -> String { String(decoding: try LocalFiles.contents(of: path), as: UTF8.self) }
-    #expect(try text() == "# for people\nvotesTwice core 4 a rule\n")
+    #expect(try text() == "# for people\nforgetsVotes core 4 a rule\n")
     // Seed 9 breaks the rule without the defect as well, and proves nothing.
-    try LocalFiles.replace(path, with: Array("votesTwice core 9 a rule\n".utf8))
+    try LocalFiles.replace(path, with: Array("forgetsVotes core 9 a rule\n".utf8))
     _ = try await run("simulate", "--find-defects", path)
-    #expect(try text() == "votesTwice core 4 a rule\n")
-    try LocalFiles.replace(path, with: Array("votesTwice core 14 a rule\n".utf8))
+    #expect(try text() == "forgetsVotes core 4 a rule\n")
+    try LocalFiles.replace(path, with: Array("forgetsVotes core 14 a rule\n".utf8))
     _ = try await run("simulate", "--find-defects", path)
-    #expect(try text() == "votesTwice core 14 a rule\n")
-    #expect(try await run("simulate", "--defect", "list").output == "votesTwice\nhidden\n")
+    #expect(try text() == "forgetsVotes core 14 a rule\n")
+    #expect(try await run("simulate", "--defect", "list").output == "forgetsVotes\nacknowledgesBeforeDurable\n")
   }
 
   @Test("Requests and runs survive their way between processes")
   func lines() throws {
-    let request = SimulatedRequest(
-      seed: .max, profile: "disk", defect: "votesTwice", kept: [], calmed: ["loss"], until: .milliseconds(1))
+    let request = SimulationOptions(
+      seed: .max, profile: .disk, faultyTime: .milliseconds(1), defect: .forgetsVotes, kept: [], calmed: [.loss],
+      variant: 2)
     #expect(SimulationLine.request(try JSONValue(parsing: SimulationLine.json(request).serialized(.compact))) == request)
-    let plain = SimulatedRequest(seed: 0, profile: "core")
+    let plain = SimulationOptions(seed: 0)
     #expect(SimulationLine.request(try JSONValue(parsing: SimulationLine.json(plain).serialized(.compact))) == plain)
-    let run = SimulatedRun(
+    let run = SimulationReport(
       seed: 7, violation: "a rule: \"quoted\"\n", virtualTime: .seconds(61), events: 9, acknowledgedWrites: 8,
-      answeredReads: 7, unknownOutcomes: 6, faults: [.init("crash", 1)], probes: [.init("rare", 0)],
-      injections: [.init(number: 3, at: .milliseconds(5), text: "node-1 crashes")], fingerprint: Digest(of: [1]))
+      answeredReads: 7, unknownOutcomes: 6, faults: [.init(kind: .crash, count: 1)],
+      probes: [.init(probe: .hintUsed, count: 0)],
+      injections: [.init(number: 3, at: .milliseconds(5), kinds: [], text: "node-1 crashes")], fingerprint: Digest(of: [1]))
     #expect(SimulationLine.run(try JSONValue(parsing: SimulationLine.json(run).serialized(.compact))) == run)
   }
 

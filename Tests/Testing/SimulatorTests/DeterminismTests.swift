@@ -1,6 +1,8 @@
 import QuartetBase
 import Glibc
 import QuartetSimulator
+import QuartetSystem
+import QuartetTestSupport
 import Testing
 
 @Suite struct DeterminismTests {
@@ -48,30 +50,21 @@ import Testing
     let own = "\(prints) \(trace.finish())"
     if let path = getenv(Self.variable) {
       // This is the other process.
-      let file = try #require(fopen(path, "w"))
-      fputs(own, file)
-      fclose(file)
-      return
+      return try LocalFiles.replace(String(cString: path), with: Array(own.utf8))
     }
-    var path = Array("\(getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp")/fingerprint-XXXXXX".utf8CString)
-    let descriptor = mkstemp(&path)
-    try #require(descriptor >= 0)
-    close(descriptor)
-    let name = String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    defer { unlink(name) }
-    #expect(try run(with: "\(Self.variable)=\(name)") == 0)
-    let file = try #require(fopen(name, "r"))
-    defer { fclose(file) }
-    var other = ""
-    while case let byte = getc(file), byte != EOF { other.append(Character(Unicode.Scalar(UInt8(byte)))) }
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let name = directory.path + "/fingerprint"
+    #expect(try run(with: "\(Self.variable)=\(name)") == .exited(0))
+    let other = try LocalFiles.text(of: name)
     #expect(other == own)
   }
 
   /// Runs this test in a process of its own; returns how it ended.
-  private func run(with setting: String) throws -> Int32 {
+  private func run(with setting: String) throws -> ChildProcess.End {
     // The runner's own arguments say which test library and which bundle; the filter is put last.
     let given = CommandLine.arguments.dropFirst()
-    var words = [CommandLine.arguments[0]]
+    var words: [String] = []
     var isSkipping = false
     for word in given {
       if isSkipping {
@@ -85,19 +78,9 @@ import Testing
       words.append(word)
     }
     words += ["--filter", "DeterminismTests.processes"]
-    var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
-    var settings: [UnsafeMutablePointer<CChar>?] = [strdup(setting)]
-    var place = 0
-    while let entry = environ[place] {
-      settings.append(strdup(entry))
-      place += 1
-    }
-    settings.append(nil)
-    defer { for pointer in arguments + settings { free(pointer) } }
-    var child: pid_t = 0
-    try #require(posix_spawn(&child, "/proc/self/exe", nil, nil, &arguments, &settings) == 0)
-    var status: Int32 = 0
-    try #require(waitpid(child, &status, 0) == child)
-    return status
+    return ChildProcess.wait(
+      try ChildProcess.spawn(
+        "/proc/self/exe", words, output: .null, errors: .descriptor(2),
+        environment: [setting] + ChildProcess.ownEnvironment))
   }
 }

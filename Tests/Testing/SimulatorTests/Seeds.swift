@@ -1,6 +1,7 @@
 import QuartetBase
 import Glibc
 import QuartetSimulator
+import QuartetSystem
 import Synchronization
 import QuartetTestSupport
 
@@ -56,12 +57,7 @@ enum Seeds {
 /// Lines of a text file beside the tests: words, then what `#` begins, which is for people.
 enum TextFile {
   static func lines(_ name: String) -> [[String]] {
-    let folder = #filePath.split(separator: "/").dropLast().reduce("") { $0 + "/" + $1 }
-    guard let file = fopen(folder + "/" + name, "r") else { return [] }
-    defer { fclose(file) }
-    var bytes: [UInt8] = []
-    while case let byte = getc(file), byte != EOF { bytes.append(UInt8(truncatingIfNeeded: byte)) }
-    return String(decoding: bytes, as: UTF8.self).split(separator: "\n").compactMap { line in
+    ((try? LocalFiles.text(of: ProjectFiles.folder() + "/" + name)) ?? "").split(separator: "\n").compactMap { line in
       let words = line.prefix { $0 != "#" }.split(separator: " ").map(String.init)
       return words.isEmpty ? nil : words
     }

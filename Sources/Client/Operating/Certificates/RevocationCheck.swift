@@ -1,28 +1,36 @@
-import QuartetBase
-import QuartetClient
-import QuartetNetwork
+package import QuartetBase
+package import QuartetClient
+package import QuartetNetwork
 import QuartetWire
 
 /// Refuses a revocation that could not be taken back: that needs a person who is accepted, and a majority of nodes.
-struct RevocationCheck {
-  let hash: Digest
+package struct RevocationCheck {
+  package let hash: Digest
   /// nil of an authority, and of a key that was given by its hash.
-  let kind: TLSName.Kind?
-  let caller: TLSCredentials
+  package let kind: TLSName.Kind?
+  package let caller: TLSCredentials
 
-  func sparesCaller() throws(CommandFailure) {
+  package init(hash: Digest, kind: TLSName.Kind?, caller: TLSCredentials) {
+    self.hash = hash
+    self.kind = kind
+    self.caller = caller
+  }
+
+  package func sparesCaller() throws(OperatingError) {
     if caller.context.roots.certificates.contains(where: { $0.keyHash == hash }) {
-      throw CommandFailure(.notApplied, "root", "a root cannot be revoked: take it out of the nodes' root files")
+      throw OperatingError(.notApplied, "root", "a root cannot be revoked: take it out of the nodes' root files")
     }
     if caller.context.chain.contains(where: { $0.keyHash == hash }) {
-      throw CommandFailure(
+      throw OperatingError(
         .notApplied, "ownCertificate",
         "this would lock you out: it is your own certificate or its authority. Use a certificate that stays valid")
     }
   }
 
   /// The nodes that show this key or a certificate below it.
-  func nodesTakenOut(of cluster: ClusterFile, revoked: Set<Digest>, _ client: QuartetClient) async throws -> [String] {
+  package func nodesTakenOut(of cluster: ClusterFile, revoked: Set<Digest>, _ client: QuartetClient) async throws
+    -> [String]
+  {
     let isOfClient = kind == .service || kind == .person
     // A machine that is down must not delay the revocation of a stolen key for long.
     let nodes = try await TLSProbe.nodes(of: cluster, client, as: caller, within: .seconds(isOfClient ? 1 : 5))
@@ -39,7 +47,7 @@ struct RevocationCheck {
     }
     if let loss = Self.lostMajority(among: statuses) {
       let taken = out.isEmpty ? "" : "it takes out \(out.sorted().joined(separator: ", ")), and "
-      throw CommandFailure(
+      throw OperatingError(
         .notApplied, "noMajority",
         "nothing was revoked: \(taken)\(loss). First give nodes new certificates, or bring back those that are down")
     }

@@ -1,10 +1,10 @@
 import QuartetBase
-import QuartetClient
-import QuartetNetwork
+package import QuartetClient
+package import QuartetNetwork
 
 /// Finds out which certificates nodes show, by one handshake with each.
-final class TLSProbe: ReactorHandler {
-  enum Answer: Sendable {
+package final class TLSProbe: ReactorHandler {
+  package enum Answer: Sendable {
     case node(TLSIdentity)
     case failed(TLSError)
     case unreachable(String)
@@ -20,7 +20,7 @@ final class TLSProbe: ReactorHandler {
   }
 
   /// One answer for each address, in their order.
-  static func ask(_ addresses: [Address], as credentials: TLSCredentials, within timeout: Interval) async throws
+  package static func ask(_ addresses: [Address], as credentials: TLSCredentials, within timeout: Interval) async throws
     -> [Answer]
   {
     try await withCheckedThrowingContinuation { waiter in
@@ -35,7 +35,7 @@ final class TLSProbe: ReactorHandler {
   }
 
   /// The nodes that answer, among those that the cluster or its file names.
-  static func nodes(
+  package static func nodes(
     of cluster: ClusterFile, _ client: QuartetClient, as credentials: TLSCredentials, within timeout: Interval
   ) async throws -> [(address: Address, identity: TLSIdentity)] {
     let texts = Set(try await client.cluster().nodes.map(\.client) + cluster.nodes.map(\.client))
@@ -52,30 +52,30 @@ final class TLSProbe: ReactorHandler {
     return connections.map { answers[$0] ?? .unreachable("no answer in time") }
   }
 
-  func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
+  package func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
     preconditionFailure("a probe listens nowhere")
   }
 
-  func connected(_ connection: ConnectionID) {
+  package func connected(_ connection: ConnectionID) {
     answers[connection] = reactor.identity(of: connection).map { .node($0) }
     reactor.close(connection, afterFlush: true)
   }
 
-  func received(_ connection: ConnectionID, bytes: inout InputBuffer) { bytes.removeAll() }
+  package func received(_ connection: ConnectionID, bytes: inout InputBuffer) { bytes.removeAll() }
 
-  func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
+  package func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
     if answers[connection] == nil { answers[connection] = .failed(error) }
   }
 
-  func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
+  package func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
     answers[connection] = .unreachable("\(problem)")
   }
 
-  func closed(_ connection: ConnectionID, reason: CloseReason) {
+  package func closed(_ connection: ConnectionID, reason: CloseReason) {
     if answers[connection] == nil, reason != .stopped { answers[connection] = .unreachable("\(reason)") }
   }
 
-  func turn(at now: Moment) -> Moment {
+  package func turn(at now: Moment) -> Moment {
     if reactor.connectionCount == 0 || now >= deadline { reactor.stop() }
     return deadline
   }

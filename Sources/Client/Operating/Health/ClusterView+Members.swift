@@ -1,12 +1,12 @@
 import QuartetAdministration
 import QuartetBase
-import QuartetClient
-import QuartetWire
+package import QuartetClient
+package import QuartetWire
 
 /// Asking the members, also those that have come since the cluster file was written.
 extension ClusterView {
   /// Asks the nodes of the file, and then the members that these know besides.
-  static func ask(_ client: QuartetClient, _ cluster: ClusterFile) async -> ClusterView {
+  package static func ask(_ client: QuartetClient, _ cluster: ClusterFile) async -> ClusterView {
     let first = ClusterView(nodes: await answers(client, cluster.nodes))
     guard let members = first.bestInformed?.detail?.members else { return first }
     let kept = first.nodes.compactMap { node -> NodeAnswer? in
@@ -27,7 +27,7 @@ extension ClusterView {
   }
 
   /// Asks every node at once; each has a second.
-  static func answers(_ client: QuartetClient, _ nodes: [ClusterFile.Node]) async -> [NodeAnswer] {
+  package static func answers(_ client: QuartetClient, _ nodes: [ClusterFile.Node]) async -> [NodeAnswer] {
     await withTaskGroup(of: (Int, NodeAnswer).self) { group in
       for (position, file) in nodes.enumerated() {
         group.addTask {
@@ -47,7 +47,7 @@ extension ClusterView {
 }
 
 extension ClusterFile.Node {
-  init(_ node: ClusterMap.Node) {
+  package init(_ node: ClusterMap.Node) {
     self.init(
       name: node.name, nation: node.nation, supplier: node.supplier, pid: 0, client: node.client, peer: node.peer,
       http: node.http)

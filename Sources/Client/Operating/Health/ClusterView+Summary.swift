@@ -5,7 +5,7 @@ import QuartetWire
 /// The first lines of a status: what callers experience, and what may be lost.
 extension ClusterView {
   /// One line: what callers experience now.
-  var summary: String {
+  package var summary: String {
     let silent = nodes.filter { $0.status == nil }.map(\.name)
     guard silent.count < nodes.count else { return "No node answers: from here nothing can be read or written." }
     guard !keyspaces.isEmpty else { return "Nothing can be read or written: " + adviceForBlankNodes(silent: silent) }
@@ -43,7 +43,7 @@ extension ClusterView {
   }
 
   /// One sentence: what may be lost now, without harm to any keyspace.
-  var marginLine: String {
+  package var marginLine: String {
     guard let narrowest else { return "nothing: no node tells of a keyspace" }
     let isAlike = keyspaces.allSatisfy { $0.marginText == narrowest.marginText }
     let text = narrowest.problem == nil ? narrowest.marginText : "nothing, while writes are refused"
@@ -51,7 +51,7 @@ extension ClusterView {
   }
 
   /// Whether one more node may be lost after a supplier or nation, and whether the recorded goals are met.
-  var goalLines: [String] {
+  package var goalLines: [String] {
     let roomy = [SurvivalDimension.supplier, .nation].filter { meets(SurvivalGoal($0, thenOneNodeMore: true)) }
     let domains = roomy.map(\.description).joined(separator: " or ")
     let goals = rows.goals.map { "\($0.word) is \(meets($0) ? "met" : "NOT met now")" }
@@ -60,7 +60,7 @@ extension ClusterView {
   }
 
   /// What the leaders say of changes of members.
-  var changes: [String] { byKeyspace(\.change) }
+  package var changes: [String] { byKeyspace(\.change) }
 
   /// One line for all keyspaces of which the same is said.
   func byKeyspace(_ text: (KeyspaceHealth) -> String) -> [String] {
@@ -70,20 +70,14 @@ extension ClusterView {
       return "\(names.joined(separator: ", ")): \(texts[first])"
     }
   }
-
-  /// For the shell: whether callers can write everywhere.
-  var exit: ExitCode {
-    guard nodes.contains(where: { $0.status != nil }) else { return .unreachable }
-    return writesPossible ? .ok : .unavailable
-  }
 }
 
 extension KeyspaceHealth {
   /// What may be lost of it now.
-  var marginText: String { problem.map { "takes no writes: \($0.cause)" } ?? margin.text }
+  package var marginText: String { problem.map { "takes no writes: \($0.cause)" } ?? margin.text }
 
   /// What the leader says of a change of members; empty when there is none.
-  var change: String { leader?.detail?.change ?? "" }
+  package var change: String { leader?.detail?.change ?? "" }
 }
 
 extension SurvivalMargin {

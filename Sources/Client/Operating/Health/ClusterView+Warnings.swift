@@ -4,7 +4,7 @@ import QuartetWire
 /// The list "Look at" of a status.
 extension ClusterView {
   /// What an administrator should look at. Causes come before their effects.
-  var warnings: [String] {
+  package var warnings: [String] {
     dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles)
       + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" }

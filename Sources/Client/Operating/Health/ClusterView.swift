@@ -1,20 +1,20 @@
-import QuartetAdministration
-import QuartetBase
+package import QuartetAdministration
+package import QuartetBase
 import QuartetModel
-import QuartetTopology
-import QuartetWire
+package import QuartetTopology
+package import QuartetWire
 
 /// What one node answered when it was asked for its status.
-struct NodeAnswer: Sendable {
-  var file: ClusterFile.Node
+package struct NodeAnswer: Sendable {
+  package var file: ClusterFile.Node
   /// nil when it did not answer.
-  var status: NodeStatus?
+  package var status: NodeStatus?
   /// Why it did not.
-  var failure = ""
+  package var failure = ""
   /// What the cluster has on record under its name.
-  var row: NodeRow?
+  package var row: NodeRow?
 
-  var name: String { file.name }
+  package var name: String { file.name }
   /// It answers with another store than the one on record, so it is not the member of that name.
   var hasOtherStore: Bool { status.flatMap { status in row.map { $0.store != status.store } } ?? false }
   /// Whether new data is more than its disk should take.
@@ -22,21 +22,21 @@ struct NodeAnswer: Sendable {
 }
 
 /// A cluster as its nodes tell it at one time.
-struct ClusterView: Sendable {
+package struct ClusterView: Sendable {
   /// In the order of the cluster file.
-  let nodes: [NodeAnswer]
+  package let nodes: [NodeAnswer]
   /// `system` last, the others in the order of the nations.
-  let keyspaces: [KeyspaceHealth]
+  package let keyspaces: [KeyspaceHealth]
   /// The nodes whose certificates the cluster refuses as revoked.
-  let revoked: [String: NodeStatus.TLSFailure.Cause]
+  package let revoked: [String: NodeStatus.TLSFailure.Cause]
   /// The status with the newest control rows, of a node that is not revoked.
   let bestInformed: NodeStatus?
   /// Its rows about nodes and goals. Nodes of protocol 2 tell none.
-  let rows: ControlRows
+  package let rows: ControlRows
   /// The nodes that follow a leader and have a change of members that these rows lack.
   var dissenters: [String]
 
-  init(nodes answers: [NodeAnswer]) {
+  package init(nodes answers: [NodeAnswer]) {
     let revoked = Self.revocations(answers)
     let informed = answers.filter { revoked[$0.name] == nil }.compactMap(\.status).filter {
       $0.detail.map { $0.controlRevision > .zero && !$0.members.isEmpty } ?? false
@@ -79,17 +79,17 @@ struct ClusterView: Sendable {
     return Dictionary(failures.filter { $0.cause != .other }.map { ($0.node, $0.cause) }) { first, _ in first }
   }
 
-  func node(_ name: String) -> NodeAnswer? { nodes.first { $0.name == name } }
+  package func node(_ name: String) -> NodeAnswer? { nodes.first { $0.name == name } }
 
   /// How long the leaders have not heard of a node; nil when no leader tells. A new leader counts from its own
   /// beginning, so the longest time is the nearest to the truth.
-  func silence(of name: String) -> Interval? {
+  package func silence(of name: String) -> Interval? {
     let longest = keyspaces.compactMap { $0.leader?.group.followers.first { $0.node == name }?.lastContact }.max()
     return longest == .zero ? nil : longest
   }
 
   /// The keyspaces that a node leads.
-  func leads(_ name: String) -> [String] { keyspaces.filter { $0.leader?.node == name }.map(\.name) }
+  package func leads(_ name: String) -> [String] { keyspaces.filter { $0.leader?.node == name }.map(\.name) }
 
   /// Whether a node leads, or a leader has a connection to it.
   func isHeard(_ name: String) -> Bool {
@@ -98,7 +98,10 @@ struct ClusterView: Sendable {
     }
   }
 
-  var writesPossible: Bool { !keyspaces.isEmpty && keyspaces.allSatisfy { $0.problem == nil } }
+  /// Whether any node has answered.
+  package var isAnswered: Bool { nodes.contains { $0.status != nil } }
+
+  package var writesPossible: Bool { !keyspaces.isEmpty && keyspaces.allSatisfy { $0.problem == nil } }
 
   /// The keyspace that bears least.
   var narrowest: KeyspaceHealth? {
@@ -106,12 +109,12 @@ struct ClusterView: Sendable {
   }
 
   /// Whether every keyspace would go on taking writes without this node.
-  func bearsLoss(of name: String) -> Bool {
+  package func bearsLoss(of name: String) -> Bool {
     writesPossible && keyspaces.allSatisfy { $0.margin(without: [name]).writesPossible }
   }
 
   /// Whether every keyspace could bear now the losses that `goal` names.
-  func meets(_ goal: SurvivalGoal) -> Bool { writesPossible && keyspaces.allSatisfy { $0.meets(goal) } }
+  package func meets(_ goal: SurvivalGoal) -> Bool { writesPossible && keyspaces.allSatisfy { $0.meets(goal) } }
 }
 
 extension NodeStatus {

@@ -1,19 +1,19 @@
 import QuartetAdministration
 import QuartetBase
-import QuartetTopology
-import QuartetWire
+package import QuartetTopology
+package import QuartetWire
 
 /// Whether a keyspace takes writes and what it may lose. Every command that judges a loss asks this type.
 ///
 /// It is computed from typed facts alone. When in doubt it does not count a replica.
-struct KeyspaceHealth {
-  struct Replica {
-    var node: String
-    var status: NodeStatus
-    var group: NodeStatus.Group
-    var facts: NodeStatus.ReplicaFacts
+package struct KeyspaceHealth {
+  package struct Replica {
+    package var node: String
+    package var status: NodeStatus
+    package var group: NodeStatus.Group
+    package var facts: NodeStatus.ReplicaFacts
 
-    var detail: NodeStatus.GroupDetail? { status.detail?.groups.first { $0.group == group.group } }
+    package var detail: NodeStatus.GroupDetail? { status.detail?.groups.first { $0.group == group.group } }
   }
 
   /// For so long a leader may not have heard a follower, or a write to disk may take, before callers notice.
@@ -23,25 +23,25 @@ struct KeyspaceHealth {
   /// Entries that a replica may be behind and still count as caught up: what a busy leader has on its way.
   private static let lagMax: UInt64 = 4_096
 
-  let name: String
+  package let name: String
   /// In the order of the nodes. Nodes that did not answer are missing.
-  let replicas: [Replica]
+  package let replicas: [Replica]
   private let nodes: [NodeAnswer]
   /// The present voters, by name: one list, or both halves of a joint configuration.
   private var halves: [[String]] = []
   /// The replica that a majority of the present voters follows. Failing that, one that leads these voters by its own
   /// word.
-  private(set) var leader: Replica?
+  package private(set) var leader: Replica?
   /// Replicas that lead other voters than the present ones, such as old copies of disks that elected each other.
   private(set) var rivals: [Replica] = []
   /// Why it takes no writes now; nil when it does.
-  private(set) var problem: WriteProblem?
+  package private(set) var problem: WriteProblem?
   /// The nodes that the leader has heard lately, and that are in service and caught up.
-  private(set) var working: Set<String> = []
+  package private(set) var working: Set<String> = []
   /// Those of them that could carry the keyspace on after a loss. Empty while there is a problem.
   private(set) var dependable: Set<String> = []
 
-  init(_ name: String, of nodes: [NodeAnswer]) {
+  package init(_ name: String, of nodes: [NodeAnswer]) {
     self.name = name
     self.nodes = nodes
     replicas = nodes.compactMap { node in
@@ -58,22 +58,22 @@ struct KeyspaceHealth {
     if problem == nil { dependable = fullyLinked(working.filter { node($0)?.lacksRoom == false }) }
   }
 
-  var term: UInt64 { leader?.group.term ?? replicas.map(\.group.term).max() ?? 0 }
-  var voters: Set<String> { Set(halves.joined()) }
+  package var term: UInt64 { leader?.group.term ?? replicas.map(\.group.term).max() ?? 0 }
+  package var voters: Set<String> { Set(halves.joined()) }
 
   // MARK: What may be lost
 
-  var margin: SurvivalMargin { margin(without: []) }
+  package var margin: SurvivalMargin { margin(without: []) }
 
   /// What may be lost once these nodes are lost too.
-  func margin(without lost: Set<String>) -> SurvivalMargin {
+  package func margin(without lost: Set<String>) -> SurvivalMargin {
     let lists = halves.map { $0.compactMap(describe).map { Voter($0) } }
     let electorate = Electorate(voters: lists.first ?? [], outgoing: lists.dropFirst().first ?? [])
     return SurvivalMargin(of: electorate, healthy: Set(dependable.subtracting(lost).compactMap { NodeID($0) }))
   }
 
   /// Whether the losses that `goal` names could be borne now.
-  func meets(_ goal: SurvivalGoal) -> Bool {
+  package func meets(_ goal: SurvivalGoal) -> Bool {
     let domains = Dictionary(grouping: voters.compactMap(describe)) { goal.dimension.value(of: $0) }
     return !domains.isEmpty
       && domains.values.allSatisfy { domain in
@@ -132,7 +132,7 @@ struct KeyspaceHealth {
   }
 
   /// Whether the keyspace has a leader, and that leader has not heard this voter lately.
-  func isCutOff(_ name: String) -> Bool {
+  package func isCutOff(_ name: String) -> Bool {
     guard let leader, voters.contains(name), hasMajority(leader) else { return false }
     return !follows(name, leader)
   }
@@ -189,7 +189,7 @@ struct KeyspaceHealth {
   // MARK: Nodes
 
   private func node(_ name: String) -> NodeAnswer? { nodes.first { $0.name == name } }
-  func replica(_ name: String) -> Replica? { replicas.first { $0.node == name } }
+  package func replica(_ name: String) -> Replica? { replicas.first { $0.node == name } }
 
   /// True unless one of the two says that it has no connection to the other.
   private func areLinked(_ one: String, _ other: String) -> Bool {

@@ -1,7 +1,7 @@
 import QuartetTopology
 
 /// Why callers cannot write to a keyspace now.
-enum WriteProblem: Hashable {
+package enum WriteProblem: Hashable {
   /// Too few of its voters can take entries.
   case noMajority(Shortage)
   /// Enough voters are there, and none leads.
@@ -13,9 +13,9 @@ enum WriteProblem: Hashable {
   /// What its leader says itself.
   case told(String)
 
-  struct Shortage: Hashable {
+  package struct Shortage: Hashable {
     var able: Int
-    var voters: Int
+    package var voters: Int
     /// The voters that do not answer.
     var absent: [String]
     /// How many voters answer, and take no part.
@@ -39,7 +39,7 @@ enum WriteProblem: Hashable {
   }
 
   /// What is wrong and what to do, to be put behind "takes no writes: ".
-  var cause: String {
+  package var cause: String {
     switch self {
     case .noMajority(let shortage): return shortage.cause
     case .noLeader: return "it has no leader. An election takes about a second: ask again"
@@ -62,7 +62,7 @@ enum WriteProblem: Hashable {
     }
   }
 
-  static func list(_ names: [String]) -> String {
+  package static func list(_ names: [String]) -> String {
     names.count < 2 ? names.joined() : names.dropLast().joined(separator: ", ") + " and " + names[names.count - 1]
   }
 }

@@ -1,17 +1,17 @@
-import QuartetAdministration
+package import QuartetAdministration
 import QuartetBase
 import QuartetRaft
 import QuartetTopology
 import QuartetWire
 
 /// What a change of members costs: goals that it breaks, and losses that the cluster can bear now and not afterwards.
-struct ChangeVerdict {
+package struct ChangeVerdict {
   /// Why each loss must be accepted, by its name.
   private var costs: [String: String] = [:]
   private let members: [NodeDescription]
   private let outlook: ChangeOutlook
 
-  init(_ change: MembershipChange) throws {
+  package init(_ change: MembershipChange) throws {
     members = change.roster.members.map(\.node)
     let moved = change.roster.members.filter { row in
       let old = change.before.nodes[row.node.id]?.node
@@ -19,7 +19,7 @@ struct ChangeVerdict {
     }
     outlook = ChangeOutlook(
       view: change.record.view, members: change.roster.members, arriving: Set((change.admitted + moved).map(\.store)))
-    if let problem = ClusterDescription(nodes: members).problems.first { throw CommandFailure.refused(problem) }
+    if let problem = ClusterDescription(nodes: members).problems.first { throw OperatingError.refused(problem) }
     for keyspace in change.record.view.keyspaces { try forecast(keyspace, change) }
     let before = Electorate(voters: change.before.members.map { Voter($0.node) })
     for goal in change.goals {
@@ -35,7 +35,7 @@ struct ChangeVerdict {
   private mutating func forecast(_ keyspace: KeyspaceHealth, _ change: MembershipChange) throws {
     // Without a leader the group may need the very store that this change would shut out.
     guard let voters = keyspace.leader?.group.voters else {
-      throw CommandFailure(
+      throw OperatingError(
         .unavailable, "unavailable", "\(keyspace.name) has no leader; see 'quartet cluster status', then repeat")
     }
     var present = try change.before.goal(of: keyspace.name).members
@@ -53,18 +53,18 @@ struct ChangeVerdict {
     switch forecast.obstacle {
     // Leaders wait for a new node of an earlier change, and status names it.
     case nil, .newcomers: break
-    case let obstacle?: throw CommandFailure.refused("in \(keyspace.name) the change could not end: \(obstacle)")
+    case let obstacle?: throw OperatingError.refused("in \(keyspace.name) the change could not end: \(obstacle)")
     }
     for loss in forecast.losses { costs["\(loss)"] = "the loss of \(loss) would stop writes; now it would not" }
   }
 
   private var electorate: Electorate { Electorate(voters: members.map { Voter($0) }) }
 
-  var margin: String { outlook.margin?.text ?? "nothing" }
+  package var margin: String { outlook.margin?.text ?? "nothing" }
   /// The members that do not work, and that the change leaves as they are.
-  var lost: [String] { outlook.lost }
+  package var lost: [String] { outlook.lost }
 
-  var lines: [String] {
+  package var lines: [String] {
     let even = "\(members.count) voters bear no more lost nodes than \(members.count - 1); one more would help."
     return ["May be lost afterwards: \(margin)"]
       + (lost.isEmpty ? [] : ["That is without \(WriteProblem.list(lost)), which the change does not mend."])
@@ -72,13 +72,13 @@ struct ChangeVerdict {
   }
 
   /// The losses to record. Throws unless `list` names every cost.
-  func accepted(_ list: String) throws(CommandFailure) -> [NamedLoss] {
+  package func accepted(_ list: String) throws(OperatingError) -> [NamedLoss] {
     let named = list.lowercased().split(separator: ",").map {
       $0.split { $0.isWhitespace || $0 == "=" || $0 == ":" }.joined(separator: " ")
     }
     let open = costs.filter { !named.contains($0.key.lowercased()) }.sorted { $0.key < $1.key }
     guard open.isEmpty else {
-      throw CommandFailure(
+      throw OperatingError(
         .notApplied, "lossNotAccepted",
         "nothing was changed, because\n" + open.map { "  \($0.value)\n" }.joined()
           + "To do it all the same, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")

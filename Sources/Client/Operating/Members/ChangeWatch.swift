@@ -11,14 +11,14 @@ struct ChangeWatch {
   /// Of the write that recorded them.
   let revision: Revision
 
-  func run(_ client: QuartetClient, _ first: ClusterView, _ console: Console) async throws {
+  func run(_ client: QuartetClient, _ first: ClusterView, say: (String) -> Void) async throws {
     var view = first
     var pace = ReportPace(at: Clock.now())
     while true {
       view = await ClusterView.ask(client, ClusterFile(nodes: view.nodes.map(\.file)))
       let lines = waits(view)
       if lines.isEmpty { return }
-      for line in pace.report(waits: lines, causes: view.revocationWarnings, at: Clock.now()) { console.say(line) }
+      for line in pace.report(waits: lines, causes: view.revocationWarnings, at: Clock.now()) { say(line) }
       if view.changes.isEmpty, view.writesPossible { try await checkStillWanted(client, view) }
       try await Task.sleep(nanoseconds: 200_000_000)
     }
@@ -45,7 +45,7 @@ struct ChangeWatch {
     guard let rows = try? await ClusterRecord(client, ClusterFile(nodes: view.nodes.map(\.file))).rows,
       Set(rows.nodes.values.filter { $0.state == .member }.map(\.store)) != Set(members.map(\.store))
     else { return }
-    throw CommandFailure(
+    throw OperatingError(
       .partly, "superseded", "a later change of members has followed this one; see 'quartet cluster status'",
       outcome: .applied)
   }

@@ -1,32 +1,32 @@
-import QuartetAdministration
+package import QuartetAdministration
 import QuartetBase
-import QuartetClient
+package import QuartetClient
 import QuartetModel
-import QuartetWire
+package import QuartetWire
 
 /// What a command reads before it writes control rows.
-struct ClusterRecord {
-  let rows: ControlRows
-  let genesis: Genesis
-  let view: ClusterView
+package struct ClusterRecord {
+  package let rows: ControlRows
+  package let genesis: Genesis
+  package let view: ClusterView
 
-  init(_ client: QuartetClient, _ file: ClusterFile) async throws {
+  package init(_ client: QuartetClient, _ file: ClusterFile) async throws {
     let read: Reply<RangeResult>
     do {
       read = try await client.keyspace(ControlKey.keyspace).range(RangeQuery(range: ControlKey.range))
     } catch {
       // The last refusal may be that of a blank node, which says nothing of the cause.
-      guard CommandFailure(error).exit == .unavailable else { throw error }
+      guard error.isTemporary else { throw error }
       let view = await ClusterView.ask(client, file)
-      guard view.exit == .unavailable else { throw error }
-      throw CommandFailure(
+      guard view.isAnswered, !view.writesPossible else { throw error }
+      throw OperatingError(
         .unavailable, error.code.name, "nothing was changed: this needs a working majority. \(view.summary)")
     }
     guard !read.value.more else {
-      throw CommandFailure.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
+      throw OperatingError.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
     }
     do { rows = try ControlRows(read.value.items) } catch {
-      throw CommandFailure.refused("\(error); correct it with 'quartet kv put --keyspace system'")
+      throw OperatingError.refused("\(error); correct it with 'quartet kv put --keyspace system'")
     }
     // The file may name only some of the founders.
     var file = file
@@ -41,7 +41,7 @@ struct ClusterRecord {
     }
     self.view = view
     guard let member = view.nodes.first(where: { $0.status?.cluster == read.origin.cluster }) else {
-      throw CommandFailure(.unavailable, "unavailable", "no node tells its status; try again")
+      throw OperatingError(.unavailable, "unavailable", "no node tells its status; try again")
     }
     genesis = try Genesis(decoding: try await client.identity(at: member.file.client).genesis)
   }
@@ -59,26 +59,22 @@ struct ClusterRecord {
   var outdated: [String] { view.nodes.filter { $0.status != nil && $0.status?.detail == nil }.map(\.file.name) }
 
   /// Writes `changes` unless the rows have changed since they were read.
-  func write(_ changes: [ControlRows.Change], _ client: QuartetClient) async throws -> Revision {
+  package func write(_ changes: [ControlRows.Change], _ client: QuartetClient) async throws -> Revision {
     guard outdated.isEmpty else {
-      throw CommandFailure.refused(
+      throw OperatingError.refused(
         "upgrade \(WriteProblem.list(outdated)) first: the program there is too old for this")
     }
     let written = try await client.keyspace(ControlKey.keyspace).transaction(
       rows.transaction(changes), options: .control)
     guard written.value.succeeded else {
-      throw CommandFailure(
+      throw OperatingError(
         .notApplied, "conflict", "another change was recorded meanwhile; look at 'quartet cluster status' and repeat")
     }
     return written.revision
   }
 }
 
-extension CommandFailure {
-  static func refused(_ message: String) -> CommandFailure { CommandFailure(.notApplied, "changeRefused", message) }
-}
-
 extension WriteOptions {
   /// For control rows: without a session, because a stolen key of a service could use up all sessions of `system`.
-  static let control = WriteOptions(resending: .once)
+  package static let control = WriteOptions(resending: .once)
 }

@@ -1,10 +1,10 @@
 import QuartetBase
-import QuartetClient
+package import QuartetClient
 import QuartetWire
 
 /// Keeps `cluster init` from founding a second cluster on blank nodes that were meant to join the first.
-enum FoundingCheck {
-  static func run(_ founders: [ClusterFile.Node], _ client: QuartetClient) async throws {
+package enum FoundingCheck {
+  package static func run(_ founders: [ClusterFile.Node], _ client: QuartetClient) async throws {
     var statuses: [NodeStatus] = []
     for node in founders { statuses.append(try await client.status(at: node.client)) }
     // The founding is being repeated, and keeps the record that is there.
@@ -22,8 +22,8 @@ enum FoundingCheck {
     }
   }
 
-  private static func refusal(_ reason: String) -> CommandFailure {
-    CommandFailure(
+  private static func refusal(_ reason: String) -> OperatingError {
+    OperatingError(
       .notApplied, "clusterExists",
       "nothing was founded: \(reason). A blank node joins it by 'quartet cluster replace' or 'quartet cluster add'. "
         + "For a separate cluster, take the other cluster's nodes out of the settings and restart")

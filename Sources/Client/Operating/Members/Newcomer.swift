@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetClient
 import QuartetNetwork
+import QuartetSystem
 import QuartetTopology
 import QuartetWire
 
@@ -13,7 +14,7 @@ struct Newcomer {
 
   init(at text: String, _ client: QuartetClient) async throws {
     guard let address = try? Address(parsing: text) else {
-      throw CommandFailure.usage("'\(text)' is no address: give the node's client address, such as 10.1.3.2:7400")
+      throw OperatingError.usage("'\(text)' is no address: give the node's client address, such as 10.1.3.2:7400")
     }
     let status: NodeStatus
     do {
@@ -21,11 +22,11 @@ struct Newcomer {
     } catch {
       let advice = error.code == .unauthorised ? nil : await Self.adviceOnPort(address, client)
       let start = "no node answers at \(text): start it there with an empty data directory, then repeat"
-      throw CommandFailure(.unavailable, "unavailable", "\(advice ?? start) (\(error.message))")
+      throw OperatingError(.unavailable, "unavailable", "\(advice ?? start) (\(error.message))")
     }
     guard let detail = status.detail, let id = NodeID(status.node), let nation = Nation(status.nation),
       let supplier = Supplier(status.supplier)
-    else { throw CommandFailure.refused("the program at \(text) is too old to join a cluster: upgrade it") }
+    else { throw OperatingError.refused("the program at \(text) is too old to join a cluster: upgrade it") }
     // A node that listens on all its addresses is reached where this command reached it.
     func reachable(_ listed: String?) -> String {
       guard let own = listed.flatMap({ try? Address(parsing: $0) }) else { return "" }
@@ -60,14 +61,15 @@ struct Newcomer {
   }
 
   /// Throws if one of the nodes shows a revoked certificate: the change would wait for it for ever.
-  static func refuseRevoked(_ nodes: [NodeDescription], _ revoked: Set<Digest>, _ invocation: Invocation) async throws {
-    guard !nodes.isEmpty, !revoked.isEmpty, let files = try invocation.tlsFiles(for: try invocation.findCluster())
-    else { return }
+  static func refuseRevoked(
+    _ nodes: [NodeDescription], _ revoked: Set<Digest>, _ credentials: () throws -> TLSCredentials?
+  ) async throws {
+    guard !nodes.isEmpty, !revoked.isEmpty, let caller = try credentials() else { return }
     let addresses = nodes.compactMap { try? Address(parsing: $0.clientAddress) }
-    for case .node(let node) in try await TLSProbe.ask(addresses, as: try TLSCredentials(files), within: .seconds(5)) {
+    for case .node(let node) in try await TLSProbe.ask(addresses, as: caller, within: .seconds(5)) {
       guard let error = node.revocationError(among: revoked) else { continue }
       let cure = error.revokedPart == .key ? "made with --new-key" : "from an authority that is not revoked"
-      throw CommandFailure.refused("\(error), so the members would refuse it: give it a certificate \(cure)")
+      throw OperatingError.refused("\(error), so the members would refuse it: give it a certificate \(cure)")
     }
   }
 

@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import QuartetClient
 import QuartetWire
 
@@ -31,31 +31,31 @@ struct ClientDigestSource: DigestSource {
 
 /// Compares the digests of one keyspace, as of one revision, on all nodes: the same ranges everywhere, the majority's
 /// digest is right.
-struct DigestComparison: Sendable {
-  let keyspace: String
-  let revision: Revision
+package struct DigestComparison: Sendable {
+  package let keyspace: String
+  package let revision: Revision
   let sources: [any DigestSource]
 
-  struct Report: Hashable, Sendable {
-    var keyspace: String
-    var revision: Revision
+  package struct Report: Hashable, Sendable {
+    package var keyspace: String
+    package var revision: Revision
     /// Of the majority.
-    var rows: UInt64
-    var nodes: [NodeReport]
+    package var rows: UInt64
+    package var nodes: [NodeReport]
   }
 
-  struct NodeReport: Hashable, Sendable {
-    var name: String
-    var rows: UInt64 = 0
-    var setHash = Digest.zero
-    var verdict = Verdict.equal
+  package struct NodeReport: Hashable, Sendable {
+    package var name: String
+    package var rows: UInt64 = 0
+    package var setHash = Digest.zero
+    package var verdict = Verdict.equal
     /// Rows that contradict their own digests, by key hash; at most ``damagedMax``.
-    var damaged: [Digest] = []
+    package var damaged: [Digest] = []
     /// In the node's words.
-    var error = ""
+    package var error = ""
   }
 
-  enum Verdict: Hashable, Sendable {
+  package enum Verdict: Hashable, Sendable {
     case equal
     /// At the first differing key; nil when the rows could not be listed.
     case differs(FirstDifference?)
@@ -65,15 +65,15 @@ struct DigestComparison: Sendable {
   }
 
   /// Where a node's rows first part from the majority's.
-  struct FirstDifference: Hashable, Sendable {
-    enum Kind: Hashable, Sendable {
+  package struct FirstDifference: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
       case missing
       case additional
       case otherContent
     }
     /// SHA-256 of the key.
-    var key: Digest
-    var kind: Kind
+    package var key: Digest
+    package var kind: Kind
   }
 
   static let damagedMax = 100
@@ -109,7 +109,7 @@ struct DigestComparison: Sendable {
     }
   }
 
-  func run() async -> Report {
+  package func run() async -> Report {
     var progress = Progress(reports: sources.map { NodeReport(name: $0.name) })
     var start = Key([])
     while true {

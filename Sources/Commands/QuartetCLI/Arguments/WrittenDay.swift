@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// A day as people in the four nations write it: the day before the month, the year in four digits. Also a month or a year, where
 /// no more is known.
 struct WrittenDay: Hashable, CustomStringConvertible {
@@ -40,9 +42,9 @@ struct WrittenDay: Hashable, CustomStringConvertible {
       throw Problem("takes the day before the month, and a month of 1 to 12, \(Self.form)")
     }
     guard let day else { return }
-    let isLeap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
-    let lengths = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-    guard day >= 1, day <= lengths[month - 1] else { throw Problem("takes a day that its month has, \(Self.form)") }
+    guard CivilDate(year: year, month: month, day: day) != nil else {
+      throw Problem("takes a day that its month has, \(Self.form)")
+    }
   }
 
   /// Whatever stands between the parts makes no difference.

@@ -2,6 +2,8 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 import QuartetNetwork
+import QuartetSystem
+import QuartetWire
 
 /// `quartet aside …`
 enum AsideCommands {
@@ -156,7 +158,7 @@ enum AsideCommands {
 
   private static func find(
     _ invocation: Invocation, _ engine: AsideEngine, _ directory: String
-  ) throws -> AsideEngine.History {
+  ) throws -> AsideHistory {
     let id = invocation.required(0)
     let known = try engine.list(directory)
     guard let history = known.first(where: { $0.id == id }) else {
@@ -174,7 +176,7 @@ enum AsideCommands {
     return text
   }
 
-  private static func text(_ history: AsideEngine.History) -> String {
+  private static func text(_ history: AsideHistory) -> String {
     let count = history.through - history.from + 1
     let keys = history.keys.map { ", \($0) key\($0 == 1 ? "" : "s")" } ?? ""
     return "\(history.id): \(count) acknowledged entr\(count == 1 ? "y" : "ies") of '\(history.keyspace)' "
@@ -182,7 +184,7 @@ enum AsideCommands {
       + (history.export == nil ? "not exported" : "exported")
   }
 
-  private static func json(_ history: AsideEngine.History) -> JSONValue {
+  private static func json(_ history: AsideHistory) -> JSONValue {
     [
       "id": .string(history.id), "keyspace": .string(history.keyspace), "from": .integer(history.from),
       "through": .integer(history.through), "keys": history.keys.map { JSONValue.integer($0) } ?? .null,

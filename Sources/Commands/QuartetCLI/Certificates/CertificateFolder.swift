@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetNetwork
+import QuartetSystem
 
 /// A directory with one certificate, its key and the root: `STEM.pem`, `STEM.key` and `root.pem`.
 struct CertificateFolder {

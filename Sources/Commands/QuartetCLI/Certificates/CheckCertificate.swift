@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetNetwork
+import QuartetOperating
 
 /// `quartet cert check`
 enum CheckCertificate {

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetNetwork
+import QuartetSystem
 
 /// Makes or renews the certificate of one folder.
 struct Issuing {

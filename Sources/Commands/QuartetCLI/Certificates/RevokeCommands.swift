@@ -4,6 +4,7 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 import QuartetNetwork
+import QuartetOperating
 
 /// `quartet cert revoke` and `revoked`.
 enum RevokeCommands {

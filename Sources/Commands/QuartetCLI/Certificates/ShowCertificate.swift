@@ -1,5 +1,6 @@
 import QuartetJSON
 import QuartetNetwork
+import QuartetSystem
 
 /// `quartet cert show`
 enum ShowCertificate {

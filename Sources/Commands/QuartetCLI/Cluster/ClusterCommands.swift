@@ -3,6 +3,8 @@ import QuartetJSON
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetOperating
+import QuartetSystem
 import QuartetTopology
 import QuartetWire
 
@@ -14,40 +16,7 @@ enum ClusterCommands {
       .init("quartet cluster status --watch", "Who leads, who lags, what may be lost now, once a second."),
       .init("quartet cluster verify", "Recompute every digest on every node and compare."),
     ],
-    children: [status, verify, transfer, initialise] + MembershipCommands.specs)
-
-  private static let status = CommandSpec(
-    "status", "Show whether callers can write, every node and replica, and what may be lost now without harm",
-    discussion: """
-      The first line says what callers experience now. Exit code 0 if every keyspace takes writes, 4 if one does not, 69 if no \
-      node answers.
-
-      Every node is asked itself, all at once, for one second at most; one that does not answer is shown as unreachable, \
-      with how long its leaders have not heard of it. The margin counts a replica only if its leader has heard it \
-      lately, and it is in service, caught up and has room.
-      """,
-    options: [
-      OptionSpec("--watch", nil, "Show it again every second until Ctrl-C; with --json one line each."),
-      CommandTree.clusterOption,
-    ],
-    examples: [.init("quartet cluster status --json", "For programs; 'quartet help json' tells the shape.")],
-    action: .asynchronous { try await showStatus($0) })
-
-  private static let verify = CommandSpec(
-    "verify", "Compare what the nodes hold",
-    discussion: """
-      Fixes a revision of each keyspace and has every node recompute the digest of its rows as of it, slice by slice, from \
-      the rows as they stand on its disk. The majority is right. For a node that differs it prints the first differing \
-      key's hash. A node that found damage by itself and was rebuilt is named too. Exit code 0 only if every node was asked and all are equal; 1 if one differs or is damaged; \
-      75 if all that answered are equal but one did not answer.
-      """,
-    options: [
-      OptionSpec("--deep", nil, "Accepted and without effect: every row is read in any case."),
-      OptionSpec("--keyspace", "NAME", "This keyspace alone. Default: all.", .keyspace),
-      CommandTree.timeoutOption, CommandTree.clusterOption,
-    ],
-    examples: [.init("quartet cluster verify --keyspace wales", "One keyspace.")],
-    action: .asynchronous { try await verifyCluster($0) })
+    children: [StatusCommand.spec, VerifyCommand.spec, transfer, initialise] + MembershipCommands.specs)
 
   private static let transfer = CommandSpec(
     "transfer", "Hand over the leadership of a keyspace",
@@ -78,66 +47,6 @@ enum ClusterCommands {
       .init("quartet cluster init --nodes 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420", "By addresses."),
     ],
     action: .asynchronous { try await found($0) })
-
-  // MARK: status
-
-  private static func showStatus(_ invocation: Invocation) async throws -> ExitCode {
-    let console = invocation.console
-    let file = try invocation.findCluster()
-    let client = try invocation.client(of: file, timeout: .seconds(1))
-    defer { client.close() }
-    while true {
-      // Read again each time: a node that was started again may have another address.
-      let cluster = try invocation.findCluster().cluster
-      let view = await ClusterView.ask(client, cluster)
-      if !invocation.has("--watch") {
-        if invocation.isJSON { console.json(view.json) } else { console.write(view.text) }
-        return view.exit
-      }
-      if invocation.isJSON {
-        console.jsonLine(view.json)
-      } else {
-        console.clearScreen()
-        console.write(view.text)
-      }
-      try await Task.sleep(nanoseconds: 1_000_000_000)
-    }
-  }
-
-  // MARK: verify
-
-  private static func verifyCluster(_ invocation: Invocation) async throws -> ExitCode {
-    let timeout = try invocation.timeout()
-    return try await invocation.withClient { client, cluster in
-      var names = try await client.cluster(timeout: timeout).keyspaces.map(\.name)
-      if let name = invocation.text("--keyspace") {
-        guard names.contains(name) else {
-          throw CommandFailure(.notApplied, "unknownKeyspace", "there is no keyspace '\(name)'")
-        }
-        names = [name]
-      }
-      let members = await ClusterView.ask(client, cluster).nodes.map(\.file)
-      let sources = members.map { ClientDigestSource(client: client, name: $0.name, timeout: timeout) }
-      var reports: [DigestComparison.Report] = []
-      for name in names {
-        invocation.console.progress("verifying \(name)", isMilestone: false)
-        let query = RangeQuery(range: .all, limit: 1, keysOnly: true)
-        let revision = try await client.keyspace(name)
-          .range(query, options: ReadOptions(timeout: timeout)).revision
-        let comparison = DigestComparison(keyspace: name, revision: revision, sources: sources)
-        reports.append(await comparison.run())
-      }
-      let view = await ClusterView.ask(client, cluster)
-      let mended = view.nodes.flatMap { node in
-        (node.status?.groups ?? []).filter { $0.rebuilds > 0 && names.contains($0.keyspace) }
-          .map { VerifyReport.Mended(node: node.file.name, keyspace: $0.keyspace) }
-      }
-      let result = VerifyReport(keyspaces: reports, mended: mended)
-      invocation.console.progress("verified \(names.count) keyspaces on \(sources.count) nodes", isMilestone: true)
-      if invocation.isJSON { invocation.console.json(result.json) } else { invocation.console.write(result.text) }
-      return result.exit
-    }
-  }
 
   // MARK: transfer
 
@@ -221,7 +130,7 @@ enum ClusterCommands {
     case (let path?, nil):
       do {
         return try ClusterFile(parsing: try LocalFiles.contents(of: path, limit: 4 << 20))
-      } catch let failure as CommandFailure {
+      } catch let failure as OperatingError {
         throw CommandFailure.badData("'\(path)': \(failure.message)")
       }
     case (nil, let list?):
@@ -243,11 +152,5 @@ enum ClusterCommands {
       return ClusterFile(nodes: nodes)
     default: throw CommandFailure.usage("give the nodes once: with --topology FILE or --nodes ADDRESSES")
     }
-  }
-}
-
-extension ClusterFile.Node {
-  var mapNode: ClusterMap.Node {
-    ClusterMap.Node(name: name, nation: nation, supplier: supplier, client: client, peer: peer, http: http)
   }
 }

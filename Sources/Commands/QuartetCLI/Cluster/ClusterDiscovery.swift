@@ -1,4 +1,6 @@
 import QuartetBase
+import QuartetOperating
+import QuartetSystem
 
 /// Finds the cluster file that a command means.
 struct ClusterDiscovery {

@@ -1,6 +1,7 @@
 import QuartetAdministration
 import QuartetBase
 import QuartetJSON
+import QuartetOperating
 import QuartetTopology
 import QuartetWire
 

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetNetwork
+import QuartetSystem
 import QuartetTopology
 
 /// The certificates of `quartet dev --tls`, laid out as `quartet cert` does.

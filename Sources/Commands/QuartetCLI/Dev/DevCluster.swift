@@ -1,6 +1,8 @@
 import QuartetBase
 import Glibc
 import QuartetNetwork
+import QuartetOperating
+import QuartetSystem
 import QuartetTopology
 
 /// The nodes of `quartet dev` as child processes. One thread owns it and takes what happens from one queue; whoever waits

@@ -2,6 +2,8 @@ import QuartetBase
 import Glibc
 import QuartetJSON
 import QuartetNetwork
+import QuartetOperating
+import QuartetSystem
 import QuartetTopology
 
 /// `quartet dev`, `dev restart` and `dev stop`.

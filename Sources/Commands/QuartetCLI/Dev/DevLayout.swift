@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetSystem
 import QuartetTopology
 
 /// Where `quartet dev` keeps things.

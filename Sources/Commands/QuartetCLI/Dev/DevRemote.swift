@@ -2,6 +2,8 @@ import QuartetBase
 import Glibc
 import QuartetJSON
 import QuartetNetwork
+import QuartetOperating
+import QuartetSystem
 
 /// `quartet dev restart` and `stop`: through the `quartet dev` that runs, or, when none does, on its nodes themselves.
 struct DevRemote {

@@ -1,5 +1,6 @@
 import Glibc
 import QuartetJSON
+import QuartetSystem
 
 /// How another shell speaks to a running `quartet dev`: a socket in its directory, one line of JSON each way.
 enum DevSocket {

@@ -2,6 +2,8 @@ import QuartetBase
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetOperating
+import QuartetSystem
 import Synchronization
 import QuartetWire
 

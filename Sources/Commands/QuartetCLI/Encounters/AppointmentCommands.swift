@@ -112,6 +112,54 @@ enum AppointmentCommands {
 }
 
 extension EncounterDesk {
+  /// - Parameter status: nil for all.
+  func listSlots(_ service: String, in nation: Nation, status: SlotStatus?) async throws {
+    let (limit, timeout, from) = (try limit(), try invocation.timeout(), try await clusterTime(nation))
+    let dosService = try await healthcareService(service, timeout)
+    let within = try invocation.interval("--within") ?? .seconds(7 * 86_400)
+    let slots = try await reading { () async throws(EncounterError) in
+      try await store.slots(
+        ofService: dosService, at: nation, from: from, before: from.adding(seconds: within.milliseconds / 1_000),
+        status: status, limit: limit, timeout: timeout)
+    }
+    if invocation.isJSON {
+      console.json([
+        "slots": .array(
+          slots.map {
+            [
+              "slot": .string("Slot/\($0.slot)"), "start": .string("\($0.start)"),
+              "end": $0.end.map { .string("\($0)") } ?? .null, "status": .string($0.status.rawValue),
+            ]
+          })
+      ])
+      return
+    }
+    var table = TextTable(["SLOT", "START", "END", "STATUS"])
+    for slot in slots { table.add([slot.slot.text, "\(slot.start)", slot.end.map { "\($0)" } ?? "-", slot.status.rawValue]) }
+    console.write(table.text)
+  }
+
+  /// By what the slots of a service are found: its id in the directory of services, or that of its record.
+  private func healthcareService(_ word: String, _ timeout: Interval) async throws(CommandFailure) -> String {
+    guard !word.allSatisfy(\.isNumber), let called = ResourceWord(word, type: R4.HealthcareService.type) else {
+      return word
+    }
+    return try await reading { () async throws(EncounterError) in
+      do throws(EncounterError) {
+        return try await called.find(R4.HealthcareService.type, in: store, timeout: timeout).text
+      } catch where error.code == .notFound {
+        return word
+      }
+    }
+  }
+
+  func cancelAppointment() async throws -> ExitCode {
+    let appointment = try await subject(R4.Appointment.type, "APPOINTMENT")
+    let done = try await perform(CancelAppointment(appointment, reason: try need("--reason", "why it is cancelled")))
+    report(done, DeskAnswer("appointment", done.result, "cancelled; the slot is free"))
+    return .ok
+  }
+
   fileprivate func publishing() async throws -> PublishSlots {
     let nation = try neededNation("whose keyspace has the slots")
     guard let from = try moment("--from") else {

@@ -109,3 +109,13 @@ enum CallbackCommands {
     },
     answer: { _, callback in DeskAnswer("callback", callback, "cancelled") })
 }
+
+extension EncounterDesk {
+  func listCallbacks(_ provider: Service) async throws {
+    let (limit, timeout, now) = (try limit(), try invocation.timeout(), try await clusterTime(provider.nation))
+    printQueue(
+      try await reading { () async throws(EncounterError) in
+        try await store.callbackQueue(of: provider, limit: limit, timeout: timeout)
+      }, at: now)
+  }
+}

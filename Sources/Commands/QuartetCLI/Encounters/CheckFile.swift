@@ -2,6 +2,7 @@ import Glibc
 import QuartetBase
 import QuartetEncounters
 import QuartetNetwork
+import QuartetSystem
 
 /// A file with the progress of a check that is not at its end.
 final class CheckFile {

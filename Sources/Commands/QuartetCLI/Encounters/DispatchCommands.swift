@@ -168,6 +168,23 @@ enum DispatchCommands {
 }
 
 extension EncounterDesk {
+  func listDispatch(_ service: Service) async throws {
+    let (limit, timeout, now) = (try limit(), try invocation.timeout(), try await clusterTime(service.nation))
+    let late = try invocation.interval("--breaching-in")
+    let agent = try agent()
+    func list() async throws(EncounterError) -> [QueueItem] {
+      guard let late else { return try await store.dispatchQueue(of: service, limit: limit, timeout: timeout) }
+      let end = now.adding(seconds: late.milliseconds / 1_000)
+      return try await store.breaching(before: end, of: service, limit: limit, timeout: timeout)
+    }
+    printQueue(
+      try await reading { () async throws(EncounterError) in
+        let items = try await list()
+        let isChanged = await store.settleHandOvers(in: items, by: agent, at: now, timeout: timeout)
+        return isChanged ? try await list() : items
+      }, at: now)
+  }
+
   /// Whole seconds.
   func seconds(_ option: String) throws(CommandFailure) -> Int64? {
     guard let time = try invocation.interval(option) else { return nil }

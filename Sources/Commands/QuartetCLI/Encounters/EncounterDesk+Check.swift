@@ -3,6 +3,37 @@ import QuartetEncounters
 import QuartetJSON
 
 /// Commands over all that is stored.
+extension EncounterCommands {
+  static let check = DeskCommand(
+    "check", "Verify every rule over all encounters",
+    discussion: """
+      Services go on meanwhile. Faults are named by rule, resource and row, never with what is in them. Exit code 1 when \
+      there are some. What may be the trace of something under way is a note. Requests between two nations that were broken \
+      off more than a minute ago are completed, or taken back; nothing else is changed.
+      """,
+    options: [
+      OptionSpec(
+        "--record", "FILE",
+        "Keep in FILE how far the check is. After it was broken off, the same command goes on from there. FILE is deleted at "
+          + "the end.")
+    ] + DeskWords.reading,
+    examples: [
+      .init("quartet encounters check --json", "The report for programs."),
+      .init("quartet encounters check --record check.json", "A large store: the check may be broken off."),
+    ],
+    work: { try await $0.check() })
+
+  static let rebuild = DeskCommand(
+    "rebuild", "Make every index row what the resources say",
+    discussion: """
+      Services may go on meanwhile: a row is written only if it and its resources are as they were read. Exit code 75 when \
+      rows are left.
+      """,
+    options: DeskWords.reading,
+    examples: [.init("quartet encounters rebuild", "After 'quartet encounters check' has found faults of rule 15.")],
+    work: { try await $0.rebuild() })
+}
+
 extension EncounterDesk {
   func check() async throws -> ExitCode {
     let file = try invocation.text("--record").map { try CheckFile($0) }
@@ -21,7 +52,7 @@ extension EncounterDesk {
     }
     console.clearProgress()
     if invocation.isJSON { console.json(json(report)) } else { show(report) }
-    // What it told is out: the next check is a new one.
+    // The report is printed, so the progress file is not needed any more.
     try file?.remove()
     return report.isClean ? .ok : .no
   }

@@ -5,6 +5,8 @@ import Glibc
 import QuartetJSON
 import QuartetNetwork
 import QuartetClient
+import QuartetOperating
+import QuartetSystem
 
 /// What every command about encounters works with: the store, the words of the command line, and the request that the
 /// words describe. Each command is an operation of `Encounters` and adds nothing to its rules.

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import Glibc
 import QuartetJSON
+import QuartetSystem
 
 /// The secret keys of indexes, out of a file that whoever runs the services keeps; see 'quartet help index-keys'.
 struct IndexKeyFile: Sendable {

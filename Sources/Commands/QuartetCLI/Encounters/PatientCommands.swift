@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetIdentifiers
 import QuartetJSON
 
 /// `quartet patient …`: who it is about.
@@ -115,6 +116,14 @@ enum PatientCommands {
 }
 
 extension EncounterDesk {
+  func patientNumber(_ text: String, called name: String) throws(CommandFailure) -> PatientNumber {
+    do throws(IdentifierFault) {
+      return try PatientNumber(text)
+    } catch {
+      throw .usage("\(name) \(error)")
+    }
+  }
+
   fileprivate func print(_ found: PatientsFound) -> ExitCode {
     if invocation.isJSON {
       console.json([

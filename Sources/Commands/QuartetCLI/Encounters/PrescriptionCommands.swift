@@ -78,6 +78,32 @@ enum PrescriptionCommands {
 }
 
 extension EncounterDesk {
+  func listPrescriptions(_ pharmacy: String, in nation: Nation) async throws {
+    let (limit, timeout) = (try limit(), try invocation.timeout())
+    let items = try await reading { () async throws(EncounterError) in
+      try await store.prescriptions(forPharmacy: pharmacy, issuedIn: nation, limit: limit, timeout: timeout)
+    }
+    if invocation.isJSON {
+      console.json([
+        "items": .array(
+          items.map {
+            [
+              "item": .string("MedicationRequest/\($0.item)"),
+              "issued": .time($0.issued, isKnown: $0.isIssueKnown, $0.partialIssue),
+              "status": .string($0.status.rawValue),
+            ]
+          })
+      ])
+      return
+    }
+    var table = TextTable(["ITEM", "ISSUED", "STATUS"])
+    for item in items {
+      let issued = JSONValue.time(item.issued, isKnown: item.isIssueKnown, item.partialIssue).string ?? Self.unknown
+      table.add([item.item.text, issued, item.status.rawValue])
+    }
+    console.write(table.text)
+  }
+
   fileprivate func prescriptionStatus() async throws -> ExitCode {
     let form = try member("--form", of: PrescriptionForm.self) ?? .electronic
     let number = invocation.required(0)

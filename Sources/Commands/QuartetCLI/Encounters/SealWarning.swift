@@ -1,6 +1,7 @@
 import QuartetEncounters
 import QuartetJSON
 import QuartetModel
+import QuartetOperating
 import Synchronization
 
 /// Warns, once, before a command binds a real cluster to the public development keys.

@@ -4,6 +4,7 @@ import QuartetEncounters
 import QuartetFHIR
 import QuartetImport
 import QuartetJSON
+import QuartetSystem
 
 /// Runs `quartet fhir export`.
 struct FHIRExport {

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 import QuartetSynthetic
+import QuartetSystem
 
 /// `quartet generate`: synthetic encounters as files.
 enum GenerateCommand {

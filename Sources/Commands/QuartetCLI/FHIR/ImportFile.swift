@@ -1,5 +1,6 @@
 import Glibc
 import QuartetImport
+import QuartetSystem
 
 /// A file that the command line names, or standard input. What can be read only once, as a pipe, is kept in a file
 /// without a name while it is imported.

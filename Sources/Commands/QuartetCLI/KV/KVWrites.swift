@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 import QuartetClient
+import QuartetSystem
 
 /// `quartet kv put`, `delete`, `txn` and `compact`.
 struct KVWrites {

@@ -1,4 +1,5 @@
 import Glibc
+import QuartetOperating
 import QuartetTopology
 
 /// The question that `apply` asks on a terminal. An outdated topology file would otherwise remove nodes for good.

@@ -1,5 +1,6 @@
 import QuartetAdministration
 import QuartetBase
+import QuartetOperating
 import QuartetTopology
 
 /// `quartet cluster replace`, `add`, `remove` and `apply`.

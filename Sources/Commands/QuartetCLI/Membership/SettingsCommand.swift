@@ -1,5 +1,7 @@
 import QuartetBase
 import QuartetJSON
+import QuartetOperating
+import QuartetSystem
 import QuartetTopology
 
 /// `quartet cluster settings`

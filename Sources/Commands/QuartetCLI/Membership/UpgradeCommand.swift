@@ -1,6 +1,7 @@
 import QuartetAdministration
 import QuartetBase
 import QuartetJSON
+import QuartetOperating
 import QuartetWire
 
 /// `quartet cluster upgrade`
@@ -21,24 +22,12 @@ enum UpgradeCommand {
       try await invocation.withClient { client, file in
         let record = try await ClusterRecord(client, file)
         let before = record.rows.level ?? record.genesis.featureLevel
-        let level = invocation.has("--finish") ? max(before, try commonLevel(record.view.nodes)) : before
+        let level = invocation.has("--finish") ? max(before, try FeatureLevel.common(to: record.view.nodes)) : before
         if level > before { _ = try await record.write([.level(level)], client) }
         show(record.view, level, isRaised: level > before, invocation)
         return .ok
       }
     })
-
-  /// The level that all nodes can apply, if all run the same program.
-  static func commonLevel(_ nodes: [NodeAnswer]) throws(CommandFailure) -> UInt16 {
-    let silent = nodes.filter { $0.status == nil }.map(\.file.name)
-    guard silent.isEmpty else {
-      throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove, then repeat")
-    }
-    let highest = nodes.compactMap(\.status?.detail?.featureLevel).max() ?? 1
-    let older = nodes.filter { $0.status?.detail?.featureLevel != highest }.map(\.file.name)
-    guard older.isEmpty else { throw .refused("upgrade \(WriteProblem.list(older)) first") }
-    return highest
-  }
 
   private static func show(_ view: ClusterView, _ level: UInt16, isRaised: Bool, _ invocation: Invocation) {
     var table = TextTable(["NODE", "VERSION", ">PROTOCOL", ">HIGHEST LEVEL", "MAY STOP NOW"])

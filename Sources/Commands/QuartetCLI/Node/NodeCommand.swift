@@ -1,6 +1,7 @@
 import QuartetBase
 import Glibc
 import QuartetNetwork
+import QuartetSystem
 import QuartetTopology
 
 /// `quartet node`: one node in this process.

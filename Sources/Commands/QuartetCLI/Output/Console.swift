@@ -1,5 +1,6 @@
 import Glibc
 import QuartetBase
+import QuartetSystem
 import Synchronization
 public import QuartetJSON
 
@@ -29,10 +30,10 @@ public struct Console: Sendable {
   public static let standard = Console(
     isInteractive: isatty(2) == 1, outputIsTerminal: isatty(1) == 1,
     output: { bytes in
-      let code = writeAll(bytes, to: 1)
+      let code = LocalFiles.writeAll(bytes, to: 1)
       // Whoever reads only the first lines has all that was wanted.
       if code != 0, code != EPIPE { lost.store(code, ordering: .relaxed) }
-    }, errors: { writeAll($0, to: 2) }, lostOutput: { lost.load(ordering: .relaxed) })
+    }, errors: { LocalFiles.writeAll($0, to: 2) }, lostOutput: { lost.load(ordering: .relaxed) })
 
   /// Results, byte for byte.
   public func write(_ bytes: [UInt8]) { output(bytes) }
@@ -67,27 +68,6 @@ public struct Console: Sendable {
     } else if isMilestone {
       say(text)
     }
-  }
-
-  /// - Returns: the error that ended it before its time, or 0. The command goes on in any case: its work may matter more
-  ///   than its words.
-  @discardableResult
-  private static func writeAll(_ bytes: [UInt8], to descriptor: Int32) -> Int32 {
-    var done = 0
-    while done < bytes.count {
-      let count = bytes.withUnsafeBytes { buffer in
-        Glibc.write(descriptor, buffer.baseAddress.map { $0 + done }, bytes.count - done)
-      }
-      if count < 0, errno == EINTR { continue }
-      if count < 0, errno == EAGAIN {
-        var ready = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-        _ = poll(&ready, 1, -1)
-        continue
-      }
-      guard count > 0 else { return count == 0 ? EIO : errno }
-      done += count
-    }
-    return 0
   }
 }
 

@@ -1,24 +1,24 @@
 import QuartetBase
 
 /// Rows under headings, columns as wide as they need.
-struct TextTable {
+package struct TextTable {
   private let headings: [String]
   private let numeric: Set<Int>
   private var rows: [[String]] = []
 
   /// - Parameter headings: one that begins with `>` makes its column right-aligned.
-  init(_ headings: [String]) {
+  package init(_ headings: [String]) {
     self.headings = headings.map { $0.first == ">" ? String($0.dropFirst()) : $0 }
     numeric = Set(headings.indices.filter { headings[$0].first == ">" })
   }
 
-  mutating func add(_ cells: [String]) {
+  package mutating func add(_ cells: [String]) {
     precondition(cells.count == headings.count, "\(cells.count) cells under \(headings.count) headings")
     rows.append(cells.map { TerminalText.escaped($0) })
   }
 
   /// Lines without their ends, blanks at the end of lines cut.
-  var lines: [String] {
+  package var lines: [String] {
     let all = [headings] + rows
     let widths = headings.indices.map { column in all.map { $0[column].count }.max() ?? 0 }
     return all.map { cells in
@@ -31,5 +31,5 @@ struct TextTable {
     }
   }
 
-  var text: String { lines.joined(separator: "\n") + "\n" }
+  package var text: String { lines.joined(separator: "\n") + "\n" }
 }

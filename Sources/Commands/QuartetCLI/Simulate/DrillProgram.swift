@@ -1,4 +1,5 @@
 import Glibc
+import QuartetSystem
 
 /// The program that holds the simulator, so that nodes do not carry it.
 enum DrillProgram {

@@ -36,7 +36,7 @@ extension R4 {
     /// ODS code of the service that has it now.
     public var service: String? { json["serviceProvider"]?.organisationCode }
     public var start: Instant? { json["period"]?["start"]?.instant }
-    var toldStart: ToldTime { ToldTime(json["period"]?["start"]?.string) }
+    var toldStart: PartialDateTime { PartialDateTime(json["period"]?["start"]?.string) }
     /// What the triage led to: a code such as `Dx06`.
     public var disposition: String? {
       json.extension(Self.dispositionURL)?["valueCoding"]?["code"]?.string

@@ -88,7 +88,7 @@ struct RowCheck {
 
   // MARK: Resources elsewhere
 
-  /// Of a resource whose id tells its home.
+  /// Returns nil if the resource is missing or its id names no nation.
   mutating func facts(_ type: String, _ id: ResourceID) -> Facts? {
     id.home.flatMap { rows.body(ResourceName(type: type, id: id), of: $0)?.facts }
   }

@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// Reads dates of birth as people and systems write them.
 enum BirthDateText {
   /// The date as FHIR writes it: `1961`, `1961-04` or `1961-04-12`; nil if `text` is none. If the year is last, the day is

@@ -30,7 +30,7 @@ extension R4 {
     /// ODS code of the pharmacy that is to dispense it.
     public var pharmacy: String? { json["dispenseRequest"]?["performer"]?.organisationCode }
     public var issued: Instant? { json["authoredOn"]?.instant }
-    var toldIssue: ToldTime { ToldTime(json["authoredOn"]?.string) }
+    var toldIssue: PartialDateTime { PartialDateTime(json["authoredOn"]?.string) }
     /// The prescription that it is an item of: system, and value in its one form.
     var group: (system: String, value: String)? {
       guard let group = json["groupIdentifier"], let system = group["system"]?.string,

@@ -70,7 +70,7 @@ extension R4 {
       }
       return Instant(authored)
     }
-    var toldStart: ToldTime { ToldTime(json["executionPeriod"]?["start"]?.string) }
+    var toldStart: PartialDateTime { PartialDateTime(json["executionPeriod"]?["start"]?.string) }
     /// When it is to be answered by the national target.
     public var deadline: Instant? { json["restriction"]?["period"]?["end"]?.instant }
 

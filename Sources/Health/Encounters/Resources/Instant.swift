@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// A moment as FHIR's `instant` has it, in milliseconds.
 ///
 /// It orders calls in a queue and starts a clock towards a target; it never orders writes of different nodes, which revisions
@@ -48,11 +50,7 @@ public struct Instant: Hashable, Comparable, Sendable, Encodable {
 extension Instant: CustomStringConvertible, LosslessStringConvertible {
   /// `2026-01-10T09:30:00Z`, with three digits of fraction if there is one.
   public var description: String {
-    let day = CivilDate(daysSince1970: Int(milliseconds / 86_400_000))
-    let rest = milliseconds % 86_400_000
-    let clock = [rest / 3_600_000, rest / 60_000 % 60, rest / 1_000 % 60].map { padded($0, 2) }.joined(separator: ":")
-    let fraction = rest % 1_000 == 0 ? "" : ".\(padded(rest % 1_000, 3))"
-    return "\(day)T\(clock)\(fraction)Z"
+    UTCText.time(milliseconds: milliseconds, showsFraction: milliseconds % 1_000 != 0)
   }
 
   /// Reads FHIR's `instant`: date, time to the second or finer, and a zone. Nil for anything else; digits beyond the
@@ -75,44 +73,7 @@ extension Instant: CustomStringConvertible, LosslessStringConvertible {
   }
 }
 
-/// A day of the Gregorian calendar.
-struct CivilDate: Hashable, CustomStringConvertible {
-  let year: Int
-  let month: Int
-  let day: Int
-
-  /// Nil when there is no such day.
-  init?(year: Int, month: Int, day: Int) {
-    guard (1...9999).contains(year), (1...12).contains(month), day >= 1 else { return nil }
-    let isLeap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
-    let lengths = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
-    guard day <= lengths[month - 1] else { return nil }
-    self.year = year
-    self.month = month
-    self.day = day
-  }
-
-  /// Years are counted from March, so that the leap day is the last of its year and months follow one linear rule.
-  init(daysSince1970 days: Int) {
-    let sinceEra = days + 719_468
-    let era = sinceEra / 146_097
-    let dayOfEra = sinceEra % 146_097
-    let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-    let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-    let marchMonth = (5 * dayOfYear + 2) / 153
-    day = dayOfYear - (153 * marchMonth + 2) / 5 + 1
-    month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9
-    year = yearOfEra + 400 * era + (month <= 2 ? 1 : 0)
-  }
-
-  var daysSince1970: Int {
-    let marchYear = month <= 2 ? year - 1 : year
-    let era = marchYear / 400
-    let yearOfEra = marchYear % 400
-    let dayOfYear = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1
-    return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear - 719_468
-  }
-
+extension CivilDate {
   /// Reads `2026-01-10`.
   init?(_ text: String) {
     var reader = DigitReader(text)
@@ -121,8 +82,6 @@ struct CivilDate: Hashable, CustomStringConvertible {
     else { return nil }
     self.init(year: year, month: month, day: day)
   }
-
-  var description: String { "\(padded(Int64(year), 4))-\(padded(Int64(month), 2))-\(padded(Int64(day), 2))" }
 }
 
 private struct DigitReader {
@@ -171,11 +130,4 @@ private struct DigitReader {
     }
     return sign * (hours * 60 + minutes)
   }
-}
-
-/// A number that is not negative, with zeros before it.
-func padded(_ number: Int64, _ width: Int) -> String {
-  precondition(number >= 0, "a negative number in a key or a time")
-  let text = String(number)
-  return String(repeating: "0", count: max(0, width - text.utf8.count)) + text
 }

@@ -25,7 +25,7 @@ extension NodeLoop {
     case .hello(let hello), .welcome(let hello), .timedWelcome(let hello, _):
       let objection =
         name.name == hello.node.name
-        ? PeerCertificates.objection(to: name, member: replicas.standing(of: hello.node))
+        ? PeerCertificates.objection(to: name, member: replicas.placement(of: hello.node))
         : "the certificate is of \(name), but it greets as \(hello.node)"
       guard let objection else { return true }
       context.log.warning("a peer connection is closed: \(objection)")
@@ -52,7 +52,7 @@ extension NodeLoop {
     certificatesAsOf = replicas.controlRevision
     tls.credentials.revoked = Set(replicas.controlView.revoked.keys)
     var standings: [String: PeerCertificates.Standing] = [:]
-    for peer in replicas.controlView.peers { standings[peer.node.name] = replicas.standing(of: peer.node) }
+    for peer in replicas.controlView.peers { standings[peer.node.name] = replicas.placement(of: peer.node) }
     context.peerCertificates.expect(standings)
   }
 

@@ -43,7 +43,7 @@ final class NodeTLS: Sendable {
   }
 
   /// Takes up renewed files and logs the warnings. It reads the disk, so it must not run on the reactor.
-  func tend() {
+  func reloadCertificates() {
     do {
       if try credentials.reload() {
         let chain = try Self.chain(of: credentials.context)

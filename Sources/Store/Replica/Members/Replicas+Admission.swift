@@ -51,7 +51,7 @@ extension Replicas {
   func isRecordedMember(_ node: NodeID) -> Bool { control.rows.nodes[node]?.state == .member }
 
   /// The rows for a refused peer that was a member once, so that it learns what became of it.
-  func farewell(to hello: PeerHello) -> PeerFrame? {
+  func removalNotice(for hello: PeerHello) -> PeerFrame? {
     guard let genesis, hello.versions.upperBound >= 2, let row = control.rows.nodes[hello.node],
       row.replaced.contains(hello.store) || (row.store == hello.store && row.state == .removed)
     else { return nil }
@@ -71,7 +71,7 @@ extension Replicas {
   }
 
   /// The nation and supplier that the cluster has on record for a node.
-  public func standing(of node: NodeID) -> (nation: Nation, supplier: String)? {
+  public func placement(of node: NodeID) -> (nation: Nation, supplier: String)? {
     control.rows.nodes[node].map { ($0.node.nation, $0.node.supplier.name) }
       ?? member(node).map { ($0.nation, $0.supplier) }
   }

@@ -48,9 +48,7 @@ extension Replicas {
   }
 
   private mutating func readControl(at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard let slot = control.slot, control.reading == nil, groups[slot].quarantine == nil, groups[slot].doubt == nil,
-      !groups[slot].isInstalling
-    else { return }
+    guard let slot = control.slot, control.reading == nil, groups[slot].mayGiveOutState else { return }
     let knowsCommit = groups[slot].raft.role != .leader || groups[slot].raft.hasCommittedInTerm
     let asOf = knowsCommit ? basis(slot, at: now) : nil
     guard control.own?.revision != groups[slot].revision else {

@@ -31,7 +31,7 @@ struct ClusterClock: Sendable {
 
   var isWrong: Bool { lack.map { abs($0) > Self.tolerance } ?? false }
 
-  /// To be told of the own clocks at least as often as anything is stamped.
+  /// Call this before stamping an entry. It detects a jump of the local clock.
   mutating func follow(_ wall: WallTime, at now: Moment) {
     guard abs(Self.lead(of: wall, at: now) - ownLead) > Self.stepMax else { return }
     judge(wall, at: now)

@@ -16,7 +16,7 @@ extension Replicas {
     if let refusal = judge(hello, at: now) {
       links.refuse(hello.node, FailedHandshake(refusal: refusal), at: now)
       effects.append(.note(.peerRefused(hello.node, refusal)))
-      if let rows = farewell(to: hello) {
+      if let rows = removalNotice(for: hello) {
         noteRemovedRival(hello, at: now)
         effects.append(.answer(link, rows))
       }

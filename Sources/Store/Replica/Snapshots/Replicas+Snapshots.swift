@@ -17,7 +17,7 @@ extension Replicas {
       judgeDigests(slot, at: now, into: &effects)
     }
     // A state that is not to be trusted is given to nobody.
-    guard groups[slot].quarantine == nil, groups[slot].doubt == nil, isVouchedFor(slot, at: now, into: &effects) else {
+    guard groups[slot].mayGiveOutState, isVouchedFor(slot, at: now, into: &effects) else {
       return step(slot, .snapshotSent(to: peer, nil), at: now, into: &effects)
     }
     let transfer = nextTransfer

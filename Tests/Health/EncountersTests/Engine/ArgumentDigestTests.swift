@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetJSON
+import QuartetSystem
 import QuartetTestSupport
 import Testing
 
@@ -90,7 +91,7 @@ import Testing
 
   @Test("every operation has the digest of its golden line")
   func digests() throws {
-    let golden = try ProjectFiles.text(ProjectFiles.folder() + "/Golden/argument-digests.txt")
+    let golden = try LocalFiles.text(of: ProjectFiles.folder() + "/Golden/argument-digests.txt")
       .split(separator: "\n").map(String.init)
     let lines = Self.samples.map { sample in
       "\(type(of: sample).name) "
@@ -98,5 +99,21 @@ import Testing
     }
     for line in lines where !golden.contains(line) { Issue.record("the golden file lacks: \(line)") }
     for line in golden where !lines.contains(line) { Issue.record("no sample gives: \(line)") }
+  }
+
+  @Test("every operation in the sources has a sample")
+  func everyOperation() throws {
+    func declared(under path: String) throws -> [Substring] {
+      if LocalFiles.isDirectory(path) {
+        return try LocalFiles.names(in: path).flatMap { try declared(under: "\(path)/\($0)") }
+      }
+      guard path.hasSuffix(".swift") else { return [] }
+      return try LocalFiles.text(of: path).split(separator: "\n").filter { $0.contains("static let name = \"") }
+        .map { $0.split(separator: "\"")[1] }
+    }
+    let names = try declared(under: ProjectFiles.root + "/Sources/Health/Encounters")
+    let sampled = Set(Self.samples.map { type(of: $0).name[...] })
+    #expect(names.count > 40)
+    #expect(names.filter { !sampled.contains($0) } == [])
   }
 }

@@ -1,9 +1,9 @@
-import Glibc
 import QuartetBase
 import QuartetClient
 import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
+import QuartetSystem
 import QuartetTestSupport
 import QuartetTesting
 import Testing
@@ -83,11 +83,7 @@ struct NumberVerificationTests {
   func vocabulary() throws {
     let active = try (PublishedList.read("number-verification.txt") + PublishedList.read("uk-core-extensions.txt"))
       .filter { $0.status == "active" }.map(\.system)
-    let root = #filePath.split(separator: "/").dropLast(5).reduce("") { $0 + "/" + $1 }
-    let file = try #require(fopen("\(root)/Sources/Health/Encounters/Resources/Vocabulary.swift", "r"))
-    defer { fclose(file) }
-    var bytes = [UInt8](repeating: 0, count: 1 << 20)
-    let text = String(decoding: bytes[..<fread(&bytes, 1, bytes.count, file)], as: UTF8.self)
+    let text = try LocalFiles.text(of: ProjectFiles.root + "/Sources/Health/Encounters/Resources/Vocabulary.swift")
     let used = text.split(separator: "\"").filter { $0.hasPrefix("https://fhir.hl7.org.uk/") }.map(String.init)
     #expect(used.count >= 2)
     #expect(used.filter { !active.contains($0) } == [])

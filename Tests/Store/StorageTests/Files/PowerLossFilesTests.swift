@@ -3,6 +3,7 @@ import Glibc
 import QuartetRig
 import QuartetSQLite
 import QuartetStorage
+import QuartetTestSupport
 import Testing
 
 @Suite struct PowerLossFilesTests {

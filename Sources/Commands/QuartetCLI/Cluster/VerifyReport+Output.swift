@@ -1,20 +1,8 @@
 import QuartetBase
 import QuartetJSON
+import QuartetOperating
 
-/// What `quartet cluster verify` found.
-struct VerifyReport: Sendable {
-  /// A replica that was found damaged since its node started, and was rebuilt from the others by itself: it is well now,
-  /// its disk may not be.
-  struct Mended: Hashable, Sendable {
-    var node: String
-    var keyspace: String
-  }
-
-  var keyspaces: [DigestComparison.Report]
-  var mended: [Mended] = []
-
-  private var nodes: [DigestComparison.NodeReport] { keyspaces.flatMap(\.nodes) }
-
+extension VerifyReport {
   var exit: ExitCode {
     if nodes.contains(where: { $0.isWrong }) { return .no }
     return nodes.allSatisfy { $0.verdict == .equal } ? .ok : .partly
@@ -68,18 +56,6 @@ struct VerifyReport: Sendable {
 }
 
 extension DigestComparison.NodeReport {
-  /// Whether something is wrong with what the node holds.
-  var isWrong: Bool {
-    if !damaged.isEmpty || !error.isEmpty { return true }
-    switch verdict {
-    case .equal, .notVerified: return false
-    case .differs, .undecided: return true
-    }
-  }
-
-  /// Whether its rows were compared.
-  var isVerified: Bool { if case .notVerified = verdict { false } else { true } }
-
   var words: String {
     var parts: [String] = []
     switch verdict {

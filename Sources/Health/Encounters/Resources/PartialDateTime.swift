@@ -1,5 +1,7 @@
-/// A time as a record tells it. FHIR's `dateTime` may be a year, a month or a day alone.
-struct ToldTime: Hashable {
+import QuartetBase
+
+/// A FHIR dateTime, which may be only a year, month or day.
+struct PartialDateTime: Hashable {
   /// As the record has it: `2026-03`. Nil if it has none.
   let text: String?
   /// Nil if the record is less exact than a second.

@@ -1,0 +1,62 @@
+import QuartetBase
+package import QuartetClient
+import QuartetModel
+
+/// What a comparison of all replicas found.
+package struct VerifyReport: Sendable {
+  /// A replica that was found damaged since its node started, and was rebuilt from the others by itself: it is well now,
+  /// its disk may not be.
+  package struct Mended: Hashable, Sendable {
+    package var node: String
+    package var keyspace: String
+  }
+
+  package var keyspaces: [DigestComparison.Report]
+  package var mended: [Mended] = []
+
+  package var nodes: [DigestComparison.NodeReport] { keyspaces.flatMap(\.nodes) }
+
+  /// Compares what the members hold.
+  /// - Parameters:
+  ///   - keyspace: nil for all.
+  ///   - begins: is told the name of each keyspace before it is read.
+  package static func verify(
+    _ keyspace: String?, _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval, begins: (String) -> Void
+  ) async throws -> VerifyReport {
+    var names = try await client.cluster(timeout: timeout).keyspaces.map(\.name)
+    if let keyspace {
+      guard names.contains(keyspace) else {
+        throw OperatingError(.notApplied, "unknownKeyspace", "there is no keyspace '\(keyspace)'")
+      }
+      names = [keyspace]
+    }
+    let members = await ClusterView.ask(client, cluster).nodes.map(\.file)
+    let sources = members.map { ClientDigestSource(client: client, name: $0.name, timeout: timeout) }
+    var reports: [DigestComparison.Report] = []
+    for name in names {
+      begins(name)
+      let query = RangeQuery(range: .all, limit: 1, keysOnly: true)
+      let revision = try await client.keyspace(name).range(query, options: ReadOptions(timeout: timeout)).revision
+      reports.append(await DigestComparison(keyspace: name, revision: revision, sources: sources).run())
+    }
+    let mended = await ClusterView.ask(client, cluster).nodes.flatMap { node in
+      (node.status?.groups ?? []).filter { $0.rebuilds > 0 && names.contains($0.keyspace) }
+        .map { Mended(node: node.file.name, keyspace: $0.keyspace) }
+    }
+    return VerifyReport(keyspaces: reports, mended: mended)
+  }
+}
+
+extension DigestComparison.NodeReport {
+  /// Whether something is wrong with what the node holds.
+  package var isWrong: Bool {
+    if !damaged.isEmpty || !error.isEmpty { return true }
+    switch verdict {
+    case .equal, .notVerified: return false
+    case .differs, .undecided: return true
+    }
+  }
+
+  /// Whether its rows were compared.
+  package var isVerified: Bool { if case .notVerified = verdict { false } else { true } }
+}

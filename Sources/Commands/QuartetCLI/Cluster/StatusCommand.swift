@@ -1,0 +1,54 @@
+import QuartetBase
+import QuartetClient
+import QuartetOperating
+
+/// `quartet cluster status`. `ClusterView` judges the cluster, and this command shows the result.
+enum StatusCommand {
+  static let spec = CommandSpec(
+    "status", "Show whether callers can write, every node and replica, and what may be lost now without harm",
+    discussion: """
+      The first line says what callers experience now. Exit code 0 if every keyspace takes writes, 4 if one does not, 69 if no \
+      node answers.
+
+      Every node is asked itself, all at once, for one second at most; one that does not answer is shown as unreachable, \
+      with how long its leaders have not heard of it. The margin counts a replica only if its leader has heard it \
+      lately, and it is in service, caught up and has room.
+      """,
+    options: [
+      OptionSpec("--watch", nil, "Show it again every second until Ctrl-C; with --json one line each."),
+      CommandTree.clusterOption,
+    ],
+    examples: [.init("quartet cluster status --json", "For programs; 'quartet help json' tells the shape.")],
+    action: .asynchronous { try await showStatus($0) })
+
+  private static func showStatus(_ invocation: Invocation) async throws -> ExitCode {
+    let console = invocation.console
+    let file = try invocation.findCluster()
+    let client = try invocation.client(of: file, timeout: .seconds(1))
+    defer { client.close() }
+    while true {
+      // Read again each time: a node that was started again may have another address.
+      let cluster = try invocation.findCluster().cluster
+      let view = await ClusterView.ask(client, cluster)
+      if !invocation.has("--watch") {
+        if invocation.isJSON { console.json(view.json) } else { console.write(view.text) }
+        return view.exit
+      }
+      if invocation.isJSON {
+        console.jsonLine(view.json)
+      } else {
+        console.clearScreen()
+        console.write(view.text)
+      }
+      try await Task.sleep(nanoseconds: 1_000_000_000)
+    }
+  }
+}
+
+extension ClusterView {
+  /// The exit code of `cluster status`. It says whether callers can write to every keyspace.
+  var exit: ExitCode {
+    guard isAnswered else { return .unreachable }
+    return writesPossible ? .ok : .unavailable
+  }
+}

@@ -1,0 +1,126 @@
+import QuartetEncounters
+import QuartetJSON
+
+extension EncounterCommands {
+  static let dispatch = DeskCommand(
+    "dispatch", "Ask for an ambulance",
+    discussion: """
+      Puts a task in the queue of a service of the encounter's nation, and prints the task's id. A second request for the \
+      same need is merged into the open one and raises its priority if it is the higher.
+      """,
+    arguments: [DeskWords.encounter],
+    options: [
+      OptionSpec("--service", "NATION/ODS", "Whose queue it joins.", .service),
+      DeskWords.priority,
+      OptionSpec("--to", "TEXT", "Where the patient is."),
+      OptionSpec("--postcode", "POSTCODE", "Of that place.", .postcode),
+      OptionSpec("--need", "NEED", "What for: one open task for each. Default ambulance."),
+    ] + DeskWords.writing,
+    examples: [
+      .init(
+        "quartet encounter dispatch ID --service england/RX6 --priority C2 --to 'by the bandstand'", "Prints the task.")
+    ],
+    work: { try await $0.dispatch() })
+
+  static let allocate = DeskCommand(
+    "allocate", "Send a unit to a task, and tell how it gets on",
+    discussion: """
+      Claims the task for --user and sends the unit as its leading one. A task that another desk has claimed is refused, as \
+      is a unit that is on another task.
+      """,
+    arguments: [ArgumentSpec("TASK", "Its id, or Task/ID.")],
+    options: [
+      OptionSpec("--unit", "CALLSIGN", "Which unit.", .callsign),
+      OptionSpec("--service", "NATION/ODS", "The unit's service. Default the task's.", .service),
+      OptionSpec("--lease", "N", "The number of a claim that was made before.", .wholeNumber),
+      OptionSpec("--support", nil, "The unit helps the one that leads."),
+      OptionSpec(
+        "--status", "STATUS", "Of a unit that is sent: mobile, on-scene, conveying, at-hospital, clear.",
+        .word(UnitStatus.allCases.map(\.rawValue))),
+      OptionSpec("--stand-down", nil, "Cancel the task and free its units; with --reason."), DeskWords.reason,
+    ] + DeskWords.writing,
+    examples: [
+      .init("quartet encounter allocate TASK --unit A1", "Claim it and send A1."),
+      .init("quartet encounter allocate TASK --unit A1 --status on-scene", "A1 is there."),
+      .init("quartet encounter allocate TASK --stand-down --reason 'not needed'", "Nobody goes."),
+    ],
+    work: { try await $0.allocate() })
+}
+
+extension EncounterDesk {
+  fileprivate func dispatch() async throws -> ExitCode {
+    let encounter = try await resource(R4.Encounter.type, invocation.required(0), called: "ENCOUNTER")
+    let service = try neededService("--service", "whose queue it joins")
+    let priority = try neededPriority(service.nation)
+    let location = R4.Location(try need("--to", "where the patient is"), postcode: invocation.text("--postcode"))
+    let asked = try await perform(
+      RequestAmbulance(
+        for: encounter, from: service, priority, at: location, need: invocation.text("--need") ?? "ambulance"))
+    let task = asked.result.made["task"]
+    report(
+      asked,
+      [
+        JSONMember("encounter", asked.result.encounter.json), JSONMember("task", task?.json ?? .null),
+        JSONMember("merged", .bool(asked.result.wasMerged)),
+        JSONMember("location", asked.result.made["location"]?.json ?? .null),
+      ],
+      ["\(task?.id.text ?? "")"] + (asked.result.wasMerged ? [Self.merged(asked.result)] : []))
+    return .ok
+  }
+
+  private static func merged(_ asked: Arranged) -> String {
+    let place = asked.made["location"].map { "; the desk is told of the new place, \($0.reference)" } ?? ""
+    return "merged into the open request for the same" + place
+  }
+
+  fileprivate func allocate() async throws -> ExitCode {
+    let task = try await resource(R4.Task.type, invocation.required(0), called: "TASK")
+    if invocation.has("--stand-down") {
+      guard invocation.text("--unit") == nil else { throw CommandFailure.usage("--stand-down goes without --unit") }
+      let done = try await perform(StandDown(task, reason: try need("--reason", "why no ambulance is needed any more")))
+      report(done, DispatchCommands.stoodDown(done.result))
+      return .ok
+    }
+    let unit = try await unit(of: task)
+    if let status = try member("--status", of: UnitStatus.self) {
+      let done = try await perform(UpdateUnitStatus(unit, on: task, status))
+      report(done, [JSONMember("task", done.result.json)], ["\(unit.callsign) \(status.rawValue)"])
+      return .ok
+    }
+    if invocation.has("--support") {
+      let done = try await perform(AllocateUnit(unit, to: task, as: .support, lease: nil))
+      report(done, [JSONMember("task", done.result.json)], ["\(unit.callsign) supports"])
+      return .ok
+    }
+    var lease = try invocation.integer("--lease", in: 1...UInt64.max)
+    if lease == nil {
+      try await settleHandOver(of: task)
+      lease = try await perform(ClaimTask(task, holder: try holder()), step: "claim").result.lease
+    }
+    let done = try await perform(AllocateUnit(unit, to: task, lease: lease))
+    report(
+      done, [JSONMember("task", done.result.json), JSONMember("lease", lease.map { .integer($0) } ?? .null)],
+      ["\(unit.callsign) is on it"])
+    return .ok
+  }
+
+  /// Of the service that has the task, unless the command line names another.
+  func unit(of task: ResourceID) async throws -> Unit {
+    let callsign = try need("--unit", "its callsign")
+    var service = try service("--service")
+    if service == nil, let nation = task.home {
+      let timeout = try invocation.timeout()
+      let found = try await reading { () async throws(EncounterError) in
+        try await store.read(R4.Task.self, task, timeout: timeout)
+      }
+      service = found.resource.service.flatMap { Service(nation, $0) }
+    }
+    guard let service else { throw CommandFailure.usage("the task does not tell its service: name it with --service") }
+    return try unit(callsign, of: service, called: "--unit")
+  }
+
+  func unit(_ callsign: String, of service: Service, called name: String) throws(CommandFailure) -> Unit {
+    guard let unit = Unit(callsign, of: service) else { throw .usage("\(name) takes 1 to 16 of A-Z, 0-9 and '-'") }
+    return unit
+  }
+}

@@ -1,0 +1,109 @@
+import QuartetEncounters
+import QuartetJSON
+
+extension EncounterCommands {
+  static let close = DeskCommand(
+    "close", "End an encounter",
+    discussion: """
+      With an outcome, nothing left to do, and the patient's practice told or a reason why not. --cancel is for a caller who \
+      hung up, --entered-in-error for what should never have been recorded: it is kept, and hidden.
+      """,
+    arguments: [DeskWords.encounter],
+    options: [
+      OptionSpec("--outcome", "CODE", "How it ended."),
+      OptionSpec("--outcome-system", "URI", "Its code system. Default SNOMED CT."),
+      OptionSpec("--tell", "ODS[,ODS…]", "Who gets the post event message, the first for action.", .organisations),
+      OptionSpec("--tell-nobody", "REASON", "Why nobody is told."),
+      OptionSpec("--cancel", nil, "It came to nothing; with --reason."),
+      OptionSpec("--duplicate-of", "ID", "With --cancel: the encounter that is kept."),
+      OptionSpec("--entered-in-error", nil, "It should never have been recorded; with --reason."), DeskWords.reason,
+    ] + DeskWords.writing,
+    examples: [
+      .init("quartet encounter close ID --outcome 19712007 --tell W97003", "Done, and the practice is told."),
+      .init("quartet encounter close ID --cancel --reason 'caller hung up'", "It came to nothing."),
+    ],
+    work: { try await $0.close() })
+
+  static let cancel = DeskCommand(
+    "cancel", "End an encounter that came to nothing",
+    discussion: """
+      The caller hung up, or it is a second record of one incident: --duplicate-of names the one that is kept, and the call \
+      counts once. Refused while something is still to be done for it. The same as 'quartet encounter close --cancel'.
+      """,
+    arguments: [DeskWords.encounter],
+    options: [DeskWords.reason, OptionSpec("--duplicate-of", "ID", "The encounter that is kept.")] + DeskWords.writing,
+    examples: [
+      .init("quartet encounter cancel ID --reason 'caller hung up'", "It came to nothing."),
+      .init("quartet encounter cancel ID --reason 'two callers' --duplicate-of OTHER", "OTHER is kept."),
+    ],
+    work: { try await $0.cancel() })
+
+  static let enterInError = DeskCommand(
+    "entered-in-error", "Mark an encounter as one that should never have been recorded",
+    discussion: """
+      It is kept, hidden, and counted as no call; nothing can follow. The same as 'quartet encounter close \
+      --entered-in-error'.
+      """,
+    arguments: [DeskWords.encounter], options: [DeskWords.reason] + DeskWords.writing,
+    examples: [
+      .init("quartet encounter entered-in-error ID --reason 'typed for another patient'", "Hidden from then on.")
+    ],
+    work: { try await $0.enterInError() })
+}
+
+extension EncounterDesk {
+  fileprivate func close() async throws -> ExitCode {
+    switch (invocation.has("--cancel"), invocation.has("--entered-in-error")) {
+    case (true, true): throw CommandFailure.usage("give --cancel or --entered-in-error")
+    case (true, false): return try await cancel()
+    case (false, true): return try await enterInError()
+    case (false, false): break
+    }
+    let outcome = try outcome()
+    let message = try message()
+    let encounter = try await subject(R4.Encounter.type, "ENCOUNTER")
+    let done = try await perform(CloseEncounter(encounter, outcome: outcome, message: message))
+    report(
+      done,
+      [
+        JSONMember("encounter", done.result.encounter.json),
+        JSONMember("message", done.result.made["message"]?.json ?? .null),
+      ], ["closed"])
+    return .ok
+  }
+
+  /// A code of SNOMED CT, unless the command line names another system, whose codes are not known here.
+  private func outcome() throws(CommandFailure) -> Coding {
+    let code = try need("--outcome", "the code of how it ended").trimmed
+    if let system = invocation.text("--outcome-system") { return Coding(system: system, code: code) }
+    guard code.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else {
+      throw .usage("--outcome takes a code of SNOMED CT, as 19712007; of other codes name the system: --outcome-system")
+    }
+    return Coding(system: "http://snomed.info/sct", code: code)
+  }
+
+  private func message() throws(CommandFailure) -> CloseEncounter.Message {
+    switch (invocation.text("--tell"), invocation.text("--tell-nobody")) {
+    case (let text?, nil): return .send(to: text.split(separator: ",").map(String.init))
+    case (nil, let reason?): return .suppressed(reason: reason)
+    default: throw .usage("say who is told: --tell ODS for the patient's practice, or --tell-nobody REASON")
+    }
+  }
+
+  fileprivate func cancel() async throws -> ExitCode {
+    let reason = try need("--reason", "why it is cancelled")
+    let encounter = try await subject(R4.Encounter.type, "ENCOUNTER")
+    let duplicate = try await resource(R4.Encounter.type, option: "--duplicate-of")
+    let done = try await perform(CancelEncounter(encounter, reason: reason, duplicateOf: duplicate))
+    report(done, DeskAnswer("encounter", done.result, "cancelled"))
+    return .ok
+  }
+
+  fileprivate func enterInError() async throws -> ExitCode {
+    let reason = try need("--reason", "why it should never have been recorded")
+    let done = try await perform(
+      MarkEnteredInError(try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason))
+    report(done, DeskAnswer("encounter", done.result, "entered in error: kept, and hidden"))
+    return .ok
+  }
+}

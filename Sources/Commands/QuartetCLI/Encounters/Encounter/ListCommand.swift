@@ -1,0 +1,86 @@
+import QuartetEncounters
+import QuartetJSON
+
+extension EncounterCommands {
+  static let list = DeskCommand(
+    "list", "List encounters, queues, slots or prescriptions",
+    discussion: "One of the first six options says what is listed.",
+    options: [
+      OptionSpec("--open", "NATION/ODS", "Encounters that a service has open, oldest first.", .service),
+      OptionSpec("--patient", "ID", "Encounters of a patient in all nations, latest first."),
+      OptionSpec("--dispatch", "NATION/ODS", "Tasks that wait for a unit, most urgent first.", .service),
+      OptionSpec("--callbacks", "NATION/ODS", "Callbacks that wait.", .service),
+      OptionSpec("--slots", "DOS-ID", "Free slots of a healthcare service, by its id in the directory of services."),
+      OptionSpec("--pharmacy", "ODS", "Items of prescriptions for a pharmacy, latest first.", .organisation),
+      OptionSpec("--nation", "NATION", "With --slots and --pharmacy: whose keyspace.", .nation),
+      OptionSpec("--breaching-in", "TIME", "With --dispatch: those whose target passes within this time.", .duration),
+      OptionSpec("--within", "TIME", "With --slots: how far from now (or --at). Default 7d.", .duration),
+      OptionSpec("--limit", "N", "At most so many. Default 100.", .wholeNumber), DeskWords.at,
+    ] + DeskWords.reading,
+    examples: [
+      .init("quartet encounter list --open england/X26", "What 111 has open."),
+      .init("quartet encounter list --dispatch wales/RT4 --breaching-in 5m", "Who is late in five minutes."),
+    ],
+    work: { try await $0.list() })
+}
+
+extension EncounterDesk {
+  fileprivate func list() async throws -> ExitCode {
+    let ways = ["--open", "--patient", "--dispatch", "--callbacks", "--slots", "--pharmacy"]
+    let given = ways.filter { invocation.text($0) != nil }
+    guard given.count == 1 else { throw CommandFailure.usage("give one of \(ways.joined(separator: ", "))") }
+    let limit = try limit()
+    let timeout = try invocation.timeout()
+    switch given[0] {
+    case "--open":
+      let service = try service("--open")
+      try await listEncounters { () async throws(EncounterError) in
+        guard let service else { return [] }
+        return try await store.openEncounters(at: service, limit: limit, timeout: timeout)
+      }
+    case "--patient":
+      let patient = try await resource(R4.Patient.type, option: "--patient")
+      try await listEncounters { () async throws(EncounterError) in
+        guard let patient else { return [] }
+        return try await store.encounters(of: patient, limit: limit, timeout: timeout)
+      }
+    case "--slots":
+      let nation = try neededNation("where the service is")
+      try await listSlots(
+        try need("--slots", "the service's id in the directory of services"), in: nation, status: .free)
+    case "--pharmacy":
+      let nation = try neededNation("where they were issued")
+      try await listPrescriptions(try need("--pharmacy", "its ODS code"), in: nation)
+    case "--dispatch": try await listDispatch(try neededService("--dispatch", "whose queue"))
+    default:
+      if invocation.text("--breaching-in") != nil { throw CommandFailure.usage("--breaching-in goes with --dispatch") }
+      try await listCallbacks(try neededService("--callbacks", "whose queue"))
+    }
+    return .ok
+  }
+
+  private func listEncounters(
+    _ find: () async throws(EncounterError) -> [EncounterFound]
+  ) async throws {
+    let found = try await reading(find)
+    if invocation.isJSON {
+      console.json([
+        "encounters": .array(
+          found.map {
+            [
+              "encounter": .string("Encounter/\($0.encounter)"),
+              "start": .time($0.start, isKnown: $0.isStartKnown, $0.partialStart),
+              "status": .string($0.status.rawValue), "rank": $0.rank.map { .integer($0) } ?? .null,
+            ]
+          })
+      ])
+      return
+    }
+    var table = TextTable(["ENCOUNTER", "START", "STATUS", ">RANK"])
+    for one in found {
+      let start = JSONValue.time(one.start, isKnown: one.isStartKnown, one.partialStart).string ?? Self.unknown
+      table.add([one.encounter.text, start, one.status.rawValue, one.rank.map { "\($0)" } ?? "-"])
+    }
+    console.write(table.text)
+  }
+}

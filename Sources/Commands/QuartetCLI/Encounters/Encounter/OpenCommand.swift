@@ -1,0 +1,144 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+extension EncounterCommands {
+  static let open = DeskCommand(
+    "open", "Open an encounter, and see whether the caller has called before",
+    discussion: """
+      Says whom it is about: --patient of somebody on record; --number, looked up in all four nations, or with --new put on \
+      a new record; --patient-file with a Patient resource for a new record; nothing, for somebody unknown.
+
+      In the same transaction it is seen how often the patient has called within 96 hours: no, yes (two earlier calls or \
+      more), partial (ask the caller). Nations of which no node answered are named.
+      """,
+    options: [
+      OptionSpec("--service", "NATION/ODS", "Whose service takes the call.", .service),
+      OptionSpec("--patient", "ID", "A patient on record."),
+      OptionSpec("--number", "NUMBER", "NHS, CHI or health and care number."),
+      OptionSpec("--new", nil, "With --number: make a record with it."),
+      OptionSpec("--verified", nil, "With --new: the number was traced to the person."),
+      OptionSpec("--patient-file", "FILE", "A Patient resource to make a record of; '-' for standard input."),
+      OptionSpec(
+        "--class", "CLASS", "virtual (default), emergency, ambulatory, home or field.",
+        .word(EncounterDesk.classes.map(\.word))),
+      OptionSpec("--status", "STATUS", "planned, arrived or in-progress (default).", .word(EncounterDesk.openings)),
+    ] + DeskWords.writing,
+    examples: [
+      .init("quartet encounter open --service wales/7A1AU --class emergency", "Somebody unknown, a 999 call."),
+      .init(
+        "quartet encounter open --service england/X26 --number 9434765919 --new", "Known by number for the first time."),
+    ],
+    work: { try await $0.open() })
+
+  static let reopen = DeskCommand.operation(
+    "reopen", "Go on after an encounter that has ended",
+    discussion: """
+      What has ended stays so: a new encounter of the same patient is opened that is part of it, at home with it, and counted \
+      as a call.
+      """,
+    arguments: [DeskWords.encounter],
+    options: [
+      OptionSpec("--status", "STATUS", "planned, arrived or in-progress (default).", .word(EncounterDesk.openings))
+    ]
+      + DeskWords.writing,
+    examples: [.init("quartet encounter reopen ID", "Prints the new encounter's id.")],
+    make: { desk in
+      let status = try desk.invocation.choice("--status", of: EncounterDesk.openings, default: "in-progress")
+      return ReopenEncounter(
+        try await desk.subject(R4.Encounter.type, "ENCOUNTER"), status: EncounterStatus(rawValue: status) ?? .inProgress
+      )
+    },
+    answer: { _, result in EncounterDesk.answer(result) })
+}
+
+extension EncounterDesk {
+  fileprivate func open() async throws -> ExitCode {
+    let service = try neededService("--service", "whose service takes the call")
+    let word = try invocation.choice("--class", of: Self.classes.map(\.word), default: "virtual")
+    let kind = Self.classes.first { $0.word == word }?.class ?? .virtual
+    let status = try invocation.choice("--status", of: Self.openings, default: "in-progress")
+    let opened = try await perform(
+      OpenEncounter(
+        at: service, for: try await subject(at: service.nation), R4.Encounter(kind),
+        status: EncounterStatus(rawValue: status) ?? .inProgress))
+    report(opened, Self.answer(opened.result))
+    return .ok
+  }
+
+  static var openings: [String] { ["planned", "arrived", "in-progress"] }
+
+  /// An encounter that was opened, or whose patient is another now, and what is known of the caller.
+  static func answer(_ opened: Opened) -> DeskAnswer {
+    let caller = opened.repeatCaller
+    let unheard = caller.unheard.map(\.description)
+    let earlier = caller.earlier.isEmpty ? "" : "; earlier calls \(caller.earlier.map(\.text).joined(separator: ", "))"
+    var answer = DeskAnswer(
+      [
+        JSONMember("encounter", opened.encounter.json), JSONMember("patient", .string("Patient/\(opened.patient)")),
+        JSONMember("repeat_caller", .string(caller.answer.rawValue)),
+        JSONMember("earlier", .array(caller.earlier.map { .string("Encounter/\($0)") })),
+        JSONMember("unheard", .array(unheard.map { .string($0) })),
+      ],
+      "\(opened.encounter.id)", "patient \(opened.patient)", "repeat caller: \(caller.answer.rawValue)\(earlier)")
+    if !unheard.isEmpty {
+      answer.lines.append("not all earlier calls are known, ask the caller: \(unheard.joined(separator: ", "))")
+    }
+    return answer
+  }
+
+  static var classes: [(word: String, class: R4.Encounter.Class)] {
+    [
+      ("virtual", .virtual), ("emergency", .emergency), ("ambulatory", .ambulatory), ("home", .homeHealth),
+      ("field", .field),
+    ]
+  }
+
+  /// Whom it is about. What the command line says decides alone whether a record is made, never whether one is found, so
+  /// that a repeat means the same.
+  private func subject(at nation: Nation) async throws -> OpenEncounter.Subject {
+    let ways = ["--patient", "--number", "--patient-file"].filter { invocation.text($0) != nil }
+    guard ways.count <= 1 else { throw CommandFailure.usage("give one of \(ways.joined(separator: " and "))") }
+    if let patient = try await resource(R4.Patient.type, option: "--patient") { return .patient(patient) }
+    if let patient = try document("--patient-file", as: R4.Patient.self) { return .new(patient) }
+    guard let text = invocation.text("--number") else { return .new(R4.Patient(unknown: nil)) }
+    let number = try patientNumber(text, called: "--number")
+    if invocation.has("--new") {
+      return .new(R4.Patient(number, isVerified: invocation.has("--verified"), tracedIn: nation))
+    }
+    let timeout = try invocation.timeout()
+    let found = try await reading { () async throws(EncounterError) in
+      try await store.findPatients(number, timeout: timeout)
+    }
+    var active: [ResourceID] = []
+    for match in found.patients {
+      guard let patient = try await activePatient(match.patient, timeout), !active.contains(patient) else { continue }
+      active.append(patient)
+    }
+    switch active.count {
+    case 1: return .patient(active[0])
+    case 0:
+      throw CommandFailure(
+        .notApplied, "not-found", "no patient has this number on record: add --new to make a record with it")
+    default:
+      throw CommandFailure(
+        .notApplied, "ambiguous",
+        "several patients have it: say which with --patient \(active.map(\.text).joined(separator: " or "))")
+    }
+  }
+
+  /// The record itself, or the one that took its place; nil when there is none any more.
+  private func activePatient(_ id: ResourceID, _ timeout: Interval) async throws -> ResourceID? {
+    var id = id
+    for _ in 0..<8 {
+      let patient = try await reading { () async throws(EncounterError) in
+        try await store.read(R4.Patient.self, id, includingHidden: true, timeout: timeout)
+      }
+      if patient.isHidden { return nil }
+      if patient.resource.isActive { return patient.id }
+      guard let next = patient.resource.replacedBy else { return nil }
+      id = next
+    }
+    return nil
+  }
+}

@@ -1,0 +1,105 @@
+import QuartetBase
+import QuartetEncounters
+
+extension EncounterCommands {
+  static let show = DeskCommand(
+    "show", "Print where an encounter stands and what belongs to it",
+    discussion: """
+      The page has no word about the patient; --json has the resources whole. An encounter that is not there ends with exit \
+      code 1.
+      """,
+    arguments: [DeskWords.encounter],
+    options: [
+      OptionSpec("--history", nil, "Its versions, newest first, with the requests that made them."),
+      OptionSpec("--version", "N", "The resource as it was in this version.", .wholeNumber),
+    ] + DeskWords.reading,
+    examples: [
+      .init("quartet encounter show e-abcdefghijklmnopqrstuvwxyz", "The page."),
+      .init("quartet encounter show ID --history", "Who changed it when, by request."),
+    ],
+    work: { try await $0.show() })
+}
+
+extension EncounterDesk {
+  fileprivate func show() async throws -> ExitCode {
+    let timeout = try invocation.timeout()
+    let word = invocation.required(0)
+    do {
+      let id = try await resource(R4.Encounter.type, word, called: "ENCOUNTER")
+      if invocation.has("--history") { return try await history(id, timeout) }
+      if let version = try invocation.integer("--version", in: 1...UInt64.max) {
+        let found = try await reading { () async throws(EncounterError) in
+          try await store.read(R4.Encounter.self, id, version: version, timeout: timeout)
+        }
+        console.json(found.resource.json)
+        return .ok
+      }
+      let found = try await reading { () async throws(EncounterError) in
+        try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: timeout)
+      }
+      let parts = try await reading { () async throws(EncounterError) in
+        try await store.everything(of: id, timeout: timeout)
+      }
+      if invocation.isJSON { printJSON(found, parts) } else { printPage(found, parts) }
+      return .ok
+    } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {
+      console.say(failure.message)
+      return .no
+    }
+  }
+
+  private func history(_ id: ResourceID, _ timeout: Interval) async throws -> ExitCode {
+    let notes = try await reading { () async throws(EncounterError) in
+      try await store.history(R4.Encounter.type, id, timeout: timeout)
+    }
+    if invocation.isJSON {
+      console.json([
+        "encounter": .string("Encounter/\(id)"),
+        "versions": .array(
+          notes.map {
+            [
+              "version": .integer($0.version), "at": .string("\($0.at)"), "request": .string($0.request.description),
+              "chain": .string($0.chain.description),
+            ]
+          }),
+      ])
+      return .ok
+    }
+    var table = TextTable([">VERSION", "AT", "REQUEST"])
+    for note in notes { table.add(["\(note.version)", "\(note.at)", "\(note.request)"]) }
+    console.write(table.text)
+    return .ok
+  }
+
+  private func printJSON(_ found: Found<R4.Encounter>, _ parts: [StoredJSON]) {
+    console.json([
+      "keyspace": .string(found.nation.description), "revision": .integer(found.revision.rawValue),
+      "version": .integer(found.version), "hidden": .bool(found.isHidden), "encounter": found.resource.json,
+      "resources": .array(parts.dropFirst().map(\.json)),
+    ])
+  }
+
+  /// No word about the patient: the resources themselves are for --json.
+  private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON]) {
+    let encounter = found.resource
+    let rows: [(String, String?)] = [
+      (
+        "encounter", "\(found.id), version \(found.version) of \(found.at)\(found.isHidden ? ", entered in error" : "")"
+      ),
+      ("keyspace", "\(found.nation) at revision \(found.revision)"),
+      ("status", encounter.status?.rawValue), ("service", encounter.service),
+      ("start", encounter.start.map { "\($0)" } ?? encounter.json["period"]?["start"]?.string),
+      ("disposition", encounter.disposition), ("rank", encounter.rank.map { "\($0)" }),
+      ("repeat caller", encounter.repeatCaller?.rawValue), ("patient", encounter.patient?.text),
+      ("part of", encounter.partOf?.text),
+    ]
+    for (name, value) in rows {
+      guard let value else { continue }
+      console.line(name + String(repeating: " ", count: 15 - name.utf8.count) + value)
+    }
+    guard parts.count > 1 else { return }
+    var table = TextTable(["TYPE", "ID", "STATUS"])
+    for part in parts.dropFirst() { table.add([part.type, part.id.text, part.json["status"]?.string ?? "-"]) }
+    console.write("\n" + table.text)
+  }
+}

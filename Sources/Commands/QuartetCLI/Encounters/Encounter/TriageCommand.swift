@@ -1,0 +1,84 @@
+import QuartetEncounters
+import QuartetJSON
+
+extension EncounterCommands {
+  static let triage = DeskCommand(
+    "triage", "Save answers of a triage, set what it led to, or both",
+    discussion: """
+      The first saved triage takes the encounter in progress; the disposition makes it triaged. A repeat caller is given no \
+      less than a clinician's callback: a lower priority is raised to it.
+      """,
+    arguments: [DeskWords.encounter],
+    options: [
+      OptionSpec("--answers", "FILE", "A QuestionnaireResponse; '-' for standard input."),
+      OptionSpec(
+        "--replacing", "ID",
+        "With --answers: the response saved before that this one replaces. --expect-version is then its version."),
+      OptionSpec("--disposition", "CODE", "For example Dx06."),
+      OptionSpec("--disposition-system", "URI", "Its code system. Default that of NHS Pathways."),
+      DeskWords.priority,
+      OptionSpec("--advice", "TEXT", "Advice given."),
+    ] + DeskWords.writing,
+    examples: [
+      .init("quartet encounter triage ID --answers answers.json", "Save the questions and answers so far."),
+      .init("quartet encounter triage ID --disposition Dx06 --priority primary-care-6h", "A GP within six hours."),
+    ],
+    work: { try await $0.triage() })
+}
+
+extension EncounterDesk {
+  fileprivate func triage() async throws -> ExitCode {
+    let disposition = try disposition()
+    let encounter = try await resource(R4.Encounter.type, invocation.required(0), called: "ENCOUNTER")
+    let answers = try document("--answers", as: R4.QuestionnaireResponse.self)
+    guard answers != nil || disposition != nil else {
+      throw CommandFailure.usage("give --answers FILE, or --disposition with --priority, or both")
+    }
+    var setting: SetDisposition?
+    if let disposition {
+      guard let nation = encounter.home, let priority = try priority(nation) else {
+        throw CommandFailure.usage("--priority is needed with --disposition: how urgent it is")
+      }
+      setting = SetDisposition(
+        encounter, disposition, priority: priority,
+        advice: invocation.text("--advice").map { R4.CarePlan(advice: $0) })
+    } else if invocation.text("--priority") != nil || invocation.text("--advice") != nil {
+      throw CommandFailure.usage("--priority and --advice go with --disposition")
+    }
+    if let answers {
+      let replacing = try await resource(R4.QuestionnaireResponse.type, option: "--replacing")
+      let saved = try await perform(RecordTriage(encounter, answers, replacing: replacing))
+      guard setting != nil else {
+        let response = saved.result.made["response"]
+        report(
+          saved,
+          [JSONMember("encounter", saved.result.encounter.json), JSONMember("response", response?.json ?? .null)],
+          ["\(response?.id.text ?? "")"])
+        return .ok
+      }
+    }
+    guard let setting else { return .ok }
+    let set = try await perform(setting, step: answers == nil ? nil : "disposition")
+    report(
+      set,
+      [
+        JSONMember("encounter", set.result.encounter.json), JSONMember("rank", .integer(set.result.rank)),
+        JSONMember("raised", .bool(set.result.wasRaised)),
+      ],
+      ["rank \(set.result.rank)" + (set.result.wasRaised ? ", raised to a clinician's callback: a repeat caller" : "")])
+    return .ok
+  }
+
+  /// A code of NHS Pathways, unless the command line names another system, whose codes are not known here.
+  private func disposition() throws(CommandFailure) -> Coding? {
+    guard let code = invocation.text("--disposition")?.trimmed else { return nil }
+    if let system = invocation.text("--disposition-system") { return Coding(system: system, code: code) }
+    let digits = code.dropFirst(2)
+    guard code.lowercased().hasPrefix("dx"), !digits.isEmpty, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) })
+    else {
+      throw .usage(
+        "--disposition takes a code of NHS Pathways, as Dx06; of other codes name the system: --disposition-system")
+    }
+    return Coding(system: Vocabulary.pathwaysDisposition, code: "Dx\(digits)")
+  }
+}

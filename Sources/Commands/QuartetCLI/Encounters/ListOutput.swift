@@ -1,0 +1,51 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// What the lists of several commands share.
+extension EncounterDesk {
+  func limit() throws(CommandFailure) -> Int { try invocation.integer("--limit", in: 1...100_000) ?? 100 }
+
+  /// In a table, for a time or rank that the record does not tell.
+  static let unknown = "unknown"
+
+  func printQueue(_ items: [QueueItem], at now: Instant) {
+    if invocation.isJSON {
+      console.json(["queue": .array(items.map { json($0, now) })])
+      return
+    }
+    var table = TextTable(["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY"])
+    for item in items {
+      let left = item.secondsToBreach(at: now).map { Quantities.text(.seconds($0)) } ?? "-"
+      table.add([
+        item.task.text, item.priorityCode, item.isRankKnown ? "\(item.rank)" : Self.unknown,
+        item.isStartKnown ? "\(item.clockStart)" : Self.unknown, left,
+        item.status.rawValue + (item.movedTo == nil ? "" : ", moved")
+          + (item.isBeingHandedOver ? ", being handed over" : ""),
+        item.isFree(at: now) ? "-" : item.lease?.holder ?? "-",
+      ])
+    }
+    console.write(table.text)
+  }
+
+  private func json(_ item: QueueItem, _ now: Instant) -> JSONValue {
+    [
+      "task": .string("Task/\(item.task)"), "encounter": item.encounter.map { .string("Encounter/\($0)") } ?? .null,
+      "status": .string(item.status.rawValue), "priority": .string(item.priorityCode),
+      "rank": item.isRankKnown ? .integer(item.rank) : .null,
+      "since": .time(item.clockStart, isKnown: item.isStartKnown, nil),
+      "deadline": item.deadline.map { .string("\($0)") } ?? .null,
+      "seconds_left": item.secondsToBreach(at: now).map { .integer($0) } ?? .null,
+      "claimed_by": item.isFree(at: now) ? .null : item.lease.map { .string($0.holder) } ?? .null,
+      "moved_to": item.movedTo.map { .string("Location/\($0)") } ?? .null,
+      "being_handed_over": .bool(item.isBeingHandedOver),
+    ]
+  }
+}
+
+extension JSONValue {
+  /// A time as a list shows it: exact, or as far as the record tells it, or null.
+  static func time(_ instant: Instant, isKnown: Bool, _ partial: String?) -> JSONValue {
+    isKnown ? .string("\(instant)") : partial.map { .string($0) } ?? .null
+  }
+}

@@ -1,0 +1,73 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+import QuartetOperating
+import QuartetTopology
+
+/// What `replace`, `add`, `remove` and `apply` share: the plan is shown, confirmed, written and watched.
+extension MembershipChange {
+  /// - Parameter asksFirst: on a terminal, ask before a node is removed or a goal lowered.
+  static func run(
+    _ invocation: Invocation, asksFirst: Bool = false, edit: (inout MembershipChange) async throws -> Void
+  ) async throws -> ExitCode {
+    try await invocation.withClient { client, file in
+      func credentials() throws -> TLSCredentials? {
+        try invocation.tlsFiles(for: try invocation.findCluster()).map { try TLSCredentials($0) }
+      }
+      let (change, verdict) = try await plan(client, file, credentials: credentials, edit: edit)
+      return try await change.carryOut(verdict, invocation, file, asksFirst: asksFirst)
+    }
+  }
+
+  private func carryOut(_ verdict: ChangeVerdict, _ invocation: Invocation, _ file: ClusterFile, asksFirst: Bool)
+    async throws -> ExitCode
+  {
+    let steps = steps
+    if !invocation.isJSON {
+      let plan =
+        steps.isEmpty
+        ? ["Nothing new: the cluster has these nodes and their present stores on record."] : steps.map { "Plan: \($0)" }
+      for line in plan + verdict.lines { invocation.console.line(line) }
+    }
+    let losses = try verdict.accepted(invocation.text("--accept-loss-of") ?? "")
+    var state = "planned"
+    if !invocation.has("--plan") {
+      if asksFirst {
+        try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals).obtain(invocation.console)
+      }
+      let revision = try await write(accepting: losses)
+      state = "recorded"
+      if !invocation.has("--no-wait") {
+        try await watch(revision) { invocation.console.say($0) }
+        state = "done"
+      }
+    }
+    if invocation.isJSON {
+      invocation.console.json([
+        "state": .string(state), "steps": .array(steps.map { .string($0) }), "margin": .string(verdict.margin),
+        "members": .array(roster.members.map { .string($0.node.id.name) }),
+        "not_working": .array(verdict.lost.map { .string($0) }),
+      ])
+    } else if state == "recorded" {
+      invocation.console.line("Recorded. 'quartet cluster status' shows how far the nodes are.")
+    } else if state == "done" {
+      for line in closingLines(file, lost: verdict.lost) { invocation.console.line(line) }
+    }
+    return .ok
+  }
+
+  private func closingLines(_ file: ClusterFile, lost: [String]) -> [String] {
+    let working = roster.members.map(\.node.id.name).filter { !lost.contains($0) }
+    var done = "Done: \(WriteProblem.list(working)) \(working.count == 1 ? "votes" : "vote") in every keyspace."
+    if !lost.isEmpty {
+      done += " \(WriteProblem.list(lost)) \(lost.count == 1 ? "is" : "are") still to be replaced or brought back."
+    }
+    var lines = [done] + removed.map { "\($0) may be switched off. Its disk still holds the data: erase it." }
+    if Set(file.nodes.map(\.client)) != Set(roster.members.map(\.node.clientAddress)) {
+      lines.append(
+        "Clients learn of this from any node. Update your cluster file and their lists of nodes all the same.")
+    }
+    return lines
+  }
+}
