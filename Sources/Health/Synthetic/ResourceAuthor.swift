@@ -214,7 +214,7 @@ struct ResourceAuthor {
       "occurrencePeriod": ["start": time(600), "end": time(600 + targetSeconds)],
       "authoredOn": time(600),
       "requester": callHandler,
-      "performer": [organisation("Z\(nation.rawValue)7K2", "Synthetic receiving service, \(nation)")],
+      "performer": [organisation(SyntheticEncounters.receivingService(of: nation), "Synthetic receiving service, \(nation)")],
       "reasonCode": [concept("http://snomed.info/sct", complaint.code, complaint.display)],
       "locationReference": [
         ["display": .string(person.map { "\($0.line), \($0.city)" } ?? "As the caller describes it")]
@@ -228,7 +228,7 @@ struct ResourceAuthor {
   private mutating func task() -> KeyValuePairs<String, JSONValue?> {
     let status = pick(["requested", "received", "accepted", "in-progress"])
     let isQueued = status == "requested"
-    let receiver = "Z\(nation.rawValue)7K2"
+    let receiver = SyntheticEncounters.receivingService(of: nation)
     return [
       "identifier": [
         ["system": "https://quartet.example/Id/task-number", "value": .string("T-\(String(request.low, radix: 36))")]

@@ -89,6 +89,9 @@ public struct SyntheticEncounters: Sendable {
     now - Arrivals.expectedTime(ofCall: count) - ResourceAuthor.triageSeconds - 30
   }
 
+  /// Returns the made-up ODS code of the service whose queues hold a nation's tasks.
+  package static func receivingService(of nation: Nation) -> String { "Z\(nation.rawValue)7K2" }
+
   /// The next encounter.
   public mutating func next() -> Encounter {
     let origin = arrivals.next(&random)

@@ -85,23 +85,27 @@ import QuartetTopology
     #expect(try LocalFiles.names(in: directory.path) == ["england-1", "england-1.conf", "notes.txt"])
   }
 
-  @Test("The page names every node, tells where things are and gives three commands")
+  @Test("The page names every node, tells where things are and gives the tour")
   func page() throws {
     let layout = DevLayout(directory: "/somewhere/.quartet")
     var file = ClusterFile(try plan("--data", layout.directory).topology.cluster)
     for position in file.nodes.indices { file.nodes[position].pid = Int32(1_000 + position) }
     file.nodes[3].pid = 0
-    let summary = DevStartup.Summary(encounters: 1_000, keyspaces: ["england"], took: .milliseconds(2_300))
-    let text = DevCommands.page(summary, file, layout)
-    var shown = ""
-    // The program's own name is that of the test's process.
-    for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
-      shown +=
-        line.hasPrefix("  \(DevCommands.invokedName)")
-        ? "  quartet" + line.dropFirst(2 + DevCommands.invokedName.count) : line
-      shown += "\n"
-    }
-    try expectGolden(shown, "dev.txt")
+    let summary = DevStartup.Summary(encounters: 63, wanted: 1_000, keyspaces: ["england"], took: .milliseconds(2_300))
+    try expectGolden(DevCommands.page(summary, file, layout, program: "/my programs/quartet"), "dev.txt")
+  }
+
+  @Test("The README shows the tour, which kills no supplier that the cluster needs")
+  func tour() throws {
+    var file = ClusterFile(try plan().topology.cluster)
+    for position in file.nodes.indices { file.nodes[position].pid = 1 }
+    func tour() -> String { DevTour(cluster: file, encounters: 1_000, program: "quartet").lines.page }
+    #expect(try LocalFiles.text(of: ProjectFiles.root + "/README.md").contains(tour() + "```"))
+    file.nodes[3].pid = 0
+    #expect(tour().contains("dev kill --supplier B"))
+    file.nodes[0].pid = 0
+    #expect(!tour().contains("dev kill"))
+    #expect(DevTour.quoted("it's $HOME") == #"'it'\''s $HOME'"#)
   }
 
   @Test("Another shell's request reaches the one who listens, in a directory of any length, and is answered")

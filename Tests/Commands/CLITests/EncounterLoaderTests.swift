@@ -38,10 +38,15 @@ import Testing
     let first = try await queue()
     #expect(!first.isEmpty && first.allSatisfy { (-600...10_800).contains($0) })
 
-    // Broken off before the count was written.
+    // Broken off before the count was written, after a desk has claimed a task.
+    let waiting = try await store.dispatchQueue(of: try #require(Service(.england, "Z17K2")))
+    let desk = Agent(user: "desk 1", role: "dispatcher", organisation: "", software: "tests")
+    let claim = ClaimTask(try #require(waiting.first).task, holder: "desk 1")
+    _ = try await store.perform(claim, as: Request(by: desk, at: FHIRCommands.now()))
     try await setMark(count: 0, keepingDelay: true)
     try await loader.load(from: 0, to: 40)
     #expect(try await queue().count == first.count)
+    #expect(try await store.read(R4.Task.self, claim.task).resource.status == .received)
 
     // Callers of before call again.
     try await setMark(count: 40, keepingDelay: false)

@@ -70,7 +70,7 @@ final class DevCluster {
     let queue = queue
     let task = Task.detached {
       do {
-        queue.put(.started(.success(try await startup.run())))
+        try await startup.run { queue.put(.started(.success($0))) }
       } catch {
         queue.put(.started(.failure(CommandFailure(error))))
       }
@@ -120,6 +120,10 @@ final class DevCluster {
   }
 
   private func finishStart(_ result: Result<DevStartup.Summary, CommandFailure>) {
+    if phase == .running, case .failure(let failure) = result {
+      // Somebody uses the cluster by now, and may have stopped a majority on purpose.
+      return console.say("not all encounters were loaded; the next 'quartet dev' goes on with them: \(failure.message)")
+    }
     guard phase == .starting else { return }
     switch result {
     case .success(let summary):

@@ -6,23 +6,24 @@ import QuartetOperating
 import QuartetSystem
 import QuartetTopology
 
-/// `quartet dev`, `dev restart` and `dev stop`.
+/// `quartet dev`, `dev kill`, `dev restart` and `dev stop`.
 enum DevCommands {
   static let spec = CommandSpec(
     "dev", "Run a whole cluster on this machine, with synthetic encounters in it",
     discussion: """
       Starts the nodes as child processes on loopback, founds the cluster, waits until every keyspace serves and loads \
-      encounters (each six FHIR resources, about 8 KB, in its patient's nation). Then it prints where everything is and \
-      three commands to try, and goes on until Ctrl-C stops all. A node that dies is reported and the others go on.
+      encounters (each six FHIR resources, about 8 KB, in its patient's nation). As soon as some are there it prints where \
+      everything is and a tour to try; with --encounters or --json it first loads them all. It goes on until Ctrl-C stops \
+      all. A node that dies is reported and the others go on.
 
       Data, settings and logs are kept in one directory, so the next 'quartet dev' goes on with what is there. Node i, \
       from 0, has its client port at base-port + 10 i, its peer port one above, its HTTP port two above.
       """,
     arguments: [
       ArgumentSpec(
-        "ACTION", "Nothing, to run; 'restart NODE' or 'stop' from another shell, for a 'quartet dev' that runs.",
+        "ACTION", "Nothing, to run; 'kill NODE', 'restart NODE' or 'stop' from another shell, for a 'quartet dev' that runs.",
         .optional),
-      ArgumentSpec("NODE", "With restart: which node.", .optional),
+      ArgumentSpec("NODE", "With kill and restart: which node.", .optional),
     ],
     options: [
       OptionSpec("--data", "DIR", "Where data, settings, logs and cluster.json are kept. Default .quartet."),
@@ -35,22 +36,24 @@ enum DevCommands {
       OptionSpec("--topology", "FILE", "The nodes of this file instead."),
       OptionSpec("--tls", nil, "Use TLS, with certificates that are made in DIR/tls. --fresh keeps their keys."),
       IndexKeyFile.option,
-      OptionSpec("--cluster", "FILE", "With restart and stop: the cluster.json of the one that is meant."),
+      OptionSpec("--supplier", "NAME", "With kill and restart: all nodes of this supplier."),
+      OptionSpec("--cluster", "FILE", "With kill, restart and stop: the cluster.json of the one that is meant."),
     ],
     examples: [
       .init("quartet dev", "Five nodes, three suppliers, 1000 encounters."),
       .init("quartet dev --nodes 7 --fresh --encounters 0", "Seven nodes, four suppliers, from nothing, empty."),
-      .init("kill -9 $(pgrep -f wales-1.conf)", "Lose a node, while reading and writing go on."),
-      .init("quartet dev restart wales-1", "Start it again, from another shell."),
+      .init("quartet dev kill --supplier B", "Lose a supplier's nodes as by 'kill -9', while reading and writing go on."),
+      .init("quartet dev restart wales-1", "Start a node again, from another shell."),
       .init("quartet dev stop", "The same as Ctrl-C."),
     ],
     action: .blocking { invocation in
-      switch (invocation.argument(0), invocation.argument(1)) {
-      case (nil, nil): try run(invocation)
-      case ("restart", let node?): try DevRemote(invocation).restart(node)
-      case ("restart", nil): throw CommandFailure.usage("which node? 'quartet dev restart NODE'")
-      case ("stop", nil): try DevRemote(invocation).stop()
-      default: throw CommandFailure.usage("'quartet dev' takes nothing, 'restart NODE' or 'stop'")
+      switch (invocation.argument(0), invocation.argument(1), invocation.has("--supplier")) {
+      case (nil, nil, false): try run(invocation)
+      case ("kill", _, _): try DevRemote(invocation).killNodes()
+      case ("restart", _, _): try DevRemote(invocation).restart()
+      case ("stop", nil, false): try DevRemote(invocation).stop()
+      default:
+        throw CommandFailure.usage("'quartet dev' takes nothing, 'stop', or 'kill' or 'restart' with NODE or --supplier NAME")
       }
     })
 
@@ -67,7 +70,7 @@ enum DevCommands {
   }
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {
-    if invocation.has("--cluster") { throw CommandFailure.usage("--cluster goes with restart and stop; see --data") }
+    if invocation.has("--cluster") { throw CommandFailure.usage("--cluster goes with kill, restart and stop; see --data") }
     try invocation.engine.allowDrill(invocation.has("--power-loss-vfs") ? "--power-loss-vfs" : nil)
     let plan = try DevPlan(invocation)
     let executable = try ProcessTable.ownExecutable()
@@ -166,47 +169,30 @@ enum DevCommands {
       document.setMember("took_ms", to: .integer(summary.took.milliseconds))
       invocation.console.json(document)
     } else {
-      invocation.console.write(page(summary, file, plan.layout))
+      invocation.console.write(page(summary, file, plan.layout, program: invokedName))
     }
   }
 
-  static func page(_ summary: DevStartup.Summary, _ file: ClusterFile, _ layout: DevLayout) -> String {
+  static func page(_ summary: DevStartup.Summary, _ file: ClusterFile, _ layout: DevLayout, program: String) -> String {
     var table = TextTable(["NODE", "NATION", "SUPPLIER", ">PID", "CLIENT", "PEER", "HTTP"])
     for node in file.nodes {
       table.add([
         node.name, node.nation, node.supplier, node.pid == 0 ? "-" : "\(node.pid)", node.client, node.peer, node.http,
       ])
     }
+    let loading = summary.encounters < summary.wanted ? " of \(summary.wanted) encounters; the rest is being loaded" : " encounters"
     var lines = [""] + table.lines
     lines += [
-      "", "Serving after \(Quantities.text(summary.took)), with \(summary.encounters) encounters.",
+      "", "Serving after \(Quantities.text(summary.took)), with \(summary.encounters)\(loading).",
       "Data and logs are in \(layout.directory). Ctrl-C stops all.", "", "Try next, from another shell:",
     ]
-    lines += commands(summary, file, layout).map { "  \($0)" }
-    return lines.joined(separator: "\n") + "\n"
-  }
-
-  /// Three commands that work as they stand.
-  private static func commands(
-    _ summary: DevStartup.Summary, _ file: ClusterFile, _ layout: DevLayout
-  ) -> [String] {
-    let name = invokedName
-    let words = clusterWords(layout)
-    let http: String = file.nodes.first { $0.pid != 0 }?.http ?? ""
-    let curl = file.tls.map { "curl -s --cacert \($0.root) --cert \($0.certificate) --key \($0.key) https" } ?? "curl -s http"
-    guard summary.encounters > 0 else {
-      let value = Base64.encode(Array("hello".utf8))
-      let key = Base64.encode(Array("greeting".utf8))
-      return [
-        "\(name) kv put greeting hello --keyspace england\(words)", "\(name) cluster status\(words)",
-        #"\#(curl)://\#(http)/keyspaces/england/v3/kv/put -d '{"key":"\#(key)","value":"\#(value)"}'"#,
-      ]
+    // The tour is short because the shell finds the program and the cluster by itself.
+    var steps = ["export QUARTET_CLUSTER=\(DevTour.quoted(layout.clusterFile))"]
+    if program.contains("/"), let folder = try? LocalFiles.absolute(LocalFiles.directory(of: program)) {
+      steps.append("export PATH=\(DevTour.quoted(folder)):\"$PATH\"")
     }
-    let sample = EncounterLoader.sample()
-    return [
-      "\(name) kv get \(ByteText.oneLine(sample.key.bytes)) --keyspace \(sample.nation)\(words)",
-      "\(name) cluster status\(words)",
-      #"\#(curl)://\#(http)/keyspaces/\#(sample.nation)/v3/kv/range -d '{"key":"\#(Base64.encode(sample.key.bytes))"}'"#,
-    ]
+    let name = DevTour.quoted(program.split(separator: "/").last.map(String.init) ?? program)
+    steps += DevTour(cluster: file, encounters: summary.encounters, program: name).lines
+    return (lines + steps.map { "  \($0)" }).page
   }
 }

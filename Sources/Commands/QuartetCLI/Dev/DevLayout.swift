@@ -50,6 +50,8 @@ struct DevPlan: Sendable {
   var layout: DevLayout
   var topology: TopologyFile
   var encounters: Int
+  /// Whether the page waits for the last encounter. Scripts that ask for a count or for JSON rely on that.
+  var loadsAllFirst: Bool
   var isFresh: Bool
   var usesPowerLoss: Bool
   /// nil: plaintext.
@@ -69,6 +71,7 @@ struct DevPlan: Sendable {
 
   init(_ invocation: Invocation) throws {
     encounters = try invocation.integer("--encounters", in: 0...10_000_000) ?? 1_000
+    loadsAllFirst = invocation.isJSON || invocation.has("--encounters")
     isFresh = invocation.has("--fresh")
     usesPowerLoss = invocation.has("--power-loss-vfs")
     indexKeys = try IndexKeyFile(invocation).keys

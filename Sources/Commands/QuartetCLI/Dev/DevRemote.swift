@@ -5,7 +5,7 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetSystem
 
-/// `quartet dev restart` and `stop`: through the `quartet dev` that runs, or, when none does, on its nodes themselves.
+/// `quartet dev kill`, `restart` and `stop`: through the `quartet dev` that runs, or, when none does, on its nodes themselves.
 struct DevRemote {
   private let invocation: Invocation
   private let cluster: ClusterDiscovery.Found
@@ -24,36 +24,69 @@ struct DevRemote {
 
   private static let grace = Interval.seconds(10)
 
-  func restart(_ name: String) throws -> ExitCode {
-    guard let node = cluster.cluster.node(name) else {
-      let names = cluster.cluster.nodes.map(\.name).joined(separator: ", ")
+  /// The node that the command line names, or the nodes of its supplier.
+  private func namedNodes() throws(CommandFailure) -> [ClusterFile.Node] {
+    let nodes = cluster.cluster.nodes
+    switch (invocation.argument(1), invocation.text("--supplier")) {
+    case (let name?, nil):
+      if let node = cluster.cluster.node(name) { return [node] }
+      let names = nodes.map(\.name).joined(separator: ", ")
       throw CommandFailure(.notApplied, "unknownNode", "there is no node '\(name)'; there are \(names)")
+    case (nil, let supplier?):
+      let own = nodes.filter { $0.supplier.lowercased() == supplier.lowercased() }
+      guard own.isEmpty else { return own }
+      let names = Set(nodes.map(\.supplier)).sorted().joined(separator: ", ")
+      throw CommandFailure(.notApplied, "unknownSupplier", "there is no supplier '\(supplier)'; there are \(names)")
+    default: throw .usage("which node? 'quartet dev \(invocation.required(0))' takes NODE or --supplier NAME")
     }
-    let pid: Int32
-    // Longer than a node may take to stop and to listen again.
-    if let answer = DevSocket.ask(.restart(node: name), at: layout.socket, seconds: 60) {
-      if let failure = answer.failure { throw CommandFailure(.unavailable, "notRestarted", failure) }
-      pid = answer.pid
-    } else {
-      pid = try restartAlone(node)
+  }
+
+  /// Ends nodes as a crash would. It signals only processes that run with this directory's settings.
+  func killNodes() throws -> ExitCode {
+    let nodes = try namedNodes()
+    try requireSettings(of: nodes)
+    let running = nodes.filter { ProcessTable.isNode($0.pid, configuration: layout.settings($0.name)) }
+    for node in running { kill(node.pid, SIGKILL) }
+    for node in running
+    where !NodeWait.untilGone(node.pid, configuration: layout.settings(node.name), timeout: Self.grace) {
+      throw CommandFailure(.unavailable, "notStopped", "node \(node.name), process \(node.pid), cannot be stopped")
     }
     if invocation.isJSON {
-      invocation.console.json(["node": .string(name), "pid": .integer(pid)])
+      invocation.console.json(["killed": .array(running.map { .string($0.name) })])
     } else {
-      invocation.console.line("node \(name) runs, process \(pid)")
+      for node in nodes { invocation.console.line("node \(node.name) \(running.contains(node) ? "is killed" : "does not run")") }
     }
     return .ok
   }
 
+  func restart() throws -> ExitCode {
+    var started: [JSONValue] = []
+    for node in try namedNodes() {
+      let pid: Int32
+      // Longer than a node may take to stop and to listen again.
+      if let answer = DevSocket.ask(.restart(node: node.name), at: layout.socket, seconds: 60) {
+        if let failure = answer.failure { throw CommandFailure(.unavailable, "notRestarted", failure) }
+        pid = answer.pid
+      } else {
+        pid = try restartAlone(node)
+      }
+      started.append(["node": .string(node.name), "pid": .integer(pid)])
+      if !invocation.isJSON { invocation.console.line("node \(node.name) runs, process \(pid)") }
+    }
+    if invocation.isJSON { invocation.console.json(invocation.has("--supplier") ? ["nodes": .array(started)] : started[0]) }
+    return .ok
+  }
+
+  private func requireSettings(of nodes: [ClusterFile.Node]) throws(CommandFailure) {
+    guard let settings = nodes.map({ layout.settings($0.name) }).first(where: { !LocalFiles.exists($0) }) else { return }
+    throw CommandFailure(
+      .notApplied, "noSettings",
+      "'\(settings)' is not there: '\(cluster.path)' was not written by 'quartet dev', so start and stop the node as you did before")
+  }
+
   /// No `quartet dev` runs: the node is on its own from now on.
   private func restartAlone(_ node: ClusterFile.Node) throws -> Int32 {
-    let settings = layout.settings(node.name)
-    guard LocalFiles.exists(settings) else {
-      throw CommandFailure(
-        .notApplied, "noSettings",
-        "'\(settings)' is not there: '\(cluster.path)' was not written by 'quartet dev', so start the node as you did before"
-      )
-    }
+    try requireSettings(of: [node])
     try end([node])
     var node = node
     // Whether unsynced data lives in memory was asked of the dev that is gone; a node alone keeps to its settings.

@@ -16,6 +16,8 @@ struct DevStartup: Sendable {
 
   struct Summary: Sendable {
     var encounters: Int
+    /// More than `encounters` while the rest is being loaded.
+    var wanted: Int
     var keyspaces: [String]
     var took: Interval
   }
@@ -35,7 +37,8 @@ struct DevStartup: Sendable {
   private static let listenTimeout = Interval.seconds(30)
   private static let leaderTimeout = Interval.seconds(60)
 
-  func run() async throws -> Summary {
+  /// - Parameter ready: is called once, when the cluster can be used. The loading may go on after it.
+  func run(ready: @escaping @Sendable (Summary) -> Void) async throws {
     let begun = Clock.now()
     try await waitUntilListening()
     let client = try QuartetClient(
@@ -44,8 +47,11 @@ struct DevStartup: Sendable {
     defer { client.close() }
     try await found(client)
     let keyspaces = try await waitForLeaders(client)
-    let count = try await load(client)
-    return Summary(encounters: count, keyspaces: keyspaces, took: Clock.now() - begun)
+    let isTold = Atomic(false)
+    try await load(client) { count in
+      guard !isTold.exchange(true, ordering: .relaxed) else { return }
+      ready(Summary(encounters: count, wanted: plan.encounters, keyspaces: keyspaces, took: Clock.now() - begun))
+    }
   }
 
   private func waitUntilListening() async throws {
@@ -115,17 +121,19 @@ struct DevStartup: Sendable {
     return names
   }
 
-  private func load(_ client: QuartetClient) async throws -> Int {
+  /// - Parameter enough: is told each count of encounters with which the cluster can be announced.
+  private func load(_ client: QuartetClient, enough: @escaping @Sendable (Int) -> Void) async throws {
     let wanted = plan.encounters
-    let loader = EncounterLoader(client: client, indexKeys: plan.indexKeys) { [console] count in
+    let loader = EncounterLoader(client: client, indexKeys: plan.indexKeys) { count in
       console.progress("\(count) of \(wanted) encounters loaded", isMilestone: count == wanted)
+      if !plan.loadsAllFirst, count >= DevTour.encountersNeeded { enough(count) }
     }
     let there = try await loader.loaded()
-    guard there < wanted else {
-      if there > 0 { console.progress("\(there) encounters are there already", isMilestone: true) }
-      return there
+    if there < wanted {
+      try await loader.load(from: there, to: wanted)
+    } else if there > 0 {
+      console.progress("\(there) encounters are there already", isMilestone: true)
     }
-    try await loader.load(from: there, to: wanted)
-    return wanted
+    enough(max(there, wanted))
   }
 }

@@ -24,14 +24,6 @@ struct EncounterLoader: Sendable {
   private static let inFlightMax = 2
   private static let retries = 5
 
-  /// The first resource that is loaded: what a newcomer reads first.
-  static func sample() -> (nation: Nation, key: Key) {
-    var encounters = SyntheticEncounters(seed: seed)
-    let first = encounters.next()
-    guard let resource = first.resources.first else { preconditionFailure("an encounter without resources") }
-    return (first.nation, resource.key)
-  }
-
   /// What earlier runs have loaded.
   private struct Mark {
     var count = 0
@@ -141,13 +133,23 @@ struct EncounterLoader: Sendable {
       preconditionFailure("this machine's clock is not between the years 1970 and 9999")
     }
     let agent = Agent(user: "quartet dev", role: "import", organisation: "", software: "quartet \(Versions.program)")
-    let request = Request(by: agent, at: now, deadline: .seconds(20))
-    for attempt in 1... {
+    var resources = batch.resources
+    var request = Request(by: agent, at: now, deadline: .seconds(20))
+    var attempts = 0
+    while !resources.isEmpty {
       do throws(EncounterError) {
-        _ = try await store.perform(StoreResources(at: batch.nation, batch.resources), as: request)
+        _ = try await store.perform(StoreResources(at: batch.nation, resources), as: request)
         return
       } catch {
-        if attempt >= retries || ![.unavailable, .deadline].contains(error.code) { throw error }
+        // People work beside the loading. What they have changed since it was loaded stays as they left it.
+        let changed = resources.firstIndex { error.about == ["\($0["resourceType"]?.string ?? "")/\($0["id"]?.string ?? "")"] }
+        if error.code == .duplicate, let changed {
+          resources.remove(at: changed)
+          request.id = .random()
+          continue
+        }
+        attempts += 1
+        if attempts >= retries || ![.unavailable, .deadline].contains(error.code) { throw error }
       }
     }
   }

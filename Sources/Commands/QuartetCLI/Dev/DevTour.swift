@@ -1,0 +1,65 @@
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+import QuartetOperating
+import QuartetSynthetic
+
+/// The commands that `quartet dev` offers a newcomer. The README shows the same lines, and a test runs them.
+struct DevTour {
+  /// With so many synthetic encounters, tasks wait in England's dispatch queue.
+  static let encountersNeeded: Int = 60
+
+  let cluster: ClusterFile
+  let encounters: Int
+  /// The program's name in a shell.
+  let program: String
+
+  var lines: [String] {
+    let service = "england/" + SyntheticEncounters.receivingService(of: .england)
+    var lines: [String] = []
+    if encounters >= Self.encountersNeeded {
+      lines += ["# See who waits for an ambulance.", "\(program) dispatch list \(service) --limit 5"]
+    }
+    lines += [
+      "# Take a call, and ask for an ambulance.",
+      "call=$(\(program) encounter open --service england/X26 | head -n 1)",
+      "task=$(\(program) encounter dispatch $call --service \(service) --priority C1 --to 'by the bandstand')",
+    ]
+    let supplier = expendableSupplier.map(Self.quoted)
+    if let supplier {
+      lines += ["# Lose a whole supplier. The call goes on.", "\(program) dev kill --supplier \(supplier)"]
+    }
+    lines += [
+      "\(program) encounter allocate $task --unit A1", "\(program) encounter show $call", "\(program) cluster status",
+    ]
+    lines += [supplier == nil ? "# Free the ambulance." : "# Bring the supplier back, and free the ambulance."]
+    if let supplier { lines += ["\(program) dev restart --supplier \(supplier)"] }
+    return lines + ["\(program) encounter allocate $task --unit A1 --status clear"] + plainKeys
+  }
+
+  /// The first supplier without which the running nodes are still a majority.
+  private var expendableSupplier: String? {
+    cluster.nodes.map(\.supplier).first { supplier in
+      2 * cluster.nodes.count { $0.pid != 0 && $0.supplier != supplier } > cluster.nodes.count
+    }
+  }
+
+  private var plainKeys: [String] {
+    let supplier = expendableSupplier
+    let http = cluster.nodes.last { $0.pid != 0 && $0.supplier != supplier }?.http ?? ""
+    let tls = cluster.tls.map {
+      "--cacert \(Self.quoted($0.root)) --cert \(Self.quoted($0.certificate)) --key \(Self.quoted($0.key)) https"
+    }
+    let key = Base64.encode(Array("greeting".utf8))
+    return [
+      "# Plain keys work too, also over HTTP as in etcd.", "\(program) kv put greeting hello --keyspace wales",
+      #"curl -s \#(tls ?? "http")://\#(http)/keyspaces/wales/v3/kv/range -d '{"key":"\#(key)"}'"#,
+    ]
+  }
+
+  /// Returns the text as one word of a shell.
+  static func quoted(_ text: String) -> String {
+    guard !text.allSatisfy({ $0.isLetter || $0.isNumber || "/._-".contains($0) }) else { return text }
+    return "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: #"'\''"#) + "'"
+  }
+}

@@ -1,0 +1,39 @@
+import Glibc
+import QuartetBase
+import Testing
+
+extension ClusterScenarios {
+  @Suite("The tour of quartet dev", .serialized)
+  struct Tour {
+    @Test("It works as it is printed, and the encounters go on loading meanwhile", .timeLimit(.minutes(4)))
+    func tour() async throws {
+      let dev = try await DevProcess.start()
+      defer { dev.destroy() }
+      #expect(dev.output.contains("of 1000 encounters; the rest is being loaded"))
+      let printed = dev.output.split(separator: "\n").drop { !$0.hasPrefix("Try next") }.dropFirst()
+      // Status tells the truth about an election that is still under way, so the script asks until that has ended.
+      let script = printed.prefix { $0.hasPrefix("  ") }.map { line in
+        line.hasSuffix("cluster status") ? "until \(line); do sleep 0.1; done" : String(line)
+      }
+      let log = dev.directory + "/tour.out"
+      let shell = try LabProcess(["sh", "-ec", script.joined(separator: "\n")], output: log, errors: log)
+      defer { shell.destroy() }
+      let code = try await shell.end(within: .seconds(90))
+      var rest = LabFiles.text(of: log)[...]
+      try #require(code == 0, "\(rest)")
+      for expected in [
+        "requested", "node england-1 is killed", "node england-2 is killed", "A1 is on it", "accepted",
+        "All 5 keyspaces take writes", "england-2 is unreachable", "node england-2 runs", "A1 clear", "aGVsbG8=",
+      ] {
+        rest = rest[try #require(rest.firstRange(of: expected), "'\(expected)' is missing in: \(rest)").upperBound...]
+      }
+      _ = try await eventually("all are loaded", within: .seconds(150), every: .milliseconds(200)) {
+        dev.output.contains("1000 of 1000 encounters loaded") ? true : nil
+      }
+      #expect(try await dev.run("dev", "kill", "--supplier", "Z").errors.contains("there are A, B, C"))
+      #expect(try await dev.run("dev", "kill").code == 64)
+      #expect(try await dev.run("dev", "kill", "wales-1", "--json").text.contains("\"wales-1\""))
+      #expect(try await dev.run("dev", "kill", "wales-1").text == "node wales-1 does not run\n")
+    }
+  }
+}
