@@ -83,7 +83,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Topology", ["Base"], cold),
     library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"], cold, hasPage: true),
     library("SQLite", ["CQuartetSQLite", "Base"]),
-    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration"]),
+    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration"], hasPage: true),
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
     // It computes more than it waits for the compiler.
     tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], strict),

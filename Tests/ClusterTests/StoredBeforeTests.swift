@@ -7,7 +7,7 @@ import QuartetNode
 import QuartetTopology
 import Testing
 
-/// Data directories of a node that ran commit b5456c6, once stopped and once killed.
+/// Data directories of a node that ran version 0.1.0, once stopped and once killed.
 @Suite("What was stored before", .serialized)
 struct StoredBeforeTests {
   private static let folder = #filePath.split(separator: "/").dropLast().reduce("") { $0 + "/" + $1 } + "/Stored"

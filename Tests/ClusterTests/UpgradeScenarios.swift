@@ -21,8 +21,9 @@ extension ClusterScenarios {
           }
         }
         try await restart(lab.nodes.prefix(3), with: nil)
-        try await lab.refuses("cluster", "upgrade", "--finish", saying: "upgrade wales-1 and northern-ireland-1 first")
-        try await lab.refuses("cluster", "remove", "england-1", "--accept-loss-of", "supplier B", saying: "too old")
+        let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
+        #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
+        try await lab.does("cluster", "status")
         try await restart(lab.nodes.prefix(3), with: released)
         try await restart(lab.nodes, with: nil)
         try await lab.does("cluster", "upgrade", "--finish")

@@ -42,7 +42,7 @@ import Testing
     ])
   func mistyped(right: String, wrong: String, cause: String) {
     let text = #"{"nodes": [{"name":"a","nation":"wales","supplier":"A","client":"a.test:1","peer":"b","http":"c"}]}"#
-    let failure = #expect(throws: CommandFailure.self) {
+    let failure = #expect(throws: OperatingError.self) {
       try ClusterFile(parsing: Array(text.replacing(right, with: wrong).utf8))
     }
     #expect(failure?.message.contains(cause) == true)

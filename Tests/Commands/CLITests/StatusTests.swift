@@ -97,6 +97,18 @@ struct MadeUpCluster {
     try expectGolden(view.json.text(.pretty) + "\n", "status-one-down.json")
   }
 
+  @Test("An upgrade is not finished while a node is silent or runs 0.1.0")
+  func commonLevel() throws {
+    var nodes = MadeUpCluster(refusals: [:]).view.nodes
+    #expect(throws: Never.self) { try FeatureLevel.common(to: nodes) }
+    nodes[3] = MadeUpCluster().view.nodes[3]
+    let older = #expect(throws: OperatingError.self) { try FeatureLevel.common(to: nodes) }
+    #expect(older?.message == "upgrade wales-1 first")
+    nodes[3].status = nil
+    let silent = #expect(throws: OperatingError.self) { try FeatureLevel.common(to: nodes) }
+    #expect(silent?.message.contains("no answer") == true)
+  }
+
   @Test("The margin counts what is healthy and caught up now")
   func margin() {
     #expect(MadeUpCluster().view.keyspaces.map(\.margin.nodes) == [2, 2])

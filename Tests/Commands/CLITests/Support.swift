@@ -24,7 +24,8 @@ final class Recorder: Sendable {
 struct NotHere: Error {}
 
 extension Engine {
-  static let withoutNode = Engine(startNode: { _ in throw NotHere() })
+  /// Without `simulate`, that command would replace the process of the tests with another program.
+  static let withoutNode = Engine(startNode: { _ in throw NotHere() }, simulate: { _ in throw NotHere() })
 }
 
 /// Runs the tool on a thread of its own, as its own main thread is one: it waits there for its tasks.

@@ -13,7 +13,7 @@ import Testing
 
   /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
   private static let free: Set<String> = [
-    "--advice", "--answers", "--by", "--cluster", "--config", "--data", "--defect", "--display", "--disposition",
+    "--supplier", "--advice", "--answers", "--by", "--cluster", "--config", "--data", "--defect", "--display", "--disposition",
     "--disposition-system", "--dos-service", "--dosage", "--duplicate-of", "--encounter", "--family", "--fault-file",
     "--file",
     "--find-defects", "--given", "--index-keys", "--items", "--keep", "--name", "--need", "--node", "--number",
@@ -110,8 +110,7 @@ import Testing
   @Test(
     "What a command judges by itself is refused as plainly",
     arguments: [
-      "simulate --seeds banana", "simulate --seed 1 --keep banana", "simulate --seed 1 --without banana",
-      "simulate --profile banana", "simulate --defect banana", "fhir export --type banana",
+      "fhir export --type banana",
       "fhir import x --source a/b/",
       "generate --encounters banana", "generate --seed banana", "generate --format banana", "generate --encounters 0",
     ])

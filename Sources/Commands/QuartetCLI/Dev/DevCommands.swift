@@ -49,6 +49,8 @@ enum DevCommands {
     action: .blocking { invocation in
       switch (invocation.argument(0), invocation.argument(1), invocation.has("--supplier")) {
       case (nil, nil, false): try run(invocation)
+      case (let action?, nil, false) where ["kill", "restart"].contains(action):
+        throw CommandFailure.usage("which node? 'quartet dev \(action) NODE', or --supplier NAME")
       case ("kill", _, _): try DevRemote(invocation).killNodes()
       case ("restart", _, _): try DevRemote(invocation).restart()
       case ("stop", nil, false): try DevRemote(invocation).stop()

@@ -37,7 +37,7 @@ struct DevRemote {
       guard own.isEmpty else { return own }
       let names = Set(nodes.map(\.supplier)).sorted().joined(separator: ", ")
       throw CommandFailure(.notApplied, "unknownSupplier", "there is no supplier '\(supplier)'; there are \(names)")
-    default: throw .usage("which node? 'quartet dev \(invocation.required(0))' takes NODE or --supplier NAME")
+    default: throw .usage("give NODE or --supplier NAME")
     }
   }
 
