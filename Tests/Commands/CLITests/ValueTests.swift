@@ -13,7 +13,8 @@ import Testing
 
   /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
   private static let free: Set<String> = [
-    "--supplier", "--advice", "--answers", "--by", "--cluster", "--config", "--data", "--defect", "--display", "--disposition",
+    "--supplier", "--advice", "--answers", "--by", "--cluster", "--config", "--data", "--defect", "--display",
+    "--disposition",
     "--disposition-system", "--dos-service", "--dosage", "--duplicate-of", "--encounter", "--family", "--fault-file",
     "--file",
     "--find-defects", "--given", "--index-keys", "--items", "--keep", "--name", "--need", "--node", "--number",

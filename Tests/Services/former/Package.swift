@@ -1,7 +1,7 @@
 // swift-tools-version: 6.0
 import PackageDescription
 
-// A service as it was written against commit b5456c6.
+// A service as it was written against version 0.1.0.
 let package = Package(
   name: "former", dependencies: [.package(path: "../quartet")],
   targets: [

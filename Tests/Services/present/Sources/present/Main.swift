@@ -1,4 +1,5 @@
 import HTTP
+import JSON
 import Model
 import QuartetClient
 import QuartetEncounters
@@ -20,6 +21,6 @@ struct Present {
     let greeting = try await wales.get("greeting").value?.value?.bytes ?? []
     let holder = try await EncounterStore(node.client).holder(of: try PatientNumber("9434765919"))
     guard !created, greeting == Array("hello".utf8), holder == nil else { fatalError("another answer than before") }
-    print("present: as it should be, beside \(OwnStorage.name), \(OwnHTTP.name) and \(OwnModel.name)")
+    print("present: as it should be, beside \(OwnStorage.name), \(OwnHTTP.name), \(OwnJSON.name), \(OwnModel.name)")
   }
 }

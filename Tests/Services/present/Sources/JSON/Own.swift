@@ -1,0 +1,1 @@
+public enum OwnJSON { public static let name = "JSON" }
