@@ -34,6 +34,10 @@ extension ClusterScenarios {
       #expect(try await dev.run("dev", "kill").code == 64)
       #expect(try await dev.run("dev", "kill", "wales-1", "--json").text.contains("\"wales-1\""))
       #expect(try await dev.run("dev", "kill", "wales-1").text == "node wales-1 does not run\n")
+      // The second node of the supplier cannot start without its settings.
+      try LabFiles.remove(dev.directory + "/data/wales-1.conf")
+      let partly = try await dev.run("dev", "restart", "--supplier", "b")
+      #expect(partly.code == 75 && partly.errors.contains("restarted so far: scotland-1"), "\(partly.errors)")
     }
   }
 }

@@ -30,7 +30,7 @@ final class SimulatorProcess {
     errors = open("/tmp", O_RDWR | Self.unnamedFile | O_CLOEXEC, 0o600)
     let backtrace = "SWIFT_BACKTRACE=enable=yes,color=no,interactive=no,limit=12,threads=crashed,images=none,registers=none"
     (pid, input, output) = try ChildProcess.spawnWithPipes(
-      executable, [SimulationWorker.word], errors: errors >= 0 ? .descriptor(errors) : .null,
+      executable, [SimulationWorker.word], errors: .descriptor(errors >= 0 ? errors : STDERR_FILENO),
       environment: [backtrace] + ChildProcess.ownEnvironment)
   }
 

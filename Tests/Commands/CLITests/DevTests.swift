@@ -92,7 +92,9 @@ import QuartetTopology
     for position in file.nodes.indices { file.nodes[position].pid = Int32(1_000 + position) }
     file.nodes[3].pid = 0
     let summary = DevStartup.Summary(encounters: 63, wanted: 1_000, keyspaces: ["england"], took: .milliseconds(2_300))
-    try expectGolden(DevCommands.page(summary, file, layout, program: "/my programs/quartet"), "dev.txt")
+    try expectGolden(DevCommands.page(summary, file, layout, program: "/my programs/quartet", indexKeys: nil), "dev.txt")
+    let withKeys = DevCommands.page(summary, file, layout, program: "quartet", indexKeys: "/keys.json")
+    #expect(withKeys.contains("export QUARTET_INDEX_KEYS=/keys.json\n") && !withKeys.contains("PATH"))
   }
 
   @Test("The README shows the tour, which kills no supplier that the cluster needs")

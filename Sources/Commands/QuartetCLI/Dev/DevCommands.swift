@@ -171,11 +171,11 @@ enum DevCommands {
       document.setMember("took_ms", to: .integer(summary.took.milliseconds))
       invocation.console.json(document)
     } else {
-      invocation.console.write(page(summary, file, plan.layout, program: invokedName))
+      invocation.console.write(page(summary, file, plan.layout, program: invokedName, indexKeys: plan.indexKeysFile))
     }
   }
 
-  static func page(_ summary: DevStartup.Summary, _ file: ClusterFile, _ layout: DevLayout, program: String) -> String {
+  static func page(_ summary: DevStartup.Summary, _ file: ClusterFile, _ layout: DevLayout, program: String, indexKeys: String?) -> String {
     var table = TextTable(["NODE", "NATION", "SUPPLIER", ">PID", "CLIENT", "PEER", "HTTP"])
     for node in file.nodes {
       table.add([
@@ -190,6 +190,7 @@ enum DevCommands {
     ]
     // The tour is short because the shell finds the program and the cluster by itself.
     var steps = ["export QUARTET_CLUSTER=\(DevTour.quoted(layout.clusterFile))"]
+    if let indexKeys { steps.append("export QUARTET_INDEX_KEYS=\(DevTour.quoted(indexKeys))") }
     if program.contains("/"), let folder = try? LocalFiles.absolute(LocalFiles.directory(of: program)) {
       steps.append("export PATH=\(DevTour.quoted(folder)):\"$PATH\"")
     }

@@ -58,6 +58,8 @@ struct DevPlan: Sendable {
   var certificates: DevCertificates?
   /// For the encounters that are loaded.
   var indexKeys: IndexKeys
+  /// The path of their file from the root. Nil for the development keys.
+  var indexKeysFile: String?
 
   private static let five: [(name: String, nation: Nation, supplier: String)] = [
     ("england-1", .england, "A"), ("england-2", .england, "A"), ("scotland-1", .scotland, "B"),
@@ -74,7 +76,9 @@ struct DevPlan: Sendable {
     loadsAllFirst = invocation.isJSON || invocation.has("--encounters")
     isFresh = invocation.has("--fresh")
     usesPowerLoss = invocation.has("--power-loss-vfs")
-    indexKeys = try IndexKeyFile(invocation).keys
+    let keyFile = try IndexKeyFile(invocation)
+    indexKeys = keyFile.keys
+    indexKeysFile = try keyFile.path.map(LocalFiles.absolute)
     let basePort = try invocation.integer("--base-port", in: 1...65_000 as ClosedRange<Int>)
     let nodes = try invocation.choice("--nodes", of: ["5", "7"], default: "5")
     if let notation = invocation.text("--data").flatMap(TypedText.shellNotation) {

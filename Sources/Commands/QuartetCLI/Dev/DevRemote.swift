@@ -5,7 +5,8 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetSystem
 
-/// `quartet dev kill`, `restart` and `stop`: through the `quartet dev` that runs, or, when none does, on its nodes themselves.
+/// `quartet dev restart` and `stop`: through the `quartet dev` that runs, or, when none does, on its nodes themselves.
+/// `quartet dev kill` always signals the nodes itself.
 struct DevRemote {
   private let invocation: Invocation
   private let cluster: ClusterDiscovery.Found
@@ -51,6 +52,7 @@ struct DevRemote {
     where !NodeWait.untilGone(node.pid, configuration: layout.settings(node.name), timeout: Self.grace) {
       throw CommandFailure(.unavailable, "notStopped", "node \(node.name), process \(node.pid), cannot be stopped")
     }
+    if !DevSocket.isAnswering(layout.socket) { try publish { nodes.contains($0) ? 0 : nil } }
     if invocation.isJSON {
       invocation.console.json(["killed": .array(running.map { .string($0.name) })])
     } else {
@@ -63,18 +65,27 @@ struct DevRemote {
     var started: [JSONValue] = []
     for node in try namedNodes() {
       let pid: Int32
-      // Longer than a node may take to stop and to listen again.
-      if let answer = DevSocket.ask(.restart(node: node.name), at: layout.socket, seconds: 60) {
-        if let failure = answer.failure { throw CommandFailure(.unavailable, "notRestarted", failure) }
-        pid = answer.pid
-      } else {
-        pid = try restartAlone(node)
+      do {
+        pid = try restart(node)
+      } catch where !started.isEmpty {
+        let failure = CommandFailure(error)
+        let names = started.compactMap { $0["node"]?.string }.joined(separator: ", ")
+        throw CommandFailure(.partly, failure.code, "\(failure.message); restarted so far: \(names)", outcome: .applied)
       }
       started.append(["node": .string(node.name), "pid": .integer(pid)])
       if !invocation.isJSON { invocation.console.line("node \(node.name) runs, process \(pid)") }
     }
     if invocation.isJSON { invocation.console.json(invocation.has("--supplier") ? ["nodes": .array(started)] : started[0]) }
     return .ok
+  }
+
+  private func restart(_ node: ClusterFile.Node) throws -> Int32 {
+    // Longer than a node may take to stop and to listen again.
+    guard let answer = DevSocket.ask(.restart(node: node.name), at: layout.socket, seconds: 60) else {
+      return try restartAlone(node)
+    }
+    if let failure = answer.failure { throw CommandFailure(.unavailable, "notRestarted", failure) }
+    return answer.pid
   }
 
   private func requireSettings(of nodes: [ClusterFile.Node]) throws(CommandFailure) {

@@ -47,9 +47,7 @@ struct DevStartup: Sendable {
     defer { client.close() }
     try await found(client)
     let keyspaces = try await waitForLeaders(client)
-    let isTold = Atomic(false)
     try await load(client) { count in
-      guard !isTold.exchange(true, ordering: .relaxed) else { return }
       ready(Summary(encounters: count, wanted: plan.encounters, keyspaces: keyspaces, took: Clock.now() - begun))
     }
   }
@@ -121,12 +119,16 @@ struct DevStartup: Sendable {
     return names
   }
 
-  /// - Parameter enough: is told each count of encounters with which the cluster can be announced.
+  /// - Parameter enough: is called once, with a count of encounters with which the cluster can be announced.
   private func load(_ client: QuartetClient, enough: @escaping @Sendable (Int) -> Void) async throws {
     let wanted = plan.encounters
+    let isTold = Atomic(false)
     let loader = EncounterLoader(client: client, indexKeys: plan.indexKeys) { count in
+      // After the page, a line that is redrawn would run into the messages about nodes.
+      guard count == wanted || !isTold.load(ordering: .relaxed) else { return }
       console.progress("\(count) of \(wanted) encounters loaded", isMilestone: count == wanted)
-      if !plan.loadsAllFirst, count >= DevTour.encountersNeeded { enough(count) }
+      guard !plan.loadsAllFirst, count >= DevTour.encountersNeeded else { return }
+      if !isTold.exchange(true, ordering: .relaxed) { enough(count) }
     }
     let there = try await loader.loaded()
     if there < wanted {
@@ -134,6 +136,6 @@ struct DevStartup: Sendable {
     } else if there > 0 {
       console.progress("\(there) encounters are there already", isMilestone: true)
     }
-    enough(max(there, wanted))
+    if !isTold.load(ordering: .relaxed) { enough(max(there, wanted)) }
   }
 }
