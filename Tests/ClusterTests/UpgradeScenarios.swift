@@ -40,6 +40,10 @@ extension ClusterScenarios {
       try await Machines.with { machines in
         try await machines.shell(
           """
+          key=$(openssl rand -hex 31)
+          printf '{"england": "%s", "scotland": "%s", "wales": "%s", "northern-ireland": "%s", "demographics": "%s"}' \\
+            ${key}0{1..5} > index-keys.json
+          export QUARTET_INDEX_KEYS=$PWD/index-keys.json
           '\(released)' dev --topology '\(Lab.package)/cluster/seven-nodes.topology' --data old --encounters 0 > dev.log 2>&1 &
           until grep -q 'Serving after' dev.log; do kill -0 $! || { cat dev.log; exit 1; }; sleep 0.2; done
           for service in {england/X26,scotland/SN924,wales/7A1AU,northern-ireland/ZT001}{,,}; do
@@ -52,7 +56,8 @@ extension ClusterScenarios {
         for name in machines.names { try await machines.manual("Move a cluster from one machine", node: name) }
         try await machines.start()
         try await machines.untilStatus()
-        try await machines.shell("quartet cluster verify && quartet fhir export --out after.ndjson")
+        try await machines.shell(
+          "quartet cluster verify && quartet fhir export --index-keys index-keys.json --out after.ndjson")
         let (before, after) = (machines.directory + "/before.ndjson", machines.directory + "/after.ndjson")
         let lines = Set(LabFiles.text(of: before).split(separator: "\n"))
         #expect(lines.count >= 12 && lines == Set(LabFiles.text(of: after).split(separator: "\n")))
