@@ -147,7 +147,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests(
       "CLITests",
       [
-        "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Synthetic", "Network", "Topology", "JSON", "Wire",
+        "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Synthetic", "Network", "Topology", "JSON", "Wire",
         "Model", "Base", "TestSupport", "Administration", "Raft", "Replica", "Rig", "Storage", "System", "Operating",
       ],
       exclude: ["Golden", "Released.txt"]),

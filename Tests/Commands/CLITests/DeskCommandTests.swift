@@ -312,7 +312,7 @@ import Testing
       ("appointment publish --nation england --dos-service 1 --name x --from 2026-01-10T09:00:00Z --slots 25", "--slots"),
       ("appointment publish --nation england --dos-service 1 --name x --from 2026-01-10T09:00:00Z --each 1500ms", "--each"),
       ("appointment search 1", "--nation"), ("appointment rebook A --reason x", "--to-slot"),
-      ("prescription list FH123", "--nation"), ("prescription dispense M", "--pharmacy"),
+      ("prescription dispense M", "--pharmacy"),
       ("prescription status X --form other", "--form"), ("patient find 9434765918", "NUMBER"),
       ("patient match --gender x", "--gender"), ("patient register --nation wales", "--patient-file"),
       ("patient link P", "--encounter"), ("encounter transfer E --reason x", "--to-service"),

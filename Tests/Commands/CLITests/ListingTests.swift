@@ -58,7 +58,7 @@ struct ListingTests {
       ],
     ])
     let line = try #require(try await shift.text("dispatch", "list", "england/RX6").split(separator: "\n").last)
-    #expect(line.split(separator: " ").filter { $0 == "unknown" }.count == 2)
+    #expect(line.split(separator: " ").filter { $0 == "unknown" }.count == 3, "rank, time and place")
     #expect(!line.contains("1970"))
     let item = try await shift.json("dispatch", "list", "england/RX6")["queue"]?[0]
     #expect(item?["rank"] == .null)

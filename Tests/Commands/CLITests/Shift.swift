@@ -35,6 +35,12 @@ struct Shift {
     return recorder.output
   }
 
+  /// Everything that a command gives a shell.
+  func result(_ words: String...) async throws -> (exit: ExitCode, output: String, errors: String) {
+    let recorder = Recorder()
+    return (try await run(words, recorder), recorder.output, recorder.errors)
+  }
+
   func failure(_ words: String...) async throws -> CommandFailure { try await failure(words: words) }
 
   func failure(words: [String]) async throws -> CommandFailure {
@@ -62,5 +68,31 @@ extension JSONValue {
   func id() throws -> String {
     let text = try #require(self["reference"]?.string ?? string)
     return String(try #require(text.split(separator: "/").last))
+  }
+}
+
+/// Common beginnings. Each returns the id of what it made.
+extension Shift {
+  func call(at service: String = "england/X26", _ more: String...) async throws -> String {
+    try #require(try await json(words: ["encounter", "open", "--service", service] + more)["encounter"]).id()
+  }
+
+  func ambulance(for call: String, _ service: String = "england/RX6", _ priority: String = "C1") async throws -> String {
+    let asked = try await json("encounter", "dispatch", call, "--service", service, "--priority", priority, "--to", "the pier")
+    return try #require(asked["task"]).id()
+  }
+
+  func item(for call: String) async throws -> String {
+    let issued = try await json(
+      "encounter", "prescribe", call, "--medicine", "39720311000001101", "--dosage", "two at night", "--pharmacy", "FQ111",
+      "--organisation", "X26")
+    return try #require(issued["items"]?[0]).id()
+  }
+
+  func slot(in nation: String = "england", from: String = "1/7/2090 09:00") async throws -> (slot: String, schedule: String) {
+    let lines = try await text(
+      "appointment", "publish", "--nation", nation, "--dos-service", "2000777", "--name", "Clinic", "--from", from
+    ).split(separator: "\n").map { String($0.split(separator: " ")[1]) }
+    return (lines[1], lines[0])
   }
 }

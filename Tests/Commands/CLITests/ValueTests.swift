@@ -13,19 +13,14 @@ import Testing
 
   /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
   private static let free: Set<String> = [
-    "--supplier", "--advice", "--answers", "--by", "--cluster", "--config", "--data", "--defect", "--display",
-    "--disposition",
-    "--disposition-system", "--dos-service", "--dosage", "--duplicate-of", "--encounter", "--family", "--fault-file",
-    "--file",
-    "--find-defects", "--given", "--index-keys", "--items", "--keep", "--name", "--need", "--node", "--number",
-    "--organisation",
-    "--out", "--outcome", "--outcome-system", "--paper", "--patient", "--patient-file", "--profile", "--reason",
-    "--record",
-    "--replacing", "--role", "--schedule", "--seeds", "--source", "--tell-nobody", "--to", "--to-slot", "--topology",
-    "--type",
-    "--user", "--without", "--write",
-    "--accept-loss-of", "--address", "--authority", "--dns", "--ip", "--request", "--root", "--tls-certificate",
-    "--tls-key", "--tls-root",
+    "--accept-loss-of", "--address", "--advice", "--answers", "--authority", "--by", "--cluster", "--config", "--data",
+    "--defect", "--display", "--disposition", "--disposition-system", "--dns", "--dos-service", "--dosage",
+    "--duplicate-of", "--encounter", "--family", "--fault-file", "--file", "--find-defects", "--given", "--index-keys",
+    "--ip", "--items", "--keep", "--name", "--need", "--node", "--number", "--organisation", "--out", "--outcome",
+    "--outcome-system", "--paper", "--patient", "--patient-file", "--profile", "--reason", "--record", "--replacing",
+    "--request", "--role", "--root", "--schedule", "--seeds", "--source", "--supplier", "--tell-nobody",
+    "--tls-certificate", "--tls-key", "--tls-root", "--to", "--to-slot", "--topology", "--type", "--user", "--without",
+    "--write",
   ]
 
   /// What a word of this kind may be.

@@ -80,7 +80,11 @@ public enum ValueKind: Hashable, Sendable {
       for part in trimmed.split(separator: ",") { codes.append(try Self.organisation(String(part).trimmed)) }
       return codes.joined(separator: ",")
     case .callsign:
-      guard let service = Service(.england, "X26"), let unit = Unit(trimmed.uppercased(), of: service) else {
+      // People type 'A 1' for A1.
+      let words = trimmed.split(whereSeparator: \.isWhitespace)
+      guard zip(words, words.dropFirst()).allSatisfy({ $0.last?.isNumber != $1.first?.isNumber }),
+        let service = Service(.england, "X26"), let unit = Unit(words.joined(), of: service)
+      else {
         throw Problem("takes 1 to 16 letters, digits and '-'")
       }
       return unit.callsign

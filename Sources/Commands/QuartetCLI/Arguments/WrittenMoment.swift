@@ -1,3 +1,4 @@
+import QuartetBase
 import QuartetEncounters
 
 /// A day and a time as people write them. Without a zone it is the time that clocks show in the United Kingdom.
@@ -95,6 +96,15 @@ enum WrittenMoment {
     case (_, 0..<3_600): throw Problem("names a time that clocks show twice that night: write GMT or BST behind it")
     case (let since, let until): return since > 0 && until < 0 ? "+01:00" : "Z"
     }
+  }
+
+  /// Returns the time that clocks in the UK show, with its zone: `2026-07-01T09:00:00+01:00`, and `…Z` in winter.
+  static func ukText(_ instant: Instant) -> String {
+    let year = CivilDate(daysSince1970: Int(instant.milliseconds / 86_400_000)).year
+    guard year >= 1996, let start = lastSunday(year, "03"), let end = lastSunday(year, "10"), start <= instant,
+      instant < end
+    else { return "\(instant)" }
+    return "\(instant.adding(seconds: 3_600).description.dropLast())+01:00"
   }
 
   /// 01:00 UTC of that day.

@@ -10,7 +10,7 @@ enum AppointmentCommands {
       .init("quartet appointment search 2000001 --nation england", "Free slots of the next seven days."),
       .init("quartet appointment arrived APPOINTMENT", "The patient has come."),
     ],
-    commands: [publish, search, rebook, cancel, arrived, seen, noShow])
+    commands: [publish, withdraw, search, rebook, cancel, arrived, seen, noShow])
 
   private static let appointment = ArgumentSpec("APPOINTMENT", "Its id, or Appointment/ID.")
 
@@ -51,6 +51,17 @@ enum AppointmentCommands {
       return answer
     })
 
+  private static let withdraw = DeskCommand.operation(
+    "withdraw", "Take a free slot off offer",
+    discussion: "A booked slot is refused: cancel or move its appointment first.",
+    arguments: [ArgumentSpec("SLOT", "Its id, or Slot/ID.")], options: [DeskWords.reason] + DeskWords.writing,
+    examples: [.init("quartet appointment withdraw SLOT --reason 'clinic closed'", "Nobody can book it.")],
+    make: { desk in
+      let reason = try desk.need("--reason", "why it is withdrawn")
+      return WithdrawSlot(try await desk.subject(R4.Slot.type, "SLOT"), reason: reason)
+    },
+    answer: { _, slot in DeskAnswer("slot", slot, "withdrawn") })
+
   private static let search = DeskCommand(
     "search", "Find slots of a healthcare service by time",
     arguments: [
@@ -61,7 +72,7 @@ enum AppointmentCommands {
       OptionSpec("--at", "TIME", "From when on. Default now.", .moment),
       OptionSpec("--within", "TIME", "How far from then. Default 7d.", .duration),
       OptionSpec("--status", "STATUS", "free (default), busy, or all.", .word(["free", "busy", "all"])), DeskWords.limit,
-    ] + DeskWords.reading,
+    ] + DeskWords.asking,
     examples: [
       .init("quartet appointment search 2000001 --nation wales --at 2026-01-10T09:00:00Z --within 4h", "This morning's."),
     ],
@@ -135,7 +146,7 @@ extension EncounterDesk {
       return
     }
     var table = TextTable(["SLOT", "START", "END", "STATUS"])
-    for slot in slots { table.add([slot.slot.text, "\(slot.start)", slot.end.map { "\($0)" } ?? "-", slot.status.rawValue]) }
+    for slot in slots { table.add([slot.slot.text, slot.start.shown, slot.end?.shown ?? "-", slot.status.rawValue]) }
     console.write(table.text)
   }
 

@@ -13,13 +13,13 @@ enum CallbackCommands {
       .init("quartet callback request ENCOUNTER --service england/X26 --priority callback-1h", "Prints the callback's id."),
       .init("quartet callback list england/X26", "Who waits, most urgent first."),
     ],
-    commands: [list, request, claim, complete, putBack, cancel])
+    commands: [list, request, claim, complete, putBack, move, cancel])
 
   private static let callback = ArgumentSpec("CALLBACK", "Its id, or Task/ID.")
 
   private static let list = DeskCommand(
     "list", "List the callbacks that wait, most urgent first",
-    arguments: [DeskWords.queue], options: [DeskWords.limit, DeskWords.at] + DeskWords.reading,
+    arguments: [DeskWords.queue], options: [DeskWords.limit, DeskWords.at] + DeskWords.asking,
     examples: [.init("quartet callback list england/X26 --json", "For a screen.")],
     work: { desk in
       try await desk.listCallbacks(try desk.service(desk.invocation.required(0), called: "NATION/ODS"))
@@ -28,7 +28,10 @@ enum CallbackCommands {
 
   private static let request = DeskCommand.operation(
     "request", "Put an encounter into the queue of those who call back",
-    discussion: "A repeat caller is called back no later than priority callback-4h would have it.",
+    discussion: """
+      A repeat caller is called back no later than priority callback-4h would have it. A second request is merged into the \
+      open callback. Exit code 75 if that waits with another service.
+      """,
     arguments: [DeskWords.encounter],
     options: [
       OptionSpec("--service", "NATION/ODS", "Whose queue; of the encounter's nation.", .service), DeskWords.priority,
@@ -46,9 +49,13 @@ enum CallbackCommands {
     },
     answer: { _, result in
       let task = result.made["task"]
-      return DeskAnswer(
-        [JSONMember("encounter", result.encounter.json), JSONMember("callback", task?.json ?? .null)],
-        task?.id.text ?? "")
+      var answer = DeskAnswer(
+        [
+          JSONMember("encounter", result.encounter.json), JSONMember("callback", task?.json ?? .null),
+          JSONMember("merged", .bool(result.wasMerged)),
+        ], task?.id.text ?? "")
+      if result.wasMerged { answer.lines.append("merged into the open callback") }
+      return answer
     })
 
   private static let claim = DeskCommand.operation(
@@ -98,6 +105,17 @@ enum CallbackCommands {
         try await desk.subject(R4.Task.type, "CALLBACK"), lease: lease, due: due, reason: reason)
     },
     answer: { operation, callback in DeskAnswer("callback", callback, "waits again, due \(operation.due)") })
+
+  private static let move = DeskCommand.operation(
+    "move", "Move a waiting callback to the queue of another service",
+    arguments: [callback],
+    options: [OptionSpec("--to-service", "NATION/ODS", "Who takes over.", .service), DeskWords.reason] + DeskWords.writing,
+    examples: [.init("quartet callback move ID --to-service england/X26 --reason mistyped", "It stays due as it was.")],
+    make: { desk in
+      let (service, reason) = (try desk.neededService("--to-service", "who takes over"), try desk.need("--reason", "why it moves"))
+      return MoveCallback(try await desk.subject(R4.Task.type, "CALLBACK"), to: service, reason: reason)
+    },
+    answer: { operation, callback in DeskAnswer("callback", callback, "waits with \(operation.provider)") })
 
   private static let cancel = DeskCommand.operation(
     "cancel", "Take a callback out of the queue: it is needed no more",

@@ -16,7 +16,14 @@ struct DeskCommand: Sendable {
   ) {
     page = CommandSpec(
       name, summary, discussion: discussion, arguments: arguments, options: options, examples: examples)
-    self.work = work
+    self.work = { [page] desk in
+      do {
+        guard let maxAge = try desk.invocation.interval("--max-age") else { return try await work(desk) }
+        return try await desk.lastKnown(maxAge: maxAge, work)
+      } catch {
+        throw CommandFailure(error).advising(on: page, desk.invocation)
+      }
+    }
   }
 
   /// A command that is one operation: `make` reads it off the command line, `answer` tells what it gave.
@@ -32,7 +39,7 @@ struct DeskCommand: Sendable {
       let operation = try await make(desk)
       let done = try await desk.perform(operation)
       desk.report(done, answer(operation, done.result))
-      return .ok
+      return done.exit
     }
   }
 
@@ -43,8 +50,12 @@ struct DeskCommand: Sendable {
     var spec = page
     let work = work
     spec.action = .asynchronous { invocation in
-      try await invocation.withClient { client, cluster in
-        try await work(try EncounterDesk(invocation, cluster: cluster) { client.keyspace($0.description) })
+      do {
+        return try await invocation.withClient { client, cluster in
+          try await work(try EncounterDesk(invocation, cluster: cluster) { client.keyspace($0.description) })
+        }
+      } catch let failure as CommandFailure where failure.exit == .unreachable {
+        throw failure.advising(on: page, invocation)
       }
     }
     return spec
@@ -75,7 +86,7 @@ struct DeskGroup: Sendable {
   /// In the order of the help.
   static let all = [
     EncounterCommands.group, PatientCommands.group, DispatchCommands.group, CallbackCommands.group,
-    AppointmentCommands.group, PrescriptionCommands.group, EncounterCommands.storeGroup,
+    AppointmentCommands.group, PrescriptionCommands.group, MessageCommands.group, EncounterCommands.storeGroup,
   ]
 }
 
@@ -108,6 +119,10 @@ struct DeskAnswer: Sendable {
 /// Words that many commands take.
 enum DeskWords {
   static let reading = [IndexKeyFile.option, CommandTree.timeoutOption, CommandTree.clusterOption]
+  static let maxAge = OptionSpec(
+    "--max-age", "TIME", "Answer from one node's own state if that is at most so old, also without a majority.", .duration)
+  /// The options of commands that only read.
+  static let asking = [maxAge] + reading
   static let at = OptionSpec(
     "--at", "TIME",
     "When it happened, of what is entered later, as from paper: 10/1/2026 09:30 (UK time) or 2026-01-10T09:30:00Z. Default "

@@ -15,7 +15,7 @@ enum DispatchCommands {
       .init("quartet dispatch list england/RX6", "Who waits, most urgent first."),
       .init("quartet dispatch unit TASK --unit A1 --status on-scene", "A1 is there."),
     ],
-    commands: [list, claim, release, upgrade, downgrade, unit, find, reject, standDown, mutualAid])
+    commands: [list, queues, units, claim, release, upgrade, downgrade, unit, find, reject, standDown, move, mutualAid])
 
   private static let list = DeskCommand(
     "list", "List the tasks that wait for a unit, most urgent first",
@@ -27,7 +27,7 @@ enum DispatchCommands {
     options: [
       OptionSpec("--breaching-in", "TIME", "Those whose target passes within this time, soonest first.", .duration),
       DeskWords.limit, DeskWords.at,
-    ] + DeskWords.reading,
+    ] + DeskWords.asking,
     examples: [.init("quartet dispatch list wales/RT4 --breaching-in 5m", "Who is late in five minutes.")],
     work: { desk in
       try await desk.listDispatch(try desk.service(desk.invocation.required(0), called: "NATION/ODS"))
@@ -122,17 +122,26 @@ enum DispatchCommands {
     arguments: [
       ArgumentSpec("NATION/ODS", "The unit's service.", .one, .service), ArgumentSpec("CALLSIGN", "The unit.", .one, .callsign),
     ],
-    options: DeskWords.reading, examples: [.init("quartet dispatch where england/RX6 A1", "Prints the task's id.")],
+    options: DeskWords.asking, examples: [.init("quartet dispatch where england/RX6 A1", "Prints the task's id.")],
     work: { try await $0.whereUnit() })
 
   private static let reject = DeskCommand.operation(
     "reject", "Put a task back because its unit cannot go, or go on",
-    discussion: "It returns to its old place in the queue; its units are free.",
-    arguments: [DeskWords.task], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet dispatch reject TASK --reason 'broken down'", "To be sent again.")],
+    discussion: """
+      It returns to its old place in the queue; its units are free. With --unit or --lease it is refused if another unit or \
+      claim has followed, so a late crew cannot take the task from its successor. It is refused once the patient is on board.
+      """,
+    arguments: [DeskWords.task],
+    options: [
+      DeskWords.reason, OptionSpec("--unit", "CALLSIGN", "The leading unit that cannot go.", .callsign), DeskWords.lease,
+    ] + DeskWords.writing,
+    examples: [.init("quartet dispatch reject TASK --unit A1 --reason 'broken down'", "To be sent again.")],
     make: { desk in
       let reason = try desk.need("--reason", "why the unit cannot go")
-      return RejectTask(try await desk.subject(R4.Task.type, "TASK"), reason: reason)
+      let task = try await desk.subject(R4.Task.type, "TASK")
+      return RejectTask(
+        task, reason: reason, unit: desk.invocation.has("--unit") ? try await desk.unit(of: task) : nil,
+        lease: try desk.invocation.integer("--lease", in: 1...UInt64.max))
     },
     answer: { _, task in DeskAnswer("task", task, "back in the queue; its units are free") })
 
@@ -150,6 +159,14 @@ enum DispatchCommands {
   static func stoodDown(_ task: VersionedID) -> DeskAnswer {
     DeskAnswer("task", task, "stood down; its units are free")
   }
+
+  private static let move = DeskCommand(
+    "move", "Move a waiting task to the queue of another service",
+    discussion: "It keeps its rank, clock and deadline. The same as 'quartet dispatch mutual-aid'.",
+    arguments: [DeskWords.task],
+    options: [OptionSpec("--to-service", "NATION/ODS", "Who takes over.", .service), DeskWords.reason] + DeskWords.writing,
+    examples: [.init("quartet dispatch move TASK --to-service england/RX6 --reason mistyped", "Out of the wrong queue.")],
+    work: { try await $0.mutualAid() })
 
   private static let mutualAid = DeskCommand(
     "mutual-aid", "Hand a task over to another service, of this nation or another",
@@ -177,12 +194,9 @@ extension EncounterDesk {
       let end = now.adding(seconds: late.milliseconds / 1_000)
       return try await store.breaching(before: end, of: service, limit: limit, timeout: timeout)
     }
-    printQueue(
-      try await reading { () async throws(EncounterError) in
-        let items = try await list()
-        let isChanged = await store.settleHandOvers(in: items, by: agent, at: now, timeout: timeout)
-        return isChanged ? try await list() : items
-      }, at: now)
+    var items = try await list()
+    if await store.settleHandOvers(in: items, by: agent, at: now, timeout: timeout) { items = try await list() }
+    printQueue(items, at: now, places: try await store.places(of: items.map(\.task), in: service.nation, timeout: timeout))
   }
 
   /// Whole seconds.

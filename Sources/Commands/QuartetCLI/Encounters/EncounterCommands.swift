@@ -22,13 +22,33 @@ enum EncounterCommands {
       .init("quartet encounter show ID", "Where it stands, and all that belongs to it."),
     ],
     commands: [
-      open, show, list, triage, dispatch, allocate, prescribe, book, close, transfer, cancel, enterInError, reopen,
+      open, show, list, triage, dispatch, allocate, prescribe, book, close, move, transfer, cancel, enterInError, reopen,
     ])
 
   static let storeGroup = DeskGroup(
     "encounters", "Verify what is recorded of all encounters, and mend indexes",
     examples: [.init("quartet encounters check", "Every rule, over all four nations.")],
     commands: [check, rebuild, SealCommand.command])
+
+  private static let steps: KeyValuePairs<String, MoveEncounter.Step> = [
+    "arrive": .arrive, "attend": .attend, "leave": .leave, "come-back": .comeBack,
+  ]
+
+  private static let move = DeskCommand.operation(
+    "move", "Move an encounter on in its life cycle",
+    discussion: """
+      arrive: a planned patient waits now. attend: a clinician is with the patient. leave: the patient is under \
+      observation. come-back: that has ended. 'quartet encounter transfer' moves it to another service.
+      """,
+    arguments: [DeskWords.encounter, ArgumentSpec("STEP", "arrive, attend, leave or come-back.", .one, .word(steps.map(\.key)))],
+    options: DeskWords.writing, examples: [.init("quartet encounter move ID attend", "A clinician has begun.")],
+    make: { desk in
+      guard let step = steps.first(where: { $0.key == desk.invocation.required(1) })?.value else {
+        throw CommandFailure.usage("STEP takes \(steps.map(\.key).joined(separator: ", "))")
+      }
+      return MoveEncounter(try await desk.subject(R4.Encounter.type, "ENCOUNTER"), step)
+    },
+    answer: { _, encounter in DeskAnswer("encounter", encounter, "moved on") })
 
   private static let transfer = DeskCommand.operation(
     "transfer", "Hand an encounter over to another service",

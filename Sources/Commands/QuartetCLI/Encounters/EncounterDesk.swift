@@ -11,8 +11,8 @@ import QuartetSystem
 /// What every command about encounters works with: the store, the words of the command line, and the request that the
 /// words describe. Each command is an operation of `Encounters` and adds nothing to its rules.
 struct EncounterDesk: Sendable {
-  let store: EncounterStore<AnyKeyspace>
-  let invocation: Invocation
+  var store: EncounterStore<AnyKeyspace>
+  var invocation: Invocation
   let indexKeys: IndexKeyFile
   /// Named here when the command line does not, so that a command whose outcome is unknown can say how to repeat it.
   let requestID: Identifier
@@ -246,8 +246,20 @@ struct EncounterDesk: Sendable {
     report(performed, answer.members, answer.lines)
   }
 
+  /// Adds the command that puts it right.
+  private func advised(_ warning: EncounterWarning) -> EncounterWarning {
+    guard warning.code == .inAnotherQueue, let task = warning.about.first, let service = invocation.text("--service") else {
+      return warning
+    }
+    var warning = warning
+    let group = invocation.command.path.first == "callback" ? "callback" : "dispatch"
+    warning.message += ". To move it: quartet \(group) move \(task) --to-service \(service) --reason TEXT"
+    return warning
+  }
+
   /// What was done: as members of one object, or as the lines given.
   func report<Result>(_ performed: Performed<Result>, _ members: [JSONMember], _ lines: [String]) {
+    let warnings = performed.warnings.map(advised)
     if invocation.isJSON {
       var head = [
         JSONMember("request", .string(requestID.description)), JSONMember("keyspace", .string(performed.nation.description)),
@@ -256,9 +268,11 @@ struct EncounterDesk: Sendable {
       if let revision = performed.revision { head.append(JSONMember("revision", .integer(revision.rawValue))) }
       if let time = performed.clusterTime { head.append(JSONMember("cluster_time", .string("\(time)"))) }
       if let time = performed.statedTime { head.append(JSONMember("stated_time", .string("\(time)"))) }
+      if !warnings.isEmpty { head.append(JSONMember("warnings", .array(warnings.map(\.json)))) }
       console.json(.object(head + members))
     } else {
       for line in lines { console.line(line) }
+      for warning in warnings { console.say("warning: \(warning)") }
       if performed.isRepeat { console.say("this request had been carried out before; that is what it gave then") }
       if let time = performed.clusterTime, let stated = performed.statedTime, !invocation.has("--at") {
         let seconds = stated.seconds(since: time)

@@ -9,21 +9,29 @@ extension EncounterDesk {
   /// In a table, for a time or rank that the record does not tell.
   static let unknown = "unknown"
 
-  func printQueue(_ items: [QueueItem], at now: Instant) {
+  /// - Parameter places: where the patients are, by task. Nil for callbacks.
+  func printQueue(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]? = nil) {
     if invocation.isJSON {
-      console.json(["queue": .array(items.map { json($0, now) })])
+      let rows = items.map { item in
+        var row = json(item, now)
+        if let places { row.setMember("place", to: places[item.task].map { .string($0) } ?? .null) }
+        return row
+      }
+      console.json(["queue": .array(rows)])
       return
     }
-    var table = TextTable(["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY"])
+    var table = TextTable(
+      ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY"] + (places == nil ? [] : ["PLACE"]))
     for item in items {
       let left = item.secondsToBreach(at: now).map { Quantities.text(.seconds($0)) } ?? "-"
-      table.add([
-        item.task.text, item.priorityCode, item.isRankKnown ? "\(item.rank)" : Self.unknown,
-        item.isStartKnown ? "\(item.clockStart)" : Self.unknown, left,
-        item.status.rawValue + (item.movedTo == nil ? "" : ", moved")
-          + (item.isBeingHandedOver ? ", being handed over" : ""),
-        item.isFree(at: now) ? "-" : item.lease?.holder ?? "-",
-      ])
+      table.add(
+        [
+          item.task.text, item.priorityCode, item.isRankKnown ? "\(item.rank)" : Self.unknown,
+          item.isStartKnown ? item.clockStart.shown : Self.unknown, left,
+          item.status.rawValue + (item.movedTo == nil ? "" : ", moved")
+            + (item.isBeingHandedOver ? ", being handed over" : ""),
+          item.isFree(at: now) ? "-" : item.lease?.holder ?? "-",
+        ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))
     }
     console.write(table.text)
   }
@@ -48,4 +56,12 @@ extension JSONValue {
   static func time(_ instant: Instant, isKnown: Bool, _ partial: String?) -> JSONValue {
     isKnown ? .string("\(instant)") : partial.map { .string($0) } ?? .null
   }
+}
+
+extension Instant {
+  /// UK time, for people. JSON keeps UTC.
+  var shown: String { WrittenMoment.ukText(self) }
+
+  /// A time of a list for people: exact, or as far as the record tells it.
+  func shown(isKnown: Bool, _ partial: String?) -> String { isKnown ? shown : partial ?? EncounterDesk.unknown }
 }

@@ -15,14 +15,14 @@ enum PatientCommands {
       .init("quartet patient find 9434765919", "In whichever nation the record is."),
       .init("quartet patient link ID --encounter ENCOUNTER", "The unknown caller is this patient."),
     ],
-    commands: [find, match, register, link, merge, release])
+    commands: [find, match, register, amend, correctNumber, link, merge, release])
 
-  private static let patient = ArgumentSpec("PATIENT", "Its id, or Patient/ID.")
+  static let patient = ArgumentSpec("PATIENT", "Its id, or Patient/ID.")
 
   private static let find = DeskCommand(
     "find", "Find the records that have a number",
     discussion: "All four nations are asked at once. Exit code 1 when nobody has it.",
-    arguments: [ArgumentSpec("NUMBER", "NHS, CHI or health and care number.")], options: DeskWords.reading,
+    arguments: [ArgumentSpec("NUMBER", "NHS, CHI or health and care number.")], options: DeskWords.asking,
     examples: [.init("quartet patient find 943-476-5919", "Blanks and hyphens make no difference.")],
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(0), called: "NUMBER")
@@ -43,7 +43,7 @@ enum PatientCommands {
       OptionSpec("--birth-date", "DATE", "As 12/4/1961 or 1961-04-12: the day before the month.", .day),
       OptionSpec("--gender", "GENDER", "male, female, other or unknown.", .gender),
       OptionSpec("--postcode", "POSTCODE", "Of the home.", .postcode),
-    ] + DeskWords.reading,
+    ] + DeskWords.asking,
     examples: [
       .init("quartet patient match --given Ada --family Test --birth-date 1961-04-12", "In how many of five they agree.")
     ],

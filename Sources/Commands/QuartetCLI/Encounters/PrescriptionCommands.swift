@@ -26,20 +26,16 @@ enum PrescriptionCommands {
     options: [
       OptionSpec(
         "--form", "FORM", "electronic (default) or paper.", .word(PrescriptionForm.allCases.map(\.rawValue)))
-    ] + DeskWords.reading,
+    ] + DeskWords.asking,
     examples: [.init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Whether it was given out.")],
     work: { try await $0.prescriptionStatus() })
 
   private static let list = DeskCommand(
     "list", "List items of prescriptions for a pharmacy, latest first",
     arguments: [ArgumentSpec("ODS", "The pharmacy's code.", .one, .organisation)],
-    options: [OptionSpec("--nation", "NATION", "Where they were issued.", .nation), DeskWords.limit] + DeskWords.reading,
+    options: [OptionSpec("--nation", "NATION", "Only those that were issued here. Default all four.", .nation), DeskWords.limit] + DeskWords.asking,
     examples: [.init("quartet prescription list FH123 --nation england", "What FH123 was sent.")],
-    work: { desk in
-      let nation = try desk.neededNation("where they were issued")
-      try await desk.listPrescriptions(desk.invocation.required(0), in: nation)
-      return .ok
-    })
+    work: { try await $0.listPrescriptions($0.invocation.required(0)) })
 
   private static let dispense = DeskCommand.operation(
     "dispense", "Record that an item was given out",
@@ -78,30 +74,32 @@ enum PrescriptionCommands {
 }
 
 extension EncounterDesk {
-  func listPrescriptions(_ pharmacy: String, in nation: Nation) async throws {
+  /// A pharmacy near a border is sent prescriptions from both sides, so all nations are asked unless one is named.
+  func listPrescriptions(_ pharmacy: String) async throws -> ExitCode {
     let (limit, timeout) = (try limit(), try invocation.timeout())
-    let items = try await reading { () async throws(EncounterError) in
-      try await store.prescriptions(forPharmacy: pharmacy, issuedIn: nation, limit: limit, timeout: timeout)
+    var (items, silent): ([PrescriptionFound], [Nation]) = ([], [])
+    if let nation = try FHIRCommands.nation(invocation) {
+      items = try await store.prescriptions(forPharmacy: pharmacy, issuedIn: nation, limit: limit, timeout: timeout)
+    } else {
+      let found = try await store.prescriptions(forPharmacy: pharmacy, limit: limit, timeout: timeout)
+      (items, silent) = (found.value, found.silent)
     }
     if invocation.isJSON {
-      console.json([
-        "items": .array(
-          items.map {
-            [
-              "item": .string("MedicationRequest/\($0.item)"),
-              "issued": .time($0.issued, isKnown: $0.isIssueKnown, $0.partialIssue),
-              "status": .string($0.status.rawValue),
-            ]
-          })
-      ])
-      return
+      let rows: [JSONValue] = items.map {
+        [
+          "item": .string("MedicationRequest/\($0.item)"), "issued": .time($0.issued, isKnown: $0.isIssueKnown, $0.partialIssue),
+          "status": .string($0.status.rawValue),
+        ]
+      }
+      console.json(["items": .array(rows), "silent": silent.json])
+    } else {
+      var table = TextTable(["ITEM", "ISSUED", "STATUS"])
+      for item in items {
+        table.add([item.item.text, item.issued.shown(isKnown: item.isIssueKnown, item.partialIssue), item.status.rawValue])
+      }
+      console.write(table.text)
     }
-    var table = TextTable(["ITEM", "ISSUED", "STATUS"])
-    for item in items {
-      let issued = JSONValue.time(item.issued, isKnown: item.isIssueKnown, item.partialIssue).string ?? Self.unknown
-      table.add([item.item.text, issued, item.status.rawValue])
-    }
-    console.write(table.text)
+    return report(silent: silent)
   }
 
   fileprivate func prescriptionStatus() async throws -> ExitCode {

@@ -40,7 +40,7 @@ enum SimulateCommand {
       .init("quartet simulate --seeds 1..20000 --record night.jsonl", "Many hours of work, which may be interrupted."),
       .init("quartet simulate --seed 4711 --trace", "Replay one seed, with all that happened."),
       .init("quartet simulate --seed 4711 --minimise", "Find out what of it matters."),
-      .init("quartet simulate --seed 1 --defect votesTwice", "See a mistake being found."),
+      .init("quartet simulate --seed 1 --defect forgetsVotes", "See a mistake being found."),
     ],
     action: .blocking { invocation in
       guard let simulate = invocation.engine.simulate else { try DrillProgram.takeOver(invocation.command) }

@@ -106,6 +106,9 @@ extension DecisionView {
     guard let status = slot.resource.status, LifeCycles.slot.next(status, .book) == .busy else {
       throw .refused(EncounterError(.conflict, "the slot is not free: choose another", about: [slot.reference]))
     }
+    if let end = slot.resource.end, end <= at {
+      warnings.append(EncounterWarning(.slotOver, "the slot is over: check its date", about: [slot.reference]))
+    }
     var busy = slot.resource
     busy.setStatus(.busy)
     try update(slot, busy)

@@ -1,6 +1,8 @@
+import QuartetClient
 import QuartetModel
 
-/// Opens times for booking: a schedule, and its slots, which are free.
+/// Opens times for booking: a schedule, and its slots, which are free. A slot that overlaps another of its
+/// schedule is refused (`duplicate`).
 public struct PublishSlots: EncounterOperation {
   public static let name = "publishSlots"
   /// Slots in one request at most.
@@ -28,6 +30,12 @@ public struct PublishSlots: EncounterOperation {
     try view.require(
       (1...Self.slotsMax).contains(times.count), "times", "one request opens 1 to \(Self.slotsMax) slots")
     for slot in times { try view.require(slot.start < slot.end, "times", "a slot ends after it begins") }
+    let ordered = times.sorted { $0.start < $1.start }
+    try view.require(
+      zip(ordered, ordered.dropFirst()).allSatisfy { $0.end <= $1.start }, "times", "slots do not overlap")
+    if ordered.first?.end ?? view.at < view.at {
+      view.warnings.append(EncounterWarning(.slotOver, "a slot is over already: check its date"))
+    }
     var written: [VersionedID] = []
     let id: ResourceID
     let plan: R4.Schedule
@@ -47,10 +55,93 @@ public struct PublishSlots: EncounterOperation {
         .invalid("Schedule.actor", "it names its healthcare service by the id in the directory of services"))
     }
     for (place, times) in times.enumerated() {
-      written.append(try view.create(R4.Slot(of: id, dosService: service, times), role: "slot-\(place)"))
+      let slot = try view.create(R4.Slot(of: id, dosService: service, times), role: "slot-\(place)")
+      written.append(slot)
+      if case .existing = schedule { try reserve(times.start, of: id, for: slot.id, &view) }
     }
     return Written(written)
   }
+
+  /// Two requests at once both pass ``check(in:_:_:)``. If their slots begin together, this row refuses the second.
+  private func reserve(
+    _ start: Instant, of schedule: ResourceID, for slot: ResourceID, _ view: inout DecisionView
+  ) throws(DecisionStop) {
+    let key = Keys.slotStart(schedule, start)
+    if let other = try view.fresh(key).flatMap({ ResourceID(String(decoding: $0, as: UTF8.self)) }),
+      try view.load(R4.Slot.self, other)?.resource.isOffered == true
+    {
+      throw .refused(Self.overlap(other))
+    }
+    view.put(key, Array(slot.text.utf8))
+  }
+
+  fileprivate static func overlap(_ slot: ResourceID) -> EncounterError {
+    EncounterError(
+      .duplicate, "the schedule has a slot at this time: withdraw that one first, or use another schedule",
+      about: ["\(R4.Slot.type)/\(slot)"])
+  }
+}
+
+extension PublishSlots: CheckedFirst {
+  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+  {
+    guard case .existing(let given) = schedule, let id = ResourceID(given.text, at: nation),
+      let first = times.map(\.start).min(), let last = times.map(\.end).max(), first < last,
+      let plan = try await store.bodies(R4.Schedule.type, [id], near: nation, clock)[id],
+      let service = keyPart(R4.Schedule(json: plan)?.dosService)
+    else { return }
+    // Slots are found by their start, and none is taken to last longer than a day.
+    let near = try await store.slots(
+      ofService: service, at: nation, from: first.adding(seconds: -86_400), before: last, status: nil, limit: .max,
+      timeout: clock.rest)
+    let overlapping = near.filter { slot in times.contains { $0.start < slot.end ?? slot.start && slot.start < $0.end }
+    }
+    let slots = try await store.bodies(R4.Slot.type, overlapping.map(\.slot), near: nation, clock)
+    let other = overlapping.map(\.slot).first { other in
+      slots[other].flatMap { R4.Slot(json: $0) }.map { $0.schedule == id && $0.isOffered } ?? false
+    }
+    guard let other else { return }
+    // A repeat meets its own slots.
+    let record = try await store.reading { () async throws(QuartetError) in
+      try await store.store(of: nation).get(Keys.request(request.id), options: clock.reading).value
+    }
+    if record == nil { throw Self.overlap(other) }
+  }
+}
+
+/// Takes a free slot off offer: it becomes `busy-unavailable`. Cancel or move its booking first.
+public struct WithdrawSlot: EncounterOperation {
+  public static let name = "withdrawSlot"
+  public var slot: ResourceID
+  public var reason: String
+
+  public init(_ slot: ResourceID, reason: String) {
+    self.slot = slot
+    self.reason = reason
+  }
+
+  public var home: Nation? { slot.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let loaded = try view.subject(R4.Slot.self, slot)
+    let booking = try view.row(Keys.holder(ofSlot: slot)).map { String(decoding: $0, as: UTF8.self) }
+    guard loaded.resource.status == .free, booking == nil else {
+      throw .refused(
+        EncounterError(
+          .invalidTransition,
+          booking == nil ? "the slot is not free" : "the slot is booked: cancel or move the booking first",
+          about: [booking ?? loaded.reference]))
+    }
+    var changed = loaded.resource
+    changed.setStatus(.busyUnavailable)
+    changed.json.setMember("comment", to: .string(reason))
+    return try view.update(loaded, changed)
+  }
+}
+
+extension R4.Slot {
+  /// Whether it is free or booked, and not withdrawn.
+  fileprivate var isOffered: Bool { status != .busyUnavailable && status != .enteredInError }
 }
 
 extension IndexEntries {

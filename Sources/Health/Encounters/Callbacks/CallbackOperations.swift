@@ -1,5 +1,6 @@
 /// Puts an encounter into the queue of a clinical assessment service. A repeat caller's callback ranks no lower than
-/// ``Priority/clinicianCallbackRank``.
+/// ``Priority/clinicianCallbackRank``, and is due within four hours. A second request while the first callback is open is
+/// merged into it, and can only make it more urgent.
 public struct RequestCallback: EncounterOperation {
   public static let name = "requestCallback"
   public var encounter: ResourceID
@@ -21,14 +22,41 @@ public struct RequestCallback: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     let (loaded, _) = try view.encounter(encounter, .arrange)
     try view.require(provider.nation == view.home, "provider", "the queue is of the encounter's own nation")
+    let rank = view.rank(of: priority, for: loaded.resource)
+    let latest = loaded.resource.repeatCaller == .yes ? view.at.adding(seconds: Priority.clinicianCallbackSeconds) : nil
+    let deadline = [due ?? priority.targetSeconds.map { view.at.adding(seconds: $0) }, latest].compactMap { $0 }.min()
+    let unchanged = VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version)
+    if let open = try view.openWork(encounter).first(where: { $0.value.string == R4.Task.Kind.callback.rawValue }),
+      let id = ResourceID(open.id, at: view.home)
+    {
+      let task = try merge(&view, into: try view.require(R4.Task.self, id), rank: rank, deadline: deadline)
+      return Arranged(encounter: unchanged, made: ["task": task], wasMerged: true)
+    }
     var task = R4.Task(.callback, encounter: encounter, patient: loaded.resource.json["subject"], at: view.at)
     task.setService(provider.code)
-    task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
-    let deadline = due ?? priority.targetSeconds.map { view.at.adding(seconds: $0) }
+    task.setPriority(priority, rank: rank)
     task.setClock(start: view.at, deadline: deadline)
-    let made = try view.create(task, role: "task")
-    return Arranged(
-      encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version), made: ["task": made])
+    return Arranged(encounter: unchanged, made: ["task": try view.create(task, role: "task")])
+  }
+
+  private func merge(
+    _ view: inout DecisionView, into task: Loaded<R4.Task>, rank: Int, deadline: Instant?
+  ) throws(DecisionStop) -> VersionedID {
+    view.warnUnless(task, isWith: provider)
+    var changed = task.resource
+    if rank < changed.rank ?? .max { changed.setPriority(priority, rank: rank) }
+    if let deadline { changed.bringForward(to: deadline, at: view.at) }
+    guard changed != task.resource else { return VersionedID(type: R4.Task.type, id: task.id, version: task.version) }
+    changed.json.setMember("lastModified", to: .instant(view.at))
+    return try view.update(task, changed)
+  }
+}
+
+extension RequestCallback: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+  ) async {
+    await store.warnOfFirstTask(of: provider, clock, warnings: &warnings)
   }
 }
 
@@ -102,6 +130,44 @@ public struct PutBackCallback: EncounterOperation {
       $0.endLease()
       $0.setClock(start: start, deadline: due)
     }
+  }
+}
+
+/// Moves a waiting callback to the queue of another service of the same nation. It keeps its rank and when it is due.
+public struct MoveCallback: EncounterOperation {
+  public static let name = "moveCallback"
+  public var callback: ResourceID
+  public var provider: Service
+  public var reason: String
+
+  public init(_ callback: ResourceID, to provider: Service, reason: String) {
+    self.callback = callback
+    self.provider = provider
+    self.reason = reason
+  }
+
+  public var home: Nation? { callback.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let loaded = try view.callback(callback, .cancel).loaded
+    try view.require(provider.nation == view.home, "provider", "the queue is of the callback's own nation")
+    if let lease = loaded.resource.lease, lease.isRunning(at: view.now) {
+      throw .refused(
+        EncounterError(
+          .conflict, "a clinician has claimed it until \(lease.until): leave it there", about: [loaded.reference]))
+    }
+    return try view.advance((loaded, .requested), because: reason) {
+      $0.endLease()
+      $0.setService(provider.code)
+    }
+  }
+}
+
+extension MoveCallback: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+  ) async {
+    await store.warnOfFirstTask(of: provider, clock, warnings: &warnings)
   }
 }
 

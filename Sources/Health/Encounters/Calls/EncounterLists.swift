@@ -68,7 +68,7 @@ extension EncounterStore {
     let range = Keys.openEncounters(service.code)
     async let transferred = withTaskGroup(of: [ListedRow].self) { group in
       for nation in Nation.allCases where nation != service.nation {
-        group.addTask { await lastKnown(range, of: nation, limit: limit, timeout: timeout) }
+        group.addTask { await staleRows(range, of: nation, limit: limit, timeout: timeout) }
       }
       return await group.reduce(into: []) { $0 += $1 }
     }
@@ -78,7 +78,7 @@ extension EncounterStore {
   }
 
   /// Encounters as some node of a keyspace knows them; none when no node answers.
-  private func lastKnown(_ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval) async -> [ListedRow] {
+  private func staleRows(_ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval) async -> [ListedRow] {
     let clock = Deadline(timeout)
     let query = RangeQuery(range: range, limit: min(limit, Limits.rangeKeysMax))
     for age in [Interval.seconds(1), .seconds(7 * 24 * 3_600)] {

@@ -25,6 +25,15 @@ public struct CloseEncounter: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     let (loaded, status) = try view.encounter(encounter, .close)
     try view.requireNoOpenWork(encounter)
+    if let code = loaded.resource.json["priority"]?.priorityCode,
+      Priority(view.home, code)?.isAmbulance(of: view.home) == true
+    {
+      view.warnings.append(
+        EncounterWarning(
+          .noAmbulance,
+          "the triage gave an ambulance's priority, and no request for one is known: check that none is needed",
+          about: [loaded.reference]))
+    }
     var changed = loaded.resource
     changed.json.setExtension(Vocabulary.outcome, "valueCodeableConcept", outcome.concept)
     changed.setStatus(status, at: view.at)
@@ -44,6 +53,19 @@ public struct CloseEncounter: EncounterOperation {
       communication.setStatus(.notDone, reason: reason)
     }
     return Arranged(encounter: version, made: ["message": try view.create(communication, role: "message")])
+  }
+}
+
+extension CloseEncounter: FollowedUp {
+  /// The decision cannot see tasks that have ended, so it always warns. This takes the warning back if there was one.
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+  ) async {
+    guard let home, warnings.contains(where: { $0.code == .noAmbulance }),
+      let tasks = try? await store.resources(R4.Task.self, of: encounter, in: home, clock),
+      tasks.contains(where: { $0.resource.kind == .dispatch })
+    else { return }
+    warnings.removeAll { $0.code == .noAmbulance }
   }
 }
 
@@ -98,6 +120,9 @@ public struct CancelEncounter: EncounterOperation {
 }
 
 /// It should never have been recorded. It is kept, hidden by default, and nothing can follow.
+///
+/// Its open prescriptions and its bookings are then cancelled. Warnings name what could not be, and a repeat of the
+/// request tries again.
 public struct MarkEnteredInError: EncounterOperation {
   public static let name = "markEnteredInError"
   public var encounter: ResourceID
@@ -118,5 +143,58 @@ public struct MarkEnteredInError: EncounterOperation {
     changed.setReason(reason)
     changed.setStatus(status, at: view.at)
     return try view.update(loaded, changed, isHidden: true)
+  }
+}
+
+extension MarkEnteredInError: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+  ) async {
+    let reason = "its encounter was entered in error"
+    func withdraw(_ operation: some EncounterOperation, _ about: String) async {
+      var step = request.step("withdraw \(about)").within(clock)
+      step.isNew = false
+      do throws(EncounterError) {
+        try await store.perform(operation, as: step)
+      } catch {
+        warnings.append(EncounterWarning(.notWithdrawn, "it is not cancelled: \(error.message)", about: [about]))
+      }
+    }
+    guard let home else { return }
+    // Bookings are at home with their slots. An imported id may mean another encounter in another nation.
+    for nation in [home] + Nation.allCases.filter({ $0 != home }) {
+      do throws(EncounterError) {
+        let patience = nation == home ? clock : Deadline(min(clock.rest, .seconds(1)))
+        if nation != home, !encounter.isMadeHere,
+          try await store.bodies(
+            R4.Encounter.type, [ResourceID(encounter.text, at: nation) ?? encounter], near: nation, patience
+          ).count > 0
+        {
+          continue
+        }
+        let bookings = try await store.resources(R4.Appointment.self, of: encounter, in: nation, patience)
+        var numbers: Set<String> = []
+        for (id, item) in nation == home
+          ? try await store.resources(R4.MedicationRequest.self, of: encounter, in: home, clock) : []
+        {
+          let about = "\(R4.MedicationRequest.type)/\(id)"
+          if item.status == .completed {
+            warnings.append(EncounterWarning(.notWithdrawn, "it was given out: tell the patient", about: [about]))
+          } else if item.status == .active || item.status == .onHold,
+            numbers.insert(item.group?.value ?? about).inserted
+          {
+            // One request cancels all items of a prescription.
+            await withdraw(CancelPrescription(id, reason: reason), about)
+          }
+        }
+        for (id, booking) in bookings where booking.status == .booked {
+          await withdraw(CancelAppointment(id, reason: reason), "\(R4.Appointment.type)/\(id)")
+        }
+      } catch {
+        warnings.append(
+          EncounterWarning(
+            .notWithdrawn, "'\(nation)' does not answer, so orders may still stand there: repeat the request"))
+      }
+    }
   }
 }

@@ -3,6 +3,8 @@ import QuartetClient
 extension EncounterStore {
   /// The encounter and all that was recorded for it, wherever it is at home: the encounter first, then its
   /// patient, what names it by nation, type and id, and the places where help was asked for.
+  ///
+  /// - Throws: `unavailable` if a nation is silent. ``despiteSilence(timeout:_:)`` answers without that nation.
   public func everything(
     of encounter: ResourceID, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [StoredJSON] {
@@ -10,11 +12,14 @@ extension EncounterStore {
     let encounter = try await locate(R4.Encounter.type, encounter, timeout: clock.rest)
     let head = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
     var found = [StoredJSON(type: R4.Encounter.type, id: head.id, nation: head.nation, json: head.resource.json)]
-    if let patient = head.resource.patient,
-      let located = try? await locate(R4.Patient.type, patient, near: head.nation, timeout: clock.rest),
-      let read = try? await read(R4.Patient.self, located, timeout: clock.rest)
-    {
-      found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
+    if let patient = head.resource.patient {
+      do {
+        let located = try await locate(R4.Patient.type, patient, near: head.nation, timeout: clock.rest)
+        let read = try await read(R4.Patient.self, located, timeout: clock.rest)
+        found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
+      } catch  where error.code == .notFound || error.code == .conflict {
+        // An imported encounter may name a patient who is not on record, or an id that several nations have.
+      }
     }
     let others = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
     for nation in Nation.allCases where !others.contains(nation) {
@@ -36,6 +41,18 @@ extension EncounterStore {
       }
     }
     return found + (try await places(namedBy: found, clock))
+  }
+
+  /// The resources of one type in one nation that name the encounter, by id.
+  func resources<Resource: R4Resource>(
+    _ type: Resource.Type, of encounter: ResourceID, in nation: Nation, _ clock: Deadline
+  ) async throws(EncounterError) -> [(id: ResourceID, resource: Resource)] {
+    var ids: [ResourceID] = []
+    try await scan(KeyRange(prefix: Keys.ofEncounter(encounter, type.type)), of: nation, clock.rest) { row in
+      if let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }) { ids.append(id) }
+    }
+    let read = try await bodies(type.type, ids, near: nation, clock)
+    return ids.compactMap { id in read[id].flatMap { Resource(json: $0) }.map { (id, $0) } }
   }
 
   /// Where the patient is, and was: a Location names no encounter, the requests for help name it.

@@ -35,7 +35,7 @@ public struct CheckMark: Sendable, CustomStringConvertible {
   }
 
   /// Increased when the rules change: what was found by others does not count.
-  private static let rules = 1
+  private static let rules = 2
   private static var owner: String { "encounters check \(rules) of quartet \(Versions.program)" }
 
   // MARK: To be kept

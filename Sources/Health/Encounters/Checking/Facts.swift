@@ -34,6 +34,10 @@ struct Facts {
   var replaced: [ResourceID] = []
   /// Of an item of a prescription that was issued here.
   var isElectronic = false
+  /// The pharmacy of a dispense.
+  var pharmacy: String?
+  /// The units that an open task has.
+  var units: [Unit] = []
 
   init(_ type: String, _ bytes: [UInt8], _ json: JSONValue) {
     digest = Digest(of: bytes)
@@ -50,6 +54,10 @@ struct Facts {
       origin = task.origin
       successor = task.successor
       intent = task.intent
+      // Only the code of the service is looked at.
+      if task.status?.isOpen == true, let service = task.service.flatMap({ Service(.england, $0) }) {
+        units = ([task.lead].compactMap { $0 } + task.support).compactMap { Unit($0, of: service) }
+      }
     case R4.Patient.type:
       guard let patient = R4.Patient(json: json) else { return }
       successor = patient.replacedBy
@@ -70,6 +78,8 @@ struct Facts {
     case R4.MedicationRequest.type:
       guard let item = R4.MedicationRequest(json: json) else { return }
       isElectronic = item.item != nil && item.form == .electronic
+      encounter = item.encounter
+    case R4.MedicationDispense.type: pharmacy = json["performer"]?[0]?["actor"]?.organisationCode
     default: break
     }
   }

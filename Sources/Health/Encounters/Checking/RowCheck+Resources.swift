@@ -25,6 +25,7 @@ extension RowCheck {
     case R4.Slot.type: if head?.isImported == false { checkSlot(name, body.facts) }
     default: break
     }
+    if let head { checkDeskRules(name, head, body.facts) }
     if let head { checkBorders(name, head, body.facts) }
   }
 

@@ -118,7 +118,10 @@ extension RowCheck {
       }
     case R4.MedicationRequest.type: return allows(LifeCycles.prescription)
     case R4.Appointment.type: return allows(LifeCycles.appointment)
-    case R4.Slot.type: return allows(LifeCycles.slot)
+    case R4.Slot.type:
+      // Withdrawing has no event in the table, because a public enum gets no new case.
+      let isWithdrawn = before.status == SlotStatus.free.rawValue && now.status == SlotStatus.busyUnavailable.rawValue
+      return isWithdrawn || allows(LifeCycles.slot)
     case R4.Communication.type: return allows(LifeCycles.message)
     default: return true
     }

@@ -18,11 +18,11 @@ extension EncounterStore {
 
   /// The task that a unit is on; nil when it is free.
   public func task(of unit: Unit, timeout: Interval = .seconds(5)) async throws(EncounterError) -> ResourceID? {
-    let key = Keys.task(ofUnit: unit.callsign, service: unit.service.code)
+    let keys = unit.spellings.map { Keys.task(ofUnit: $0, service: unit.service.code) }
     let reply = try await reading { () async throws(QuartetError) in
-      try await store(of: unit.service.nation).get(key, options: ReadOptions(timeout: timeout))
+      try await store(of: unit.service.nation).get(keys, options: ReadOptions(timeout: timeout))
     }
-    guard let bytes = reply.value?.value?.bytes else { return nil }
+    guard let bytes = reply.value.compactMap({ $0?.value?.bytes }).first else { return nil }
     return LocalReference(String(decoding: bytes, as: UTF8.self)).flatMap {
       ResourceID($0.id.text, at: unit.service.nation)
     }

@@ -26,14 +26,18 @@ extension EncounterStore {
     let clock = Deadline(request.deadline)
     var aid = aid
     aid.task = try await locate(R4.Task.type, aid.task, for: request, within: clock)
-    guard aid.task.home != aid.service.nation else {
-      return try await perform(
+    var performed: Performed<VersionedID>
+    if aid.task.home == aid.service.nation {
+      performed = try await perform(
         ReassignTask(task: aid.task, service: aid.service, reason: aid.reason), as: request.within(clock))
+    } else {
+      let done = try await cross(
+        .task(aid.task, to: aid.service, reason: aid.reason), R4.Task.self, aid.task, as: request, within: clock)
+      performed = noting(
+        Performed(done.made, nation: aid.service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
     }
-    let done = try await cross(
-      .task(aid.task, to: aid.service, reason: aid.reason), R4.Task.self, aid.task, as: request, within: clock)
-    return noting(
-      Performed(done.made, nation: aid.service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
+    await warnOfFirstTask(of: aid.service, clock, warnings: &performed.warnings)
+    return performed
   }
 }
 

@@ -1,7 +1,7 @@
 /// Asks for an ambulance: a request and a task in the queue of a service. A second request for the same need while the
 /// first is open is merged into it: it raises the priority if it is the higher, and another location becomes where the
-/// patient is now. When another nation's service has taken the first over it is refused (`duplicate`), and names the
-/// task.
+/// patient is now. The task stays in its queue, and a warning says so if that is another service's. When another
+/// nation's service has taken the first over it is refused (`duplicate`), and names the task.
 public struct RequestAmbulance: EncounterOperation {
   public static let name = "requestAmbulance"
   public var encounter: ResourceID
@@ -73,6 +73,7 @@ public struct RequestAmbulance: EncounterOperation {
   ) throws(DecisionStop) -> Arranged {
     guard let reference = LocalReference(holder) else { throw .refused(.damaged("a row of an index cannot be read")) }
     var task = try view.require(R4.Task.self, ResourceID(reference.id.text, at: view.home) ?? reference.id)
+    view.warnUnless(task, isWith: service)
     var made = ["task": VersionedID(type: R4.Task.type, id: task.id, version: task.version)]
     if let place = try relocate(&view, task.resource) {
       var changed = task.resource
@@ -106,5 +107,13 @@ public struct RequestAmbulance: EncounterOperation {
     changed.json.setMember("locationReference", to: .array([.reference(R4.Location.type, place.id)] + places))
     try view.update(request, changed)
     return place
+  }
+}
+
+extension RequestAmbulance: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+  ) async {
+    await store.warnOfFirstTask(of: service, clock, warnings: &warnings)
   }
 }

@@ -18,6 +18,10 @@ public struct AllocateUnit: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    // One round trip reads the task and every spelling of the unit.
+    try view.need(
+      [Keys.head(R4.Task.type, task), Keys.body(R4.Task.type, task)]
+        + unit.spellings.map { Keys.task(ofUnit: $0, service: unit.service.code) })
     let (loaded, status) = try view.dispatch(task, part == .lead ? .allocate : .support)
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
@@ -29,11 +33,12 @@ public struct AllocateUnit: EncounterOperation {
       changed.setLead(unit.callsign)
       changed.endLease()
     case .support:
-      guard changed.lead != unit.callsign, !changed.support.contains(unit.callsign) else {
+      guard !unit.answers(to: changed.lead), !changed.support.contains(where: unit.answers) else {
         throw .refused(EncounterError(.duplicate, "the unit is on the task already", about: [loaded.reference]))
       }
       changed.setSupporters(changed.supporters + [R4.Task.Supporter(callsign: unit.callsign, status: nil)])
     }
+    try view.requireFreeInOtherSpellings(unit)
     changed.setStatus(status, at: view.at)
     return try view.update(loaded, changed)
   }
@@ -60,7 +65,9 @@ public struct UpdateUnitStatus: EncounterOperation {
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit is of another service than the task")
-    return loaded.resource.lead == unit.callsign ? try leading(&view, loaded) : try supporting(&view, loaded)
+    // Older programs may have put two spellings on one task, as two units.
+    let leads = unit.answers(to: loaded.resource.lead) && !loaded.resource.support.contains(unit.callsign)
+    return leads ? try leading(&view, loaded) : try supporting(&view, loaded)
   }
 
   private func leading(_ view: inout DecisionView, _ loaded: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID {
@@ -86,7 +93,10 @@ public struct UpdateUnitStatus: EncounterOperation {
 
   private func supporting(_ view: inout DecisionView, _ loaded: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID {
     var supporters = loaded.resource.supporters
-    guard let place = supporters.firstIndex(where: { $0.callsign == unit.callsign }) else {
+    guard
+      let place = supporters.firstIndex(where: { $0.callsign == unit.callsign })
+        ?? supporters.firstIndex(where: { unit.answers(to: $0.callsign) })
+    else {
       throw .refused(EncounterError(.notFound, "the unit is not on the task", about: [loaded.reference]))
     }
     let next = try view.next(LifeCycles.dispatch, loaded.resource.status, .support, of: loaded.reference)
@@ -108,20 +118,55 @@ public struct UpdateUnitStatus: EncounterOperation {
 }
 
 /// The unit cannot go, or go on: the task returns to its old place in the queue, its units are free.
+///
+/// Name the unit or the claim, so that a late request cannot take the task from its successor. It is refused once the
+/// patient is on board.
 public struct RejectTask: EncounterOperation {
   public static let name = "rejectTask"
   public var task: ResourceID
   public var reason: String
+  /// The leading unit that cannot go. The request is refused (`conflict`) if another one leads.
+  public var unit: Unit?
+  /// The claim under which the task was taken. The request is refused (`lease-lost`) if another has followed it.
+  public var lease: UInt64?
 
   public init(_ task: ResourceID, reason: String) {
+    self.init(task, reason: reason, unit: nil, lease: nil)
+  }
+
+  public init(_ task: ResourceID, reason: String, unit: Unit?, lease: UInt64? = nil) {
     self.task = task
     self.reason = reason
+    self.unit = unit
+    self.lease = lease
   }
 
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    try view.advance(try view.dispatch(task, .reject), because: reason) { $0.clearCrew() }
+    let item = try view.dispatch(task, .reject)
+    let (present, about) = (item.loaded.resource, [item.loaded.reference])
+    if let unit, !unit.answers(to: present.lead) || unit.service != present.service.flatMap({ Service(view.home, $0) })
+    {
+      throw .refused(EncounterError(.conflict, "this unit does not lead the task: leave it as it is", about: about))
+    }
+    if let lease, lease != present.lease?.number {
+      throw .refused(
+        EncounterError(.leaseLost, "another claim has followed this one: leave the task to it", about: about))
+    }
+    if let status = present.unitStatus, status.order >= UnitStatus.conveying.order {
+      throw .refused(
+        EncounterError(
+          .invalidTransition,
+          "the patient is on board ('\(status.rawValue)'): send a supporting unit, and clear the task when it is done",
+          about: about))
+    }
+    if lease == nil, let claim = present.lease, claim.isRunning(at: view.now) {
+      view.warnings.append(
+        EncounterWarning(
+          .claimEnded, "this ended claim \(claim.number), which was running: tell its desk", about: about))
+    }
+    return try view.advance(item, because: reason) { $0.clearCrew() }
   }
 }
 

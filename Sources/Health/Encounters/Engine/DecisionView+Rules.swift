@@ -121,12 +121,33 @@ extension DecisionView {
   mutating func requireReferred<Resource: R4Resource>(
     by resource: Resource, before: Resource? = nil
   ) throws(DecisionStop) {
+    try requireNoMarks(in: resource.json, besides: before?.json)
     let known = before?.json.localReferences ?? []
     var given = resource.json
     for member in ["subject", "encounter"] { given.setMember(member, to: nil) }
     for reference in given.localReferences where !known.contains(reference) {
       try requireExists(reference.type, reference.id)
     }
+  }
+
+  /// Refuses what only operations may write: Quartet's own extensions, and the links of a merge.
+  ///
+  /// - Parameter before: the stored version. A caller may send its marks back unchanged.
+  private func requireNoMarks(in json: JSONValue, besides before: JSONValue?) throws(DecisionStop) {
+    func marks(_ json: JSONValue?) -> [JSONValue] {
+      var json = json ?? .null
+      // Operations replace a request over a border by what is stored.
+      if json.members != nil { json.setIntent(nil) }
+      return (json["extension"]?.array ?? []).filter { $0["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
+        + (json["link"]?.array ?? []).filter { ["replaces", "replaced-by"].contains($0["type"]?.string) }
+    }
+    let known = marks(before)
+    guard let mark = marks(json).first(where: { !known.contains($0) }) else { return }
+    let type = json.resourceType ?? ""
+    throw .refused(
+      mark["url"] == nil
+        ? .invalid("\(type).link", "only a merge writes 'replaces' and 'replaced-by': leave the link out, and merge the records")
+        : .invalid("\(type).extension", "only operations write the extensions under \(Vocabulary.extensionBase): leave it out"))
   }
 
   /// Refuses a patient with a number that no scheme has: it would be found by nobody, or claimed for somebody else.

@@ -29,6 +29,8 @@ public struct DecisionView: Sendable {
   private var written: [Key: [UInt8]?] = [:]
   private(set) var staged: [Staged] = []
   private(set) var claims: [Claim] = []
+  /// They go into the answer and into the request record.
+  var warnings: [EncounterWarning] = []
   /// For the audit.
   var patient: ResourceID?
   var encounter: ResourceID?

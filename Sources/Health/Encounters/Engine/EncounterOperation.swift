@@ -47,6 +47,8 @@ public struct Performed<Result: RecordedResult>: Hashable, Sendable {
   public var clusterTime: Instant?
   /// What the caller said instead, where that is more than a minute from it: the time on a paper form, or what a wrong clock showed.
   public var statedTime: Instant?
+  /// What the caller must know besides. Show them to the person who asked.
+  public var warnings: [EncounterWarning] = []
 
   public init(_ result: Result, nation: Nation, revision: Revision?, isRepeat: Bool) {
     self.result = result
@@ -57,6 +59,12 @@ public struct Performed<Result: RecordedResult>: Hashable, Sendable {
 
   /// Seconds by which a caller's time may differ before the answer says so.
   static var statedDifferenceMax: Int64 { 60 }
+
+  func warning(_ warnings: [EncounterWarning]) -> Performed {
+    var performed = self
+    performed.warnings = warnings
+    return performed
+  }
 
   func noting(_ request: Request) -> Performed {
     var performed = self

@@ -15,6 +15,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   let clock: @Sendable () -> Instant
   let sealed = SealedKeyspaces()
   let times = ClusterTimes()
+  let knownQueues = KnownQueues()
 
   /// - Parameters:
   ///   - secrets: the same for every process that works with the store, for ever.
@@ -29,6 +30,11 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     self.clock = clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch }
   }
 
+  /// The same store over other keyspaces, which `wrap` makes of these.
+  package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
+    EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, store(of: $0)) }
+  }
+
   func store(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }
 
   /// Carries out an operation once.
@@ -40,20 +46,23 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
     do throws(EncounterError) {
-      return try await carryOut(operation, as: request)
+      let clock = Deadline(request.deadline)
+      try await (operation as? any CheckedFirst)?.check(in: self, request, clock)
+      var performed = try await carryOut(operation, as: request, within: clock)
+      await (operation as? any FollowedUp)?.followUp(in: self, request, clock, warnings: &performed.warnings)
+      return performed
     } catch {
       throw error.told(of: request)
     }
   }
 
   private func carryOut<Work: EncounterOperation>(
-    _ operation: Work, as request: Request
+    _ operation: Work, as request: Request, within clock: Deadline
   ) async throws(EncounterError) -> Performed<Work.Result> {
     guard let home = operation.home else {
       throw .invalid("id", "the id does not tell where the resource is at home: locate it first")
     }
     guard !request.id.isZero else { throw .invalid("request.id", "a request has a name") }
-    let clock = Deadline(request.deadline)
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)

@@ -54,6 +54,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     var transaction: Transaction
     var claims: [Claim]
     var result: Work.Result
+    var warnings: [EncounterWarning]
   }
 
   private enum Verdict {
@@ -109,7 +110,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
         return again()
       }
       return .done(
-        .success(Performed(decision.result, nation: view.home, revision: revision, isRepeat: false)))
+        .success(Performed(decision.result, nation: view.home, revision: revision, isRepeat: false).warning(decision.warnings)))
     case .deciding, .checking, .readingClaims, .resolving: preconditionFailure("an answer to no transaction")
     }
   }
@@ -175,6 +176,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       agent: view.request.agent, correlation: view.request.correlation, at: view.at, patient: view.patient,
       encounter: view.encounter)
     record.clusterTime = view.request.clusterTime
+    record.warnings = view.warnings
     record.isFromPaper = view.request.isFromPaper
     if let time = view.request.clusterTime, abs(time.milliseconds - view.request.at.milliseconds) >= 1_000 {
       record.statedTime = view.request.at
@@ -185,7 +187,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       compares: view.compares + sealed, success: view.operations,
       failure: [.range(RangeQuery(range: KeyRange(only: recordKey), limit: 1))])
     try Self.check(transaction)
-    return .decided(Decision(transaction: transaction, claims: view.claims, result: result))
+    return .decided(Decision(transaction: transaction, claims: view.claims, result: result, warnings: view.warnings))
   }
 
   /// Sees to it that the keyspace's rows were made with these index keys. On the first try, where nothing is claimed
@@ -340,7 +342,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     guard let result = Work.Result(recorded: record.result, home: view.home) else {
       return .done(.failure(.damaged("a request's record cannot be read")))
     }
-    return .done(.success(Performed(result, nation: view.home, revision: nil, isRepeat: isRepeat)))
+    return .done(.success(Performed(result, nation: view.home, revision: nil, isRepeat: isRepeat).warning(record.warnings)))
   }
 
   private func fail(_ message: String, isDeadline: Bool) -> Demand {

@@ -19,6 +19,7 @@ struct RequestRecord: Hashable {
   /// What the caller's clock showed, or the paper form said, where that is another time than ``clusterTime``.
   var statedTime: Instant?
   var isFromPaper = false
+  var warnings: [EncounterWarning] = []
   var patient: ResourceID?
   var encounter: ResourceID?
 
@@ -31,7 +32,7 @@ struct RequestRecord: Hashable {
       "correlation": correlation.isZero ? nil : .string(correlation.hex), "at": .integer(at.milliseconds),
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
-      "paper": isFromPaper ? true : nil,
+      "paper": isFromPaper ? true : nil, "warnings": warnings.isEmpty ? nil : .array(warnings.map(\.json)),
     ]).serialized()
   }
 
@@ -75,5 +76,6 @@ struct RequestRecord: Hashable {
     clusterTime = json["cluster"]?.int64.flatMap { Instant(milliseconds: $0) }
     statedTime = json["stated"]?.int64.flatMap { Instant(milliseconds: $0) }
     isFromPaper = json["paper"]?.bool ?? false
+    warnings = (json["warnings"]?.array ?? []).compactMap { EncounterWarning($0) }
   }
 }

@@ -27,6 +27,12 @@ enum Keys {
   /// The seal of the keys with which the keyspace's index rows were made.
   static let indexKeys = Key("meta/index-keys")
 
+  /// Says that a service has had a task. Older checkers report unknown rows under the prefixes that they know, so it
+  /// has a prefix of its own.
+  static func knownQueue(_ service: String) -> Key { Key("quartet/queues/\(service)") }
+  /// The slot that was last added to an existing schedule at this time.
+  static func slotStart(_ schedule: ResourceID, _ start: Instant) -> Key { Key("quartet/slots/\(schedule)/\(start.sortText)") }
+
   // MARK: Requests
 
   /// What a request did: its memory and the audit's record in one.
@@ -55,6 +61,7 @@ enum Keys {
   static func holder(ofSlot id: ResourceID) -> Key { Key("un/slot/\(id)") }
   /// The task that a unit is on.
   static func task(ofUnit callsign: String, service: String) -> Key { Key("u/\(service)/\(callsign)") }
+  static func units(of service: String) -> KeyRange { KeyRange(prefix: Key("u/\(service)/")) }
   /// The open task for what an encounter needs.
   static func task(ofNeed need: String, encounter: ResourceID) -> Key { Key("ix/need/\(encounter)/\(need)") }
 
@@ -126,6 +133,10 @@ enum Keys {
   private static func text(_ rank: Int?) -> String { rank.map { "\($0)" } ?? unknown }
   static func callbacks(_ nation: Nation, _ provider: String) -> KeyRange {
     KeyRange(prefix: Key("q/cas/\(nation)/\(provider)/"))
+  }
+  /// The queues of one kind of all services.
+  static func queues(_ kind: R4.Task.Kind, _ nation: Nation) -> KeyRange {
+    KeyRange(prefix: Key("q/\(kind == .dispatch ? "disp" : "cas")/\(nation)/"))
   }
   /// Messages to be sent, by when.
   static func outbox(_ channel: OutboxChannel, _ due: Instant, _ message: ResourceID) -> Key {

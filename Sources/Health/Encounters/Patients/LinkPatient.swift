@@ -32,7 +32,10 @@ public struct LinkPatient: EncounterOperation {
       let task = try view.require(R4.Task.self, id)
       var changed = task.resource
       changed.json.setMember("for", to: .reference(R4.Patient.type, patient))
-      if verdict.answer == .yes, task.resource.kind == .callback { changed.raiseToCallback() }
+      if verdict.answer == .yes, task.resource.kind == .callback {
+        changed.raiseToCallback()
+        changed.bringForward(to: view.at.adding(seconds: Priority.clinicianCallbackSeconds), at: view.at)
+      }
       try view.update(task, changed)
     }
     if let placeholder {

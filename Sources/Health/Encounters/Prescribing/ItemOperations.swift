@@ -47,7 +47,7 @@ public struct CancelPrescription: EncounterOperation {
   }
 }
 
-/// An item was given out, in part or whole.
+/// An item was given out, in part or whole. Any pharmacy may begin, and then only that one may go on.
 public struct RecordDispense: EncounterOperation {
   public static let name = "recordDispense"
   public var item: ResourceID
@@ -68,11 +68,38 @@ public struct RecordDispense: EncounterOperation {
     let loaded = try view.item(item)
     let event: PrescriptionEvent = isWhole ? .dispense : .dispensePart
     let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
+    try requireNoOtherPharmacy(&view, loaded)
+    try requireNotInError(&view, loaded)
     let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
     var changed = loaded.resource
     changed.setStatus(status)
     if !isWhole { changed.setPartlyGiven() }
     return Written([try view.update(loaded, changed), try view.create(given, role: "dispense")])
+  }
+
+  /// The request that last changed an item which is partly given out has made the dispense.
+  private func requireNoOtherPharmacy(
+    _ view: inout DecisionView, _ loaded: Loaded<R4.MedicationRequest>
+  ) throws(DecisionStop) {
+    guard loaded.resource.isPartlyGiven, let head = try view.stored(R4.MedicationRequest.type, item)?.head,
+      let earlier = try view.load(
+        R4.MedicationDispense.self, ResourceID(home: view.home, request: head.request, role: "dispense")),
+      let other = earlier.resource.json["performer"]?[0]?["actor"]?.organisationCode, other != pharmacy
+    else { return }
+    throw .refused(
+      .broken(rule: 16, "pharmacy \(other) has begun to give it out: send the patient there", [loaded.reference]))
+  }
+
+  /// The item of an encounter in error may still be open: an older program has marked it, or the cancelling failed.
+  private func requireNotInError(_ view: inout DecisionView, _ loaded: Loaded<R4.MedicationRequest>)
+    throws(DecisionStop)
+  {
+    guard let id = loaded.resource.encounter, (id.home ?? view.home) == view.home,
+      let encounter = try view.load(R4.Encounter.self, id), encounter.resource.status == .enteredInError
+    else { return }
+    throw .refused(
+      .broken(
+        rule: 17, "its encounter was entered in error: do not give it out", [loaded.reference, encounter.reference]))
   }
 }
 

@@ -86,6 +86,20 @@ extension EncounterStore {
     ).compactMap { PrescriptionFound($0) }
   }
 
+  /// Items for a pharmacy from all nations that answer, latest first. Those without a time come last.
+  public func prescriptions(
+    forPharmacy ods: String, limit: Int = 500, timeout: Interval = .seconds(5)
+  ) async throws -> PartialAnswer<[PrescriptionFound]> {
+    let clock = Deadline(timeout)
+    return try await despiteSilence(timeout: timeout) { store in
+      var items: [PrescriptionFound] = []
+      for nation in Nation.allCases {
+        items += try await store.prescriptions(forPharmacy: ods, issuedIn: nation, limit: limit, timeout: clock.rest)
+      }
+      return Array(items.sorted { ($1.issued, $0.item) < ($0.issued, $1.item) }.prefix(limit))
+    }
+  }
+
   /// The items of a prescription as they stand: none means that its number was never used.
   public func prescription(
     _ number: String, _ form: PrescriptionForm, timeout: Interval = .seconds(5)

@@ -62,6 +62,9 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
   /// The least urgent rank at which a clinician calls back: a repeat caller never ranks below it.
   public static let clinicianCallbackRank = 5
 
+  /// The time within which a repeat caller is called back.
+  static let clinicianCallbackSeconds: Int64 = 14_400
+
   public var description: String { "\(code) (rank \(rank))" }
 
   // MARK: The table
@@ -85,7 +88,7 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
     + colours(.scotland, Vocabulary.ambulancePriorityScotland, ["purple", "red", "amber", "yellow", "green"])
     + [
       urgency(.callbackWithin20Minutes, 3, 1_200), urgency(.callbackWithin1Hour, 4, 3_600),
-      urgency(.callbackWithin4Hours, 5, 14_400), urgency(.primaryCareWithin6Hours, 6, 21_600),
+      urgency(.callbackWithin4Hours, 5, clinicianCallbackSeconds), urgency(.primaryCareWithin6Hours, 6, 21_600),
       urgency(.primaryCareWithin24Hours, 7, 86_400), urgency(.routine, 8, nil), urgency(.selfCare, 9, nil),
     ]
 

@@ -91,6 +91,11 @@ extension R4 {
       priority.raiseRank(to: Priority.clinicianCallbackRank)
       setInput("priority", "valueCodeableConcept", priority)
     }
+    /// Makes the task due no later than `limit`.
+    mutating func bringForward(to limit: Instant, at: Instant) {
+      if deadline.map({ limit < $0 }) ?? true { setClock(start: clockStart ?? at, deadline: limit) }
+    }
+
     mutating func setClock(start: Instant, deadline: Instant?) {
       json.setMember("executionPeriod", to: ["start": .instant(start)])
       json.setMember("restriction", to: deadline.map { ["period": ["end": .instant($0)]] })

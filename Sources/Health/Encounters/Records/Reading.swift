@@ -140,7 +140,10 @@ extension EncounterStore {
     for result in results {
       switch result.result {
       case .success(let value): answers.heard.append((result.nation, value))
-      case .failure(let error): answers.silent.append((result.nation, EncounterError(reading: error)))
+      case .failure(let error):
+        var silence = EncounterError(reading: error)
+        silence.message = "'\(result.nation)' does not answer: \(silence.message)"
+        answers.silent.append((result.nation, silence))
       }
     }
     if answers.heard.isEmpty { _ = try answers.all() }

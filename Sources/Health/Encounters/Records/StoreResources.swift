@@ -49,6 +49,7 @@ public struct StoreResources: EncounterOperation {
     var written: [VersionedID] = []
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }
     for link in links { try store(&view, link) }
+    try requireRules(&view)
     try countCalls(&view)
     return Written(written)
   }
@@ -82,8 +83,10 @@ public struct StoreResources: EncounterOperation {
     _ before: JSONValue, _ json: JSONValue, _ type: String, _ id: ResourceID
   ) throws(DecisionStop) {
     var difference: String?
+    var isOfNumber = false
     if type == R4.Patient.type {
-      difference = PersonIdentity(patient: json).difference(from: PersonIdentity(patient: before))?.description
+      let found = PersonIdentity(patient: json).difference(from: PersonIdentity(patient: before))
+      (difference, isOfNumber) = (found?.description, found == .number)
     } else if !(links ?? []).contains(where: { $0.id.type == type && $0.record == id }),
       let earlier = before.patientReferred, let now = json.patientReferred, earlier != now
     {
@@ -92,7 +95,9 @@ public struct StoreResources: EncounterOperation {
     guard let difference else { return }
     throw .refused(
       EncounterError(
-        .anothersRecord, "the one that is stored under this id has \(difference): it is no version of the same",
+        .anothersRecord,
+        "the one that is stored under this id has \(difference): it is no version of the same"
+          + (isOfNumber ? ". If the stored number is wrong, use 'quartet patient correct-number' first" : ""),
         about: ["\(type)/\(id)"]))
   }
 

@@ -86,6 +86,10 @@ import Testing
       GiveUp<R4.Appointment>(subject: one),
       GiveUp<R4.Patient>(subject: one),
       ForgoStep(nation: .wales),
+      RejectTask(one, reason: "why", unit: unit("A1"), lease: 7),
+      MoveCallback(one, to: provider, reason: "why"),
+      WithdrawSlot(one, reason: "why"),
+      CorrectNumber(of: one, to: number("9434765919"), isVerified: true),
     ]
   }()
 

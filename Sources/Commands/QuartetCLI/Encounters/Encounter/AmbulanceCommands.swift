@@ -65,7 +65,7 @@ extension EncounterDesk {
         JSONMember("location", asked.result.made["location"]?.json ?? .null),
       ],
       ["\(task?.id.text ?? "")"] + (asked.result.wasMerged ? [Self.merged(asked.result)] : []))
-    return .ok
+    return asked.exit
   }
 
   private static func merged(_ asked: Arranged) -> String {
@@ -93,11 +93,21 @@ extension EncounterDesk {
       return .ok
     }
     var lease = try invocation.integer("--lease", in: 1...UInt64.max)
-    if lease == nil {
+    let claims = lease == nil
+    if claims {
       try await settleHandOver(of: task)
       lease = try await perform(ClaimTask(task, holder: try holder()), step: "claim").result.lease
     }
-    let done = try await perform(AllocateUnit(unit, to: task, lease: lease))
+    let done: Performed<VersionedID>
+    do throws(CommandFailure) {
+      done = try await perform(AllocateUnit(unit, to: task, lease: lease))
+    } catch {
+      // Nobody else would know of this claim, and it would keep every desk from the task for two minutes.
+      if claims, let lease, error.exit == .notApplied {
+        _ = try? await perform(ReleaseTask(task, lease: lease), step: "release")
+      }
+      throw error
+    }
     report(
       done, [JSONMember("task", done.result.json), JSONMember("lease", lease.map { .integer($0) } ?? .null)],
       ["\(unit.callsign) is on it"])

@@ -104,6 +104,6 @@ extension EncounterDesk {
     let done = try await perform(
       MarkEnteredInError(try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason))
     report(done, DeskAnswer("encounter", done.result, "entered in error: kept, and hidden"))
-    return .ok
+    return done.exit
   }
 }

@@ -12,11 +12,11 @@ extension EncounterCommands {
       OptionSpec("--callbacks", "NATION/ODS", "Callbacks that wait.", .service),
       OptionSpec("--slots", "DOS-ID", "Free slots of a healthcare service, by its id in the directory of services."),
       OptionSpec("--pharmacy", "ODS", "Items of prescriptions for a pharmacy, latest first.", .organisation),
-      OptionSpec("--nation", "NATION", "With --slots and --pharmacy: whose keyspace.", .nation),
+      OptionSpec("--nation", "NATION", "With --slots: whose keyspace. With --pharmacy: this nation alone.", .nation),
       OptionSpec("--breaching-in", "TIME", "With --dispatch: those whose target passes within this time.", .duration),
       OptionSpec("--within", "TIME", "With --slots: how far from now (or --at). Default 7d.", .duration),
       OptionSpec("--limit", "N", "At most so many. Default 100.", .wholeNumber), DeskWords.at,
-    ] + DeskWords.reading,
+    ] + DeskWords.asking,
     examples: [
       .init("quartet encounter list --open england/X26", "What 111 has open."),
       .init("quartet encounter list --dispatch wales/RT4 --breaching-in 5m", "Who is late in five minutes."),
@@ -33,24 +33,18 @@ extension EncounterDesk {
     let timeout = try invocation.timeout()
     switch given[0] {
     case "--open":
-      let service = try service("--open")
-      try await listEncounters { () async throws(EncounterError) in
-        guard let service else { return [] }
-        return try await store.openEncounters(at: service, limit: limit, timeout: timeout)
-      }
+      let service = try neededService("--open", "whose encounters")
+      return listEncounters(try await store.openEncounters(at: service, limit: limit, timeout: timeout))
     case "--patient":
-      let patient = try await resource(R4.Patient.type, option: "--patient")
-      try await listEncounters { () async throws(EncounterError) in
-        guard let patient else { return [] }
-        return try await store.encounters(of: patient, limit: limit, timeout: timeout)
-      }
+      let patient = try await resource(R4.Patient.type, try need("--patient", "whose encounters"), called: "--patient")
+      let found = try await despiteSilence { try await $0.encounters(of: patient, limit: limit, timeout: timeout) }
+      return listEncounters(found.value, silent: found.silent)
     case "--slots":
       let nation = try neededNation("where the service is")
       try await listSlots(
         try need("--slots", "the service's id in the directory of services"), in: nation, status: .free)
     case "--pharmacy":
-      let nation = try neededNation("where they were issued")
-      try await listPrescriptions(try need("--pharmacy", "its ODS code"), in: nation)
+      return try await listPrescriptions(try need("--pharmacy", "its ODS code"))
     case "--dispatch": try await listDispatch(try neededService("--dispatch", "whose queue"))
     default:
       if invocation.text("--breaching-in") != nil { throw CommandFailure.usage("--breaching-in goes with --dispatch") }
@@ -59,10 +53,7 @@ extension EncounterDesk {
     return .ok
   }
 
-  private func listEncounters(
-    _ find: () async throws(EncounterError) -> [EncounterFound]
-  ) async throws {
-    let found = try await reading(find)
+  private func listEncounters(_ found: [EncounterFound], silent: [Nation] = []) -> ExitCode {
     if invocation.isJSON {
       console.json([
         "encounters": .array(
@@ -72,15 +63,16 @@ extension EncounterDesk {
               "start": .time($0.start, isKnown: $0.isStartKnown, $0.partialStart),
               "status": .string($0.status.rawValue), "rank": $0.rank.map { .integer($0) } ?? .null,
             ]
-          })
+          }), "silent": silent.json,
       ])
-      return
+      return report(silent: silent)
     }
     var table = TextTable(["ENCOUNTER", "START", "STATUS", ">RANK"])
     for one in found {
-      let start = JSONValue.time(one.start, isKnown: one.isStartKnown, one.partialStart).string ?? Self.unknown
+      let start = one.start.shown(isKnown: one.isStartKnown, one.partialStart)
       table.add([one.encounter.text, start, one.status.rawValue, one.rank.map { "\($0)" } ?? "-"])
     }
     console.write(table.text)
+    return report(silent: silent)
   }
 }

@@ -12,7 +12,7 @@ extension EncounterCommands {
     options: [
       OptionSpec("--history", nil, "Its versions, newest first, with the requests that made them."),
       OptionSpec("--version", "N", "The resource as it was in this version.", .wholeNumber),
-    ] + DeskWords.reading,
+    ] + DeskWords.asking,
     examples: [
       .init("quartet encounter show e-abcdefghijklmnopqrstuvwxyz", "The page."),
       .init("quartet encounter show ID --history", "Who changed it when, by request."),
@@ -37,11 +37,9 @@ extension EncounterDesk {
       let found = try await reading { () async throws(EncounterError) in
         try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: timeout)
       }
-      let parts = try await reading { () async throws(EncounterError) in
-        try await store.everything(of: id, timeout: timeout)
-      }
-      if invocation.isJSON { printJSON(found, parts) } else { printPage(found, parts) }
-      return .ok
+      let parts = try await despiteSilence { try await $0.everything(of: id, timeout: timeout) }
+      if invocation.isJSON { printJSON(found, parts) } else { printPage(found, parts.value) }
+      return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {
       console.say(failure.message)
       return .no
@@ -66,16 +64,16 @@ extension EncounterDesk {
       return .ok
     }
     var table = TextTable([">VERSION", "AT", "REQUEST"])
-    for note in notes { table.add(["\(note.version)", "\(note.at)", "\(note.request)"]) }
+    for note in notes { table.add(["\(note.version)", note.at.shown, "\(note.request)"]) }
     console.write(table.text)
     return .ok
   }
 
-  private func printJSON(_ found: Found<R4.Encounter>, _ parts: [StoredJSON]) {
+  private func printJSON(_ found: Found<R4.Encounter>, _ parts: PartialAnswer<[StoredJSON]>) {
     console.json([
       "keyspace": .string(found.nation.description), "revision": .integer(found.revision.rawValue),
       "version": .integer(found.version), "hidden": .bool(found.isHidden), "encounter": found.resource.json,
-      "resources": .array(parts.dropFirst().map(\.json)),
+      "resources": .array(parts.value.dropFirst().map(\.json)), "silent": parts.silent.json,
     ])
   }
 
@@ -84,11 +82,12 @@ extension EncounterDesk {
     let encounter = found.resource
     let rows: [(String, String?)] = [
       (
-        "encounter", "\(found.id), version \(found.version) of \(found.at)\(found.isHidden ? ", entered in error" : "")"
+        "encounter",
+        "\(found.id), version \(found.version) of \(found.at.shown)\(found.isHidden ? ", entered in error" : "")"
       ),
       ("keyspace", "\(found.nation) at revision \(found.revision)"),
       ("status", encounter.status?.rawValue), ("service", encounter.service),
-      ("start", encounter.start.map { "\($0)" } ?? encounter.json["period"]?["start"]?.string),
+      ("start", encounter.start?.shown ?? encounter.json["period"]?["start"]?.string),
       ("disposition", encounter.disposition), ("rank", encounter.rank.map { "\($0)" }),
       ("repeat caller", encounter.repeatCaller?.rawValue), ("patient", encounter.patient?.text),
       ("part of", encounter.partOf?.text),

@@ -1,0 +1,61 @@
+import QuartetEncounters
+import QuartetIdentifiers
+import QuartetJSON
+
+/// `quartet patient amend` and `correct-number`.
+extension PatientCommands {
+  static let amend = DeskCommand.operation(
+    "amend", "Replace what is recorded of a patient",
+    discussion: """
+      The file takes the place of the whole record, so begin with the Patient that 'quartet fhir export --patient ID' \
+      writes. Earlier versions are kept. With --expect-version it is refused if somebody else has changed the record since.
+      """,
+    arguments: [patient],
+    options: [OptionSpec("--patient-file", "FILE", "The Patient resource as it shall be; '-' for standard input.")]
+      + DeskWords.writing,
+    examples: [.init("quartet patient amend ID --patient-file patient.json --expect-version 2", "A new address.")],
+    make: { desk in
+      guard let record = try desk.document("--patient-file", as: R4.Patient.self) else {
+        throw CommandFailure.usage("--patient-file is needed: the record as it shall be")
+      }
+      let id = try await desk.subject(R4.Patient.type, "PATIENT")
+      // Two files of two patients are easily mixed up.
+      guard record.id == nil || record.id?.text == id.text else {
+        throw CommandFailure.badData("the file has the id of another patient: name that one, or take its 'id' out")
+      }
+      return AmendPatient(id, to: record)
+    },
+    answer: { _, patient in DeskAnswer("patient", patient, "amended, version \(patient.version)") })
+
+  static let correctNumber = DeskCommand(
+    "correct-number", "Give a patient's record the right number",
+    discussion: """
+      It takes the place of the record's number of the same scheme. The wrong number is released, so that its owner can be \
+      registered. A verified number that another active patient has is refused: merge the records if they are one person's.
+      """,
+    arguments: [patient, ArgumentSpec("NUMBER", "The right NHS, CHI or health and care number.")],
+    options: [OptionSpec("--verified", nil, "It was traced to the person.")] + DeskWords.writing,
+    examples: [.init("quartet patient correct-number ID 9434765919 --verified", "After a trace.")],
+    work: { desk in
+      let number = try desk.patientNumber(desk.invocation.required(1), called: "NUMBER")
+      let (id, timeout) = (try await desk.subject(R4.Patient.type, "PATIENT"), try desk.invocation.timeout())
+      let done = try await desk.perform(
+        CorrectNumber(of: id, to: number, isVerified: desk.invocation.has("--verified")))
+      desk.report(done, DeskAnswer("patient", done.result, "corrected, version \(done.result.version)"))
+      do {
+        let before = try await desk.store.read(R4.Patient.self, id, version: done.result.version - 1, timeout: timeout)
+        for (old, isVerified) in before.resource.numbers
+        where isVerified && old.scheme == number.scheme && old != number {
+          // After a repeat, the number may be its owner's by now.
+          guard try await desk.store.holder(of: old, timeout: timeout) == id else { continue }
+          _ = try await desk.store.releaseClaim(on: old, timeout: timeout)
+        }
+      } catch {
+        throw CommandFailure(
+          .partly, "notReleased",
+          "the record is corrected; free the wrong number with 'quartet patient release': \(CommandFailure(error).message)",
+          outcome: .applied)
+      }
+      return .ok
+    })
+}

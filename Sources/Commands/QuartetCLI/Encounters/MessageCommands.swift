@@ -1,0 +1,102 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// `quartet outbox …`: messages that are owed to other organisations.
+enum MessageCommands {
+  static let group = DeskGroup(
+    "outbox", "Send on the messages that are owed to others: list, claim, acknowledge",
+    discussion: """
+      Closing an encounter leaves a message to the patient's practice (channel pem). An electronic prescription leaves \
+      one to the prescription service (eps). Quartet sends nothing itself: a sender claims a message, sends it, and \
+      acknowledges it.
+      """,
+    examples: [.init("quartet outbox list --nation england", "What is due now.")],
+    commands: [list, claim, acknowledge, putBack, giveUp])
+
+  private static let message = ArgumentSpec("MESSAGE", "Its id, or Communication/ID.")
+
+  private static let list = DeskCommand(
+    "list", "List the messages that are due, soonest first",
+    options: [
+      OptionSpec("--nation", "NATION", "Whose outbox.", .nation),
+      OptionSpec("--channel", "CHANNEL", "pem or eps. Default both.", .word(OutboxChannel.allCases.map(\.rawValue))),
+      OptionSpec("--within", "TIME", "Also those that become due within this time.", .duration), DeskWords.limit,
+    ] + DeskWords.asking,
+    examples: [.init("quartet outbox list --nation wales --channel eps", "Prescriptions that wait to be sent.")],
+    work: { desk in
+      let nation = try desk.neededNation("whose outbox")
+      let channels = try desk.member("--channel", of: OutboxChannel.self).map { [$0] } ?? OutboxChannel.allCases
+      let (limit, timeout) = (try desk.limit(), try desk.invocation.timeout())
+      let within = try desk.invocation.interval("--within") ?? .zero
+      let end = try await desk.clusterTime(nation).adding(seconds: within.milliseconds / 1_000 + 1)
+      var due: [(channel: OutboxChannel, found: MessageFound)] = []
+      for channel in channels {
+        due += try await desk.store.outbox(channel, of: nation, before: end, limit: limit, timeout: timeout).map {
+          (channel, $0)
+        }
+      }
+      due = Array(due.sorted { $0.found.due < $1.found.due }.prefix(limit))
+      if desk.invocation.isJSON {
+        let rows: [JSONValue] = due.map {
+          [
+            "message": .string("Communication/\($0.found.message)"), "channel": .string($0.channel.rawValue),
+            "due": .string("\($0.found.due)"),
+          ]
+        }
+        desk.console.json(["messages": .array(rows)])
+      } else {
+        var table = TextTable(["MESSAGE", "CHANNEL", "DUE"])
+        for (channel, found) in due { table.add([found.message.text, channel.rawValue, found.due.shown]) }
+        desk.console.write(table.text)
+      }
+      return .ok
+    })
+
+  private static let claim = DeskCommand.operation(
+    "claim", "Take a message for a while, to send it",
+    discussion: "Prints the number of the claim, for --lease. 'quartet kv get r/Communication/ID' has the message.",
+    arguments: [message],
+    options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 1m.", .duration)] + DeskWords.writing,
+    examples: [.init("quartet outbox claim ID --user sender-1", "Nobody else sends it for a minute.")],
+    make: { desk in
+      ClaimMessage(
+        try await desk.subject(R4.Communication.type, "MESSAGE"), holder: try desk.holder(),
+        seconds: try desk.seconds("--for") ?? 60)
+    },
+    answer: { _, claimed in DeskAnswer("message", claimed) })
+
+  private static let acknowledge = DeskCommand.operation(
+    "acknowledge", "Record that a message was sent",
+    arguments: [message], options: [DeskWords.lease] + DeskWords.writing,
+    examples: [.init("quartet outbox acknowledge ID --lease 1", "It leaves the outbox.")],
+    make: { desk in
+      let lease = try desk.neededLease()
+      return AcknowledgeMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), lease: lease)
+    },
+    answer: { _, message in DeskAnswer("message", message, "sent") })
+
+  private static let putBack = DeskCommand.operation(
+    "put-back", "Put a message back because it could not be sent",
+    arguments: [message],
+    options: [DeskWords.lease, OptionSpec("--due", "TIME", "When it is tried again.", .moment)] + DeskWords.writing,
+    examples: [.init("quartet outbox put-back ID --lease 1 --due 2026-01-10T10:00:00Z", "Tried again at ten.")],
+    make: { desk in
+      let lease = try desk.neededLease()
+      guard let due = try desk.moment("--due") else {
+        throw CommandFailure.usage("--due is needed: when it is tried again")
+      }
+      return PutBackMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), lease: lease, due: due)
+    },
+    answer: { operation, message in DeskAnswer("message", message, "waits again, due \(operation.due.shown)") })
+
+  private static let giveUp = DeskCommand.operation(
+    "give-up", "Take a message out of the outbox: a person passes it on",
+    arguments: [message], options: [DeskWords.reason] + DeskWords.writing,
+    examples: [.init("quartet outbox give-up ID --reason 'told by telephone'", "It is not sent.")],
+    make: { desk in
+      let reason = try desk.need("--reason", "why it is not sent")
+      return GiveUpMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), reason: reason)
+    },
+    answer: { _, message in DeskAnswer("message", message, "given up") })
+}

@@ -1,0 +1,78 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// `quartet dispatch queues` and `units`.
+extension DispatchCommands {
+  static let queues = DeskCommand(
+    "queues", "List all queues in which something waits",
+    discussion: """
+      Shows ambulance and callback queues, so that a task under a mistyped service is seen. Exit code 75 if a nation did \
+      not answer.
+      """,
+    options: [OptionSpec("--nation", "NATION", "This nation alone. Default all four.", .nation)] + DeskWords.asking,
+    examples: [.init("quartet dispatch queues", "Does a desk watch each of them?")],
+    work: { desk in
+      let timeout = try desk.invocation.timeout()
+      var (queues, silent): ([QueueSummary], [Nation]) = ([], [])
+      if let nation = try FHIRCommands.nation(desk.invocation) {
+        queues = try await desk.store.queues(in: nation, timeout: timeout)
+      } else {
+        silent = try await desk.despiteSilence { store in
+          for nation in Nation.allCases { queues += try await store.queues(in: nation, timeout: timeout) }
+        }.silent
+      }
+      if desk.invocation.isJSON {
+        let rows: [JSONValue] = queues.map {
+          [
+            "service": .string("\($0.nation)/\($0.service)"), "kind": .string($0.kind.rawValue),
+            "waiting": .integer($0.waiting), "rank": $0.rank.map { .integer($0) } ?? .null,
+          ]
+        }
+        desk.console.json(["queues": .array(rows), "silent": silent.json])
+      } else {
+        var table = TextTable(["SERVICE", "KIND", ">WAITING", ">MOST URGENT RANK"])
+        for queue in queues {
+          table.add([
+            "\(queue.nation)/\(queue.service)", queue.kind.rawValue, "\(queue.waiting)",
+            queue.rank.map { "\($0)" } ?? EncounterDesk.unknown,
+          ])
+        }
+        desk.console.write(table.text)
+      }
+      return desk.report(silent: silent)
+    })
+
+  static let units = DeskCommand(
+    "units", "List the units that are on a task",
+    arguments: [ArgumentSpec("NATION/ODS", "Whose units, as england/RX6.", .one, .service)], options: DeskWords.asking,
+    examples: [.init("quartet dispatch units england/RX6", "Who is out, and how far each is.")],
+    work: { desk in
+      let service = try desk.service(desk.invocation.required(0), called: "NATION/ODS")
+      let timeout = try desk.invocation.timeout()
+      let units = try await desk.store.busyUnits(of: service, timeout: timeout)
+      let places = try await desk.store.places(of: units.map(\.task), in: service.nation, timeout: timeout)
+      if desk.invocation.isJSON {
+        let rows: [JSONValue] = units.map {
+          [
+            "unit": .string($0.callsign), "task": .string("Task/\($0.task)"), "part": .string($0.part.rawValue),
+            "status": $0.status.map { .string($0.rawValue) } ?? .null,
+            "priority": $0.priorityCode.map { .string($0) } ?? .null,
+            "place": places[$0.task].map { .string($0) } ?? .null,
+          ]
+        }
+        desk.console.json(["units": .array(rows)])
+      } else {
+        var table = TextTable(["UNIT", "TASK", "PART", "STATUS", "PRIORITY", "PLACE"])
+        for unit in units {
+          table.add([
+            unit.callsign, unit.task.text, unit.part.rawValue, unit.status?.rawValue ?? "sent",
+            unit.priorityCode ?? "-",
+            places[unit.task] ?? EncounterDesk.unknown,
+          ])
+        }
+        desk.console.write(table.text)
+      }
+      return .ok
+    })
+}

@@ -1,0 +1,64 @@
+import QuartetBase
+import QuartetJSON
+
+// Programs before 0.3.0 were allowed to break these rules, so each finding is a note.
+extension RowCheck {
+  mutating func checkDeskRules(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
+    switch name.type {
+    case R4.Task.type:
+      checkSpellings(name, facts)
+      checkOneCallback(name, facts)
+    case R4.MedicationRequest.type:
+      checkOnePharmacy(name, head)
+      if facts.status == PrescriptionStatus.active.rawValue { checkEncounterStands(name, facts) }
+    case R4.Appointment.type:
+      if facts.status == AppointmentStatus.booked.rawValue { checkEncounterStands(name, facts) }
+    default: break
+    }
+  }
+
+  private mutating func checkSpellings(_ name: ResourceName, _ facts: Facts) {
+    for unit in facts.units {
+      for spelling in unit.spellings where spelling < unit.callsign {
+        guard let holder = rows.bytes(Keys.task(ofUnit: spelling, service: unit.service.code), of: nation) else {
+          continue
+        }
+        report(
+          1, "its unit '\(unit.callsign)' is on a task as '\(spelling)' too", name,
+          [String(decoding: holder, as: UTF8.self)],
+          isNote: true)
+      }
+    }
+  }
+
+  private mutating func checkOneCallback(_ name: ResourceName, _ facts: Facts) {
+    guard facts.kind == .callback, facts.status.flatMap({ TaskStatus(rawValue: $0) })?.isOpen == true,
+      let encounter = facts.encounter,
+      let row = rows.bytes(Keys.openWork(encounter), of: nation).flatMap({ SharedRow($0) }),
+      let other = row.entries.first(where: { $0.value.string == R4.Task.Kind.callback.rawValue && $0.id < name.id.text }
+      )
+    else { return }
+    report(4, "its encounter has another open callback", name, ["\(R4.Task.type)/\(other.id)"], isNote: true)
+  }
+
+  /// Each dispense has made a version of its item, under the same request.
+  private mutating func checkOnePharmacy(_ name: ResourceName, _ head: ResourceHead) {
+    guard head.version > 2 else { return }
+    var pharmacies: Set<String> = []
+    for version in 2...head.version {
+      guard let request = versionHead(name, version)?.request else { continue }
+      let dispense = ResourceID(home: nation, request: request, role: "dispense")
+      if let pharmacy = facts(R4.MedicationDispense.type, dispense)?.pharmacy { pharmacies.insert(pharmacy) }
+    }
+    if pharmacies.count > 1 { report(16, "more than one pharmacy has given it out", name, isNote: true) }
+  }
+
+  private mutating func checkEncounterStands(_ name: ResourceName, _ facts: Facts) {
+    guard let id = facts.encounter else { return }
+    let encounter = ResourceName(type: R4.Encounter.type, id: id)
+    guard rows.body(encounter, of: id.home ?? nation)?.facts.status == EncounterStatus.enteredInError.rawValue else {
+      return
+    }
+    report(17, "it stands, though its encounter was entered in error: cancel it", name, ["\(encounter)"], isNote: true)
+  }
+}

@@ -1,0 +1,82 @@
+public import QuartetBase
+import QuartetJSON
+import QuartetModel
+
+extension Unit {
+  /// The callsign without the hyphens between letters and digits. People type `A-1` for `A1`.
+  static func plain(_ callsign: String) -> String { parts(of: callsign).joined() }
+
+  /// Whether this unit is meant by a callsign of its service.
+  func answers(to other: String?) -> Bool { other.map(Self.plain) == Self.plain(callsign) }
+
+  /// The spellings under which this unit may be on a task, its own first.
+  var spellings: [String] {
+    let parts = Self.parts(of: callsign)
+    // Each further part doubles the rows that a request reads. Real callsigns have two or three.
+    guard parts.count <= 5 else { return callsign == parts.joined() ? [callsign] : [callsign, parts.joined()] }
+    let all = parts.dropFirst().reduce([parts[0]]) { starts, part in starts.flatMap { [$0 + part, $0 + "-" + part] } }
+    return [callsign] + all.filter { $0 != callsign }
+  }
+
+  /// Splits a callsign where letters and digits meet.
+  private static func parts(of callsign: String) -> [String] {
+    func meet(_ one: Character?, _ other: Character?) -> Bool {
+      guard let one, let other, one != "-", other != "-" else { return false }
+      return one.isNumber != other.isNumber
+    }
+    var parts = [""]
+    var rest = callsign[...]
+    while let next = rest.popFirst() {
+      let last = parts[parts.count - 1].last
+      if next == "-", meet(last, rest.first) { continue }
+      if meet(last, next) { parts.append("") }
+      parts[parts.count - 1].append(next)
+    }
+    return parts
+  }
+}
+
+extension DecisionView {
+  /// Refuses a unit that is on a task under another spelling. Its own spelling is refused when its row is written.
+  mutating func requireFreeInOtherSpellings(_ unit: Unit) throws(DecisionStop) {
+    for spelling in unit.spellings.dropFirst() {
+      guard let holder = try row(Keys.task(ofUnit: spelling, service: unit.service.code)) else { continue }
+      throw .refused(
+        .broken(rule: 1, "the unit is on a task as '\(spelling)'", [String(decoding: holder, as: UTF8.self)]))
+    }
+  }
+}
+
+/// A unit that is on a task.
+public struct BusyUnit: Hashable, Sendable {
+  public var callsign: String
+  public var task: ResourceID
+  public var part: AllocateUnit.Part
+  /// Nil until the crew has told one.
+  public var status: UnitStatus?
+  public var priorityCode: String?
+}
+
+extension EncounterStore {
+  /// The units of a service that are on a task, by callsign. Quartet does not know units that are free.
+  public func busyUnits(of service: Service, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [BusyUnit]
+  {
+    let clock = Deadline(timeout)
+    var rows: [(callsign: String, task: ResourceID)] = []
+    try await scan(Keys.units(of: service.code), of: service.nation, clock.rest) { row in
+      guard let callsign = row.key.lastPart, let bytes = row.value?.bytes,
+        let holder = LocalReference(String(decoding: bytes, as: UTF8.self)),
+        let task = ResourceID(holder.id.text, at: service.nation)
+      else { return }
+      rows.append((callsign, task))
+    }
+    let tasks = try await bodies(R4.Task.type, rows.map(\.task), near: service.nation, clock)
+    return rows.map { callsign, id in
+      let task = tasks[id].flatMap { R4.Task(json: $0) }
+      let supporter = task?.supporters.first { $0.callsign == callsign }
+      return BusyUnit(
+        callsign: callsign, task: id, part: supporter == nil ? .lead : .support,
+        status: supporter == nil ? task?.unitStatus : supporter?.status, priorityCode: task?.priorityCode)
+    }
+  }
+}

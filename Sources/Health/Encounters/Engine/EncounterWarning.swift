@@ -1,0 +1,49 @@
+import QuartetJSON
+
+/// Something that the caller must know about a request that was carried out.
+public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
+  /// An open set: later versions add reasons.
+  public struct Code: Hashable, Sendable, CustomStringConvertible {
+    public let name: String
+    init(_ name: String) { self.name = name }
+
+    /// The request was merged into a task that waits with another service than the one that it named.
+    public static let inAnotherQueue = Code("in-another-queue")
+    /// No earlier task of the service is known, so its code may be mistyped.
+    public static let firstTask = Code("first-task")
+    /// An encounter with an ambulance's priority was closed, and none was asked for.
+    public static let noAmbulance = Code("no-ambulance")
+    /// An encounter was entered in error, and something that it had ordered still stands.
+    public static let notWithdrawn = Code("not-withdrawn")
+    /// The request ended a claim without naming it.
+    public static let claimEnded = Code("claim-ended")
+    /// The slot is over.
+    public static let slotOver = Code("slot-over")
+
+    public var description: String { name }
+  }
+
+  public var code: Code
+  /// What happened and what to do, for people. It never holds a patient's data.
+  public var message: String
+  /// Resources concerned, as `Type/id`.
+  public var about: [String]
+
+  init(_ code: Code, _ message: String, about: [String] = []) {
+    self.code = code
+    self.message = message
+    self.about = about
+  }
+
+  public var description: String { message + (about.isEmpty ? "" : " (\(about.joined(separator: ", ")))") }
+
+  /// As a request record holds it, and as commands print it.
+  package var json: JSONValue {
+    ["code": .string(code.name), "message": .string(message), "about": .array(about.map { .string($0) })]
+  }
+
+  init?(_ json: JSONValue) {
+    guard let code = json["code"]?.string, let message = json["message"]?.string else { return nil }
+    self.init(Code(code), message, about: (json["about"]?.array ?? []).compactMap(\.string))
+  }
+}

@@ -1,0 +1,35 @@
+public import QuartetIdentifiers
+import QuartetJSON
+
+/// Gives a patient's record another number in the place of the one that it has of the same scheme.
+///
+/// The wrong number's claim stays until ``EncounterStore/releaseClaim(on:timeout:)`` frees it.
+public struct CorrectNumber: EncounterOperation {
+  public static let name = "correctNumber"
+  public var patient: ResourceID
+  /// Ten digits.
+  public private(set) var number: String
+  /// Whether the new number was traced to the person.
+  public var isVerified: Bool
+
+  public init(of patient: ResourceID, to number: PatientNumber, isVerified: Bool) {
+    self.patient = patient
+    self.number = number.digits
+    self.isVerified = isVerified
+  }
+
+  public var home: Nation? { patient.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    guard let number = try? PatientNumber(number) else {
+      throw .refused(.invalid("number", "it is no patient's number"))
+    }
+    var changed = try view.require(R4.Patient.self, patient).resource
+    let others = (changed.json["identifier"]?.array ?? []).filter {
+      $0["system"]?.string.flatMap { PatientNumber.Scheme(system: $0) } != number.scheme
+    }
+    let right = R4.Patient(number, isVerified: isVerified, tracedIn: view.home).json["identifier"]?.array ?? []
+    changed.json.setMember("identifier", to: .array(right + others))
+    return try AmendPatient(patient, to: changed).decide(&view)
+  }
+}

@@ -1,0 +1,62 @@
+public import QuartetBase
+public import QuartetClient
+public import QuartetModel
+public import QuartetWire
+
+/// What the nations that answered know.
+public struct PartialAnswer<Value> {
+  public var value: Value
+  /// The nations that did not answer. What is at home there is missing from `value`.
+  public var silent: [Nation]
+}
+
+extension PartialAnswer: Sendable where Value: Sendable {}
+
+extension EncounterStore {
+  /// Answers although some nations are silent: `read` gets a store in which their keyspaces are empty.
+  ///
+  /// - Throws: `unavailable` if no nation answers, or if what `read` does not find may be in a silent one.
+  public func despiteSilence<Value>(
+    timeout: Interval = .seconds(5), _ read: (EncounterStore<AnsweringKeyspace<Store>>) async throws -> Value
+  ) async throws -> PartialAnswer<Value> {
+    // A silent nation must leave time to ask the others.
+    let options = ReadOptions(timeout: min(timeout / 2, .seconds(3)))
+    let silent = try await everywhere { (store: Store) async throws(QuartetError) in
+      try await store.get(Keys.indexKeys, options: options).revision
+    }.silent.map(\.nation)
+    do {
+      return PartialAnswer(
+        value: try await read(over { AnsweringKeyspace(store: $1, isSilent: silent.contains($0)) }), silent: silent)
+    } catch let error as EncounterError where error.code == .notFound && !silent.isEmpty {
+      let names = silent.map { "'\($0)'" }.joined(separator: " and ")
+      throw EncounterError(.unavailable, "it was not found, and \(names) did not answer: ask again", about: error.about)
+    }
+  }
+}
+
+/// A keyspace for reading, which is empty if its nation is silent.
+public struct AnsweringKeyspace<Store: KeyValueStore>: KeyValueStore {
+  fileprivate let store: Store
+  fileprivate let isSilent: Bool
+
+  public var name: String { store.name }
+
+  public func read(
+    _ query: ReadRequest.Query, options: ReadOptions
+  ) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    guard isSilent else { return try await store.read(query, options: options) }
+    return Reply(
+      .range(RangeResult(items: [], more: false, count: 0)),
+      origin: Origin(keyspace: name, revision: .zero, node: "", nation: "", cluster: .zero, term: 0))
+  }
+
+  public func readStale(
+    _ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions
+  ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
+    try await store.readStale(query, within: bound, options: options)
+  }
+
+  public func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    throw QuartetError(code: .unsupported, outcome: .notApplied, message: "a partial view takes no writes")
+  }
+}

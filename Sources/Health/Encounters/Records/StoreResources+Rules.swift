@@ -1,0 +1,76 @@
+import QuartetBase
+import QuartetIdentifiers
+import QuartetJSON
+
+/// An import keeps the rules of the operations.
+///
+/// An export holds all parts of what an operation did, and they arrive as imported resources. So these rules only guard
+/// what operations have written in this store, and every export imports whole.
+extension StoreResources {
+  func requireRules(_ view: inout DecisionView) throws(DecisionStop) {
+    for staged in view.staged {
+      let about = "\(staged.type)/\(staged.id)"
+      if let before = staged.before { try requireForward(before.body, staged.body, about) }
+      if let dispense = R4.MedicationDispense(json: staged.body), dispense.json["status"]?.string == "completed" {
+        for reference in dispense.json["authorizingPrescription"]?.array ?? [] {
+          guard
+            let item = try madeByOperation(
+              R4.MedicationRequest.self, reference.referenced(R4.MedicationRequest.type), &view)
+          else { continue }
+          throw .refused(
+            .broken(
+              rule: 16, "its item was issued here: record this with 'quartet prescription dispense'",
+              [about, item.reference]))
+        }
+      }
+      if let booking = R4.Appointment(json: staged.body), booking.status?.holdsSlot == true,
+        let slot = try madeByOperation(R4.Slot.self, booking.slot, &view)
+      {
+        throw .refused(
+          .broken(
+            rule: 2, "its slot was published here: book it with 'quartet encounter book'", [about, slot.reference]))
+      }
+      if let item = R4.MedicationRequest(json: staged.body) { try requireUnissued(item, about, &view) }
+    }
+  }
+
+  private func requireForward(_ before: JSONValue, _ json: JSONValue, _ about: String) throws(DecisionStop) {
+    let goesBack =
+      if let old = R4.Encounter(json: before)?.status, let new = R4.Encounter(json: json)?.status {
+        old.isTerminal && !new.isTerminal && new != .unknown
+      } else if let old = R4.MedicationRequest(json: before)?.status {
+        [.completed, .cancelled].contains(old) && R4.MedicationRequest(json: json)?.status == .active
+      } else {
+        false
+      }
+    guard goesBack else { return }
+    throw .refused(.broken(rule: 6, "the stored one has ended, and a status does not go back", [about]))
+  }
+
+  /// The index of numbers knows `groupIdentifier` only. Other systems put the number into `identifier`.
+  private func requireUnissued(_ item: R4.MedicationRequest, _ about: String, _ view: inout DecisionView)
+    throws(DecisionStop)
+  {
+    guard let text = item.json["identifier"]?.identifierValue(Vocabulary.prescriptionNumber),
+      let number = try? PrescriptionNumber(text).text, item.group?.value != number
+    else { return }
+    let registry = IndexEntries.registry(of: .electronic, home: view.home)
+    let code = view.secrets.code(ofPrescription: number, system: Vocabulary.prescriptionNumber, registry: registry)
+    guard case .row(let bytes?) = try view.elsewhere(registry, Keys.claim(ofPrescription: code), mustAnswer: true),
+      let claim = ClaimRow(bytes), LocalReference(claim.owner) != nil, claim.owner != about
+    else { return }
+    throw .refused(.taken(3, by: claim.owner, in: claim.home))
+  }
+
+  /// Returns the resource if an operation has made it in this store, in whichever nation.
+  private func madeByOperation<Resource: R4Resource>(
+    _ type: Resource.Type, _ id: ResourceID?, _ view: inout DecisionView
+  ) throws(DecisionStop) -> (id: ResourceID, reference: String)? {
+    guard let id, id.isMadeHere, let home = id.home,
+      !view.staged.contains(where: { $0.type == type.type && $0.id == id }),
+      case .row(let bytes?) = try view.elsewhere(home, Keys.head(type.type, id), mustAnswer: true),
+      ResourceHead(bytes)?.isImported == false
+    else { return nil }
+    return (id, "\(type.type)/\(id)")
+  }
+}

@@ -1,0 +1,68 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetIdentifiers
+import QuartetJSON
+import QuartetSystem
+import QuartetTestSupport
+import QuartetTesting
+import Testing
+
+@testable import QuartetCLI
+
+@Suite struct CutOffDeskTests {
+  private let shift = Shift()
+
+  private func silence(_ nation: Nation) { shift.nations[Int(nation.rawValue) - 1].intercept { _ in .refused } }
+
+  @Test("Answers name the nation that is silent, and give what the others know")
+  func silentNation() async throws {
+    let patient = try #require(
+      try await shift.json("patient", "register", "--nation", "scotland", "--number", "9434765919")["patient"]
+    ).id()
+    let call = try await shift.call(at: "england/X26", "--patient", patient)
+    let (item, task) = (try await shift.item(for: call), try await shift.ambulance(for: call))
+    silence(.scotland)
+    for (words, expected) in [
+      (["encounter", "show", call], task), (["encounter", "list", "--patient", patient], call),
+      (["prescription", "list", "FQ111"], item), (["dispatch", "queues"], "england/RX6"),
+    ] {
+      let recorder = Recorder()
+      #expect(try await shift.run(words, recorder) == .partly)
+      #expect(recorder.output.contains(expected) && recorder.errors.contains("scotland did not answer"), "\(words)")
+      #expect(try await shift.json(words: words)["silent"] == ["scotland"])
+    }
+    await #expect(throws: EncounterError.self) { try await shift.store.everything(of: try #require(ResourceID(call))) }
+  }
+
+  @Test("A read that gets no answer names --max-age, and a write names paper")
+  func advice() async throws {
+    silence(.wales)
+    #expect(try await shift.failure("dispatch", "list", "wales/RT4").message.contains("--max-age TIME"))
+    #expect(
+      try await shift.failure("encounter", "open", "--service", "wales/7A1AU").message.contains(
+        "use paper, and enter it later with --at"))
+  }
+
+  @Test("Every command that only reads takes --max-age, and says the age first")
+  func everyRead() async throws {
+    let call = try await shift.call(at: "england/X26", "--number", "9434765919", "--new")
+    let lines = [
+      "encounter show \(call)", "encounter list --open england/X26", "patient find 9434765919",
+      "patient match --given A --family B --gender male", "dispatch list england/RX6", "dispatch queues",
+      "dispatch units england/RX6", "dispatch where england/RX6 A1", "callback list england/X26",
+      "appointment search 2000777 --nation wales", "prescription list FQ111", "prescription status 1 --form paper",
+      "outbox list --nation wales",
+    ].map { $0.split(separator: " ").map(String.init) }
+    let reading = DeskGroup.all.filter { $0.name != "encounters" }.flatMap { group in
+      group.commands.filter { !$0.spec.options.contains { $0.name == "--request-id" } }.map { [group.name, $0.name] }
+    }
+    #expect(Set(reading).subtracting(lines.map { Array($0.prefix(2)) }) == [["patient", "release"]])
+    for words in lines {
+      let recorder = Recorder()
+      _ = try await shift.run(words + ["--max-age", "1h"], recorder)
+      #expect(recorder.output.hasPrefix("Last known state of memory, at most "), "\(words)")
+      #expect(try await shift.json(words: words + ["--max-age", "1h"]).members?.first?.name == "age_ms", "\(words)")
+    }
+  }
+}
