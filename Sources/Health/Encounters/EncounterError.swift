@@ -16,6 +16,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let duplicate = Code("duplicate")
     /// Under this id the record of another person is stored, or something of another patient: it is no new version.
     public static let anothersRecord = Code("anothers-record")
+    /// The record says that the patient has died. Set `despiteDeath` if that is wrong.
+    public static let deceased = Code("deceased")
     /// The resource's status does not allow it.
     public static let invalidTransition = Code("invalid-transition")
     /// A rule of the store would be broken: ``EncounterError/rule`` says which.
@@ -82,6 +84,13 @@ extension EncounterError {
     let names = homes.map(\.description).joined(separator: " and ")
     return EncounterError(
       .conflict, "\(names) each have a \(type) of this id: say which nation's is meant", about: ["\(type)/\(id)"])
+  }
+
+  package static func inactive(_ id: ResourceID) -> EncounterError {
+    EncounterError(
+      .conflict,
+      "the patient's record is inactive: make it active with 'quartet patient amend', or merge it into the one in use. "
+        + "A call can be opened for somebody unknown meanwhile, and linked later", about: ["\(R4.Patient.type)/\(id)"])
   }
 
   static func invalid(_ path: String, _ message: String) -> EncounterError {

@@ -47,6 +47,12 @@ struct Catalogue {
     var record: ResourceID?
     /// The record came from another source and is not changed by this resource.
     var isLinked = false
+    /// The patient of this import whose record it shares.
+    @CompactPlace var holder: Int? = nil
+    /// The record that its id means, if that was merged into ``record`` since.
+    var mergedRecord: ResourceID?
+    /// The store has all that it says, so nothing is written.
+    var isSettled = false
     /// The record exists already.
     var isThere = false
     /// The stored resource is the same except for references that an earlier import did not resolve.
@@ -84,7 +90,13 @@ struct Catalogue {
   }
 
   struct Reference {
-    enum Role { case patient, encounter, other }
+    enum Role {
+      case patient, encounter, other
+      /// A patient who is named by an identifier or is contained. The resource is stored even if nobody is found.
+      case described
+      /// The links `replaced-by` and `replaces` of a patient.
+      case successor, replaced
+    }
     var role: Role
     /// Indexes into ``aliases``: for entries of the same bundle, and of any bundle.
     @CompactPlace var alias: Int? = nil
@@ -122,6 +134,8 @@ struct Catalogue {
   var bundles: [Bundle] = []
   /// Why resources are refused.
   private(set) var refusals: [ImportRefusal] = []
+  /// Who is on record with the numbers that resources ask for, by the name of the number.
+  var peopleOnRecord: [Int: [PersonOnRecord]] = [:]
 
   private var sourcePlaces = ["": 0]
   /// By input, the base URL of the source that it was given.
@@ -205,6 +219,15 @@ struct Catalogue {
     return names.count - 1
   }
 
+  /// The condition that finds a resource by an identifier. A patient's number has one spelling in it.
+  static func condition(_ identifier: JSONValue?) -> String? {
+    if let number = PatientNumber(identifier: identifier) { return condition(number) }
+    guard let system = identifier?["system"]?.string, let value = identifier?["value"]?.string else { return nil }
+    return "identifier=\(system)|\(value)"
+  }
+
+  static func condition(_ number: PatientNumber) -> String { "identifier=\(number.scheme.system)|\(number.digits)" }
+
   func knownName(_ type: String, _ id: String, of source: Int) -> Int? {
     namePlaces[Self.key("name", sources[source], type, id)]
   }
@@ -253,7 +276,7 @@ struct Catalogue {
         if let same = versions[version] { return same }
         versions[version] = place
         node.first = first
-        if let person, let before = nodes[first].person, person.difference(from: people[before]) != nil {
+        if let person, let before = nodes[first].person, person.obstacle(toReplacing: people[before]) != nil {
           dispute(name, first, place, of: node.input)
         }
       } else {
@@ -300,7 +323,7 @@ struct Catalogue {
     // Patients with the same number are the same person.
     if let one = nodes[first].person, let other = nodes[node].person,
       people[one].agreesInNumber(with: people[other]) == true,
-      people[other].difference(from: people[one]) == nil
+      people[other].contradictions(with: people[one]).isEmpty
     {
       return
     }
@@ -353,6 +376,22 @@ struct Catalogue {
 
   /// The patient of a resource.
   func patient(of node: Int) -> Target? { targets(of: node).first { $0.role == .patient }?.target }
+
+  /// The condition by which a resource names its patient, if it has no reference to a record.
+  func condition(describingPatientOf node: Int) -> String? {
+    let first = nodes[node].firstReference
+    let reference = references[first..<(first + nodes[node].referenceCount)].first { $0.role == .described }
+    return reference?.name.map { String(names[$0].id.dropFirst()) }
+  }
+
+  /// The record that a reference means, stored or new.
+  func record(of target: Target) -> ResourceID? {
+    switch target {
+    case .node(let node): return nodes[node].record
+    case .name(let name): if case .record(let record) = names[name].found { return record } else { return nil }
+    case .several, .nothing: return nil
+    }
+  }
 
   // MARK: Refusals
 
@@ -438,10 +477,13 @@ struct Catalogue {
   }
 
   private func before(_ node: Int) -> [Int] {
-    var found = targets(of: node).compactMap {
-      if case .node(let other) = $0.target, other != node { other } else { nil }
+    var found: [Int] = []
+    for case (let role, .node(var other)) in targets(of: node) where role != .replaced {
+      // Patients may refer to each other, and the one who makes a record must come first.
+      if nodes[node].person != nil { other = nodes[other].holder ?? other }
+      if other != node { found.append(other) }
     }
-    if let first = nodes[node].first { found.append(first) }
+    found += [nodes[node].first, nodes[node].holder].compactMap { $0 }
     return found
   }
 }

@@ -9,25 +9,25 @@ public struct Exporter<Store: KeyValueStore> {
   public struct Selection: Sendable {
     /// Nil: every type.
     public var types: [String]?
-    /// Patients, as `Patient/id`: with the resources that refer to them.
-    public var patient: String?
+    /// The resources of one person, as `Type/id`, by keyspace.
+    public var record: [String: Set<String>]?
+    /// An encounter, as `Encounter/id`: with the resources that refer to it.
     public var encounter: String?
 
     public init() {}
 
-    func holds(_ reference: String, _ resource: () -> JSONValue?) -> Bool {
-      let wanted = [patient, encounter].compactMap { $0 }
-      if wanted.isEmpty || wanted.contains(reference) { return true }
-      guard let resource = resource() else { return false }
-      return Self.refers(resource, to: wanted)
+    func holds(_ reference: String, in keyspace: String, _ resource: () -> JSONValue?) -> Bool {
+      if record?[keyspace]?.contains(reference) == true { return true }
+      guard let encounter else { return record == nil }
+      return encounter == reference || resource().map { Self.refers($0, to: encounter) } ?? false
     }
 
-    private static func refers(_ value: JSONValue, to wanted: [String]) -> Bool {
+    private static func refers(_ value: JSONValue, to wanted: String) -> Bool {
       switch value {
       case .array(let elements): elements.contains { refers($0, to: wanted) }
       case .object(let members):
         members.contains { member in
-          if member.name == "reference", let text = member.value.string { return wanted.contains(text) }
+          if member.name == "reference", let text = member.value.string { return text == wanted }
           return refers(member.value, to: wanted)
         }
       case .null, .bool, .number, .string: false
@@ -65,6 +65,20 @@ public struct Exporter<Store: KeyValueStore> {
   /// - Parameter revision: zero: as it is now.
   public func export(_ store: Store, asOf revision: Revision) async throws -> Exported {
     var exported = Exported(keyspace: store.name, revision: revision)
+    if let record = selection.record, selection.encounter == nil {
+      let wanted = (record[store.name] ?? []).filter { one in
+        selection.types?.contains { one.hasPrefix("\($0)/") } ?? true
+      }
+      // A read of no keys would tell no revision.
+      let keys = wanted.isEmpty ? [Key("r/")] : wanted.sorted().map { Key("r/\($0)") }
+      let rows = try await store.get(keys, asOf: revision, options: ReadOptions(timeout: timeout))
+      if revision == .zero { exported.revision = rows.revision }
+      for bytes in rows.value.compactMap({ $0?.value?.bytes }) {
+        try write(bytes + [0x0A])
+        exported.count += 1
+      }
+      return exported
+    }
     let prefixes = selection.types.map { $0.sorted().map { "r/\($0)/" } } ?? ["r/"]
     for prefix in prefixes {
       // The first page of the first type says as of which revision all others are.
@@ -74,7 +88,7 @@ public struct Exporter<Store: KeyValueStore> {
         for row in page.value.items {
           guard let bytes = row.value?.bytes else { continue }
           let reference = String(decoding: row.key.bytes.dropFirst(2), as: UTF8.self)
-          guard selection.holds(reference, { try? JSONValue(parsing: bytes) }) else { continue }
+          guard selection.holds(reference, in: store.name, { try? JSONValue(parsing: bytes) }) else { continue }
           try write(bytes + [0x0A])
           exported.count += 1
         }

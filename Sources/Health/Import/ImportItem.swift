@@ -38,17 +38,19 @@ struct ImportItem: Sendable {
   var link: SourceLink?
   /// Create it only if it does not exist (`ifNoneExist`): an existing one is no fault.
   var isConditional: Bool
+  /// What it says of a patient whose record came from another source.
+  var addition: PatientAddition?
 
   var reference: String { "\(type)/\(record)" }
 
   /// Rows that storing it reads or writes, about: a transaction takes ``QuartetBase/Limits/transactionOperationsMax``.
   var cost: Int {
     let linking = link == nil ? 0 : 2
-    guard json != nil else { return linking }
+    guard json != nil else { return linking + (addition == nil ? 0 : 2) }
     switch type {
     case "Patient": return 9 + linking
     case "Encounter", "Task", "MedicationRequest", "Appointment", "Slot": return 5 + linking
-    default: return 3 + linking
+    default: return 4 + linking
     }
   }
 }

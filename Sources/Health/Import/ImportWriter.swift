@@ -31,7 +31,11 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
 
     func hasRoom(for item: ImportItem) -> Bool {
-      items.isEmpty || cost + item.cost <= Self.costMax && bytes + item.bytes <= Self.bytesMax
+      // A warning names a record, so a batch must not say two things about one.
+      if item.addition != nil, items.contains(where: { $0.record == item.record && $0.digest != item.digest }) {
+        return false
+      }
+      return items.isEmpty || cost + item.cost <= Self.costMax && bytes + item.bytes <= Self.bytesMax
     }
   }
 
@@ -41,6 +45,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     var refusals: [Int: ImportRefusal] = [:]
     /// Refused items whose record exists, in another version.
     var kept: Set<Int> = []
+    var warnings: [EncounterWarning] = []
     /// Why the import cannot go on.
     var failure: EncounterError?
   }
@@ -58,7 +63,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
   /// One transaction; what it refuses is divided until the one is found that is at fault.
   private func store(_ range: Range<Int>, of batch: Batch, into done: inout Done) async throws(EncounterError) {
     do throws(EncounterError) {
-      try await perform(range, of: batch)
+      done.warnings += try await perform(range, of: batch)
     } catch {
       if error.passes { throw error }
       guard range.count > 1 else {
@@ -80,14 +85,30 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     error.about.isEmpty ? "" : " [\(error.about.joined(separator: ", "))]"
   }
 
-  private func perform(_ range: Range<Int>, of batch: Batch) async throws(EncounterError) {
+  private func perform(_ range: Range<Int>, of batch: Batch) async throws(EncounterError) -> [EncounterWarning] {
     let items = batch.items[range]
-    let operation = StoreResources(
+    var operation = StoreResources(
       at: batch.nation, items.compactMap(\.json), replaces: batch.replaces, links: items.compactMap(\.link))
-    let request = Request(
-      requestID(range, of: batch), by: agent, at: clock(), deadline: options.timeout)
-    try await options.patiently { () async throws(EncounterError) in
-      _ = try await encounters.perform(operation, as: request)
+    let additions = items.compactMap(\.addition)
+    if !additions.isEmpty { operation.additions = additions }
+    var request = Request(requestID(range, of: batch), by: agent, at: clock(), deadline: options.timeout)
+    request.isDivisible = true
+    return try await options.patiently { () async throws(EncounterError) in
+      try await encounters.perform(operation, as: request).warnings
+    }
+  }
+
+  /// Returns what a person must know about a merge that a patient's link asks for.
+  func merge(_ duplicate: ResourceID, into survivor: ResourceID) async throws(EncounterError) -> [ImportRefusal.Issue] {
+    let request = Request(by: agent, at: clock(), deadline: options.timeout)
+    do throws(EncounterError) {
+      return try await options.patiently { () async throws(EncounterError) in
+        try await encounters.completeMerge(of: duplicate, into: survivor, as: request)
+      }.map { ImportRefusal.Issue(code: $0.code.name, path: R4.Patient.type, reason: "\($0)") }
+    } catch {
+      if error.passes { throw error }
+      let reason = "the records are not merged: \(error.message)\(Self.about(error))"
+      return [ImportRefusal.Issue(code: error.code.name, path: R4.Patient.type, reason: reason)]
     }
   }
 

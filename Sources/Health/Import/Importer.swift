@@ -37,6 +37,8 @@ public struct Importer<Store: KeyValueStore> {
   private var run = Identifier.zero
   private var lastMark = ContinuousClock.now
   private var failure: ImportError?
+  /// Patients whose record stays in another version. Their links count for nothing.
+  private var unchanged: Set<Int> = []
 
   private struct Filling: Hashable {
     var nation: Nation
@@ -61,7 +63,7 @@ public struct Importer<Store: KeyValueStore> {
   /// - Throws: if the import stops. Stored resources stay, and the same import resumes there.
   public mutating func run(_ inputs: [any ImportInput]) async throws(ImportError) {
     precondition([0, 1, inputs.count].contains(options.sources.count), "one source for all inputs, or one for each")
-    var survey = Survey(options, report: report, onRefusal: onRefusal)
+    var survey = Survey(options, at: writer.clock(), report: report, onRefusal: onRefusal)
     for (place, input) in inputs.enumerated() {
       try survey.take(input, from: options.source(of: place))
       onProgress(survey.report)
@@ -70,11 +72,16 @@ public struct Importer<Store: KeyValueStore> {
     var catalogue = survey.end()
     catalogue.settleNames()
     let order = catalogue.setLevels()
-    var finder = RecordFinder(writer.encounters, options, catalogue)
+    var finder = RecordFinder(writer.encounters, options, catalogue, at: writer.clock())
     catalogue = Catalogue()
     try await finder.find(in: order)
     links.catalogue = finder.end()
+    // Patients who share a new record come after the one who makes it.
+    if links.catalogue.nodes.contains(where: { $0.holder != nil }) { _ = links.catalogue.setLevels() }
     tell(of: finder.homeless)
+    for (node, other) in finder.sharing {
+      warn(node, "shared-number", "Patient/\(other) has its number too: merge the two if they are one person's")
+    }
     for (node, warning) in survey.warnings where links.catalogue.nodes[node].refusal == nil { report.warn(warning) }
     for (node, issues) in survey.unlistedWarnings where links.catalogue.nodes[Int(node)].refusal == nil {
       report.warn(unlisted: Int(issues))
@@ -108,12 +115,15 @@ public struct Importer<Store: KeyValueStore> {
       report.refuse(refusal)
       onRefusal(refusal)
     }
-    for node in homeless where catalogue.nodes[node].refusal == nil {
-      let reason = "nothing in it tells its nation, so it is kept in england: say with --nation where to"
-      report.warn(
-        ImportRefusal(
-          catalogue.place(of: node), catalogue.nodes[node].order, "noHome", reason, path: catalogue.nodes[node].type))
+    for node in homeless {
+      warn(node, "noHome", "nothing in it tells its nation, so it is kept in england: say with --nation where to")
     }
+  }
+
+  private mutating func warn(_ node: Int, _ code: String, _ reason: String) {
+    let one = links.catalogue.nodes[node]
+    guard one.refusal == nil else { return }
+    report.warn(ImportRefusal(links.catalogue.place(of: node), one.order, code, reason, path: one.type))
   }
 
   /// Reports a resource that is identical to an earlier one of its input.
@@ -145,6 +155,7 @@ public struct Importer<Store: KeyValueStore> {
       if let failure { throw failure }
     }
     try await storeDisputes(&group)
+    try await completeMerges()
     try await ImportError.asking { () async throws(QuartetError) in
       _ = try await system.delete(markKey, options: WriteOptions(timeout: options.timeout))
     }
@@ -212,10 +223,17 @@ public struct Importer<Store: KeyValueStore> {
       type: node.type,
       record: record, json: nil, bytes: 0, digest: .zero, link: link(of: node, record),
       isConditional: node.isConditional)
+    let context = links.catalogue.context(of: entry, map.source, map.number, node.bundle)
     if node.isLinked {
       report.linked += 1
+      if !node.isSettled {
+        let body = entry.resource.serialized()
+        item.addition = PatientAddition(to: record, entry.resource)
+        (item.bytes, item.digest) = (body.count, Digest(of: body))
+      }
+    } else if node.isSettled {
+      return report.store(node.type, at: nation)
     } else {
-      let context = links.catalogue.context(of: entry, map.source, map.number, node.bundle)
       let json = links.stored(entry.resource, as: record, context)
       let body = json.serialized()
       guard body.count <= Limits.valueBytesMax else {
@@ -229,7 +247,7 @@ public struct Importer<Store: KeyValueStore> {
       }
       (item.json, item.bytes, item.digest) = (json, body.count, Digest(of: body))
     }
-    guard item.json != nil || item.link != nil else { return }
+    guard item.json != nil || item.link != nil || item.addition != nil else { return }
     try await enqueue(item, Filling(nation: nation, replaces: options.replaces || node.isMended), &group)
   }
 
@@ -249,6 +267,8 @@ public struct Importer<Store: KeyValueStore> {
     if ResourceID(node.id)?.isMadeHere ?? true { return nil }
     // The next bundle finds the patient by number.
     if node.isPlaceholder, node.isLinked { return nil }
+    // The id leads to the merged record, and that leads on.
+    if node.mergedRecord != nil { return nil }
     guard node.source != 0 || node.id != record.text else { return nil }
     return SourceLink(links.catalogue.sourceID(of: node), to: record)
   }
@@ -271,6 +291,31 @@ public struct Importer<Store: KeyValueStore> {
     try await flush(&group)
     await drain(&group)
     if let failure { throw failure }
+  }
+
+  /// Makes the merges that patients' links tell of. An export of Quartet has both sides of each already.
+  private mutating func completeMerges() async throws(ImportError) {
+    for place in links.catalogue.nodes.indices {
+      let node = links.catalogue.nodes[place]
+      guard node.person != nil, node.refusal == nil, !unchanged.contains(place),
+        let record = node.mergedRecord ?? node.record,
+        ResourceID(node.id)?.isMadeHere != true
+      else { continue }
+      for (role, target) in links.catalogue.targets(of: place) where role == .successor || role == .replaced {
+        guard let other = links.catalogue.record(of: target) else {
+          warn(place, "notMerged", "the record that its link names is not on record: import both, with --replace")
+          continue
+        }
+        guard other != record else { continue }
+        do throws(EncounterError) {
+          let issues =
+            try await role == .successor ? writer.merge(record, into: other) : writer.merge(other, into: record)
+          if !issues.isEmpty { report.warn(ImportRefusal(links.catalogue.place(of: place), node.order, issues)) }
+        } catch {
+          throw .encounters(error)
+        }
+      }
+    }
   }
 
   private mutating func refuse(_ node: Int) {
@@ -385,13 +430,20 @@ public struct Importer<Store: KeyValueStore> {
     }
     var refused: [(order: Int, reference: String)] = []
     for (place, item) in done.batch.items.enumerated() {
+      let warnings = done.warnings.filter { $0.about.first == item.reference }
+      let isSkipped = warnings.contains { $0.code == .olderVersion }
+      if !warnings.isEmpty {
+        let issues = warnings.map { ImportRefusal.Issue(code: $0.code.name, path: item.type, reason: "\($0)") }
+        report.warn(ImportRefusal(item.place, item.order, issues))
+      }
+      if item.type == R4.Patient.type, isSkipped || done.kept.contains(place) { unchanged.insert(item.node) }
       if let refusal = done.refusals[place] {
         // What refers to a record that stays as it is still finds it.
         if !done.kept.contains(place) { links.catalogue.refuse(item.node, refusal) }
         report.refuse(refusal)
         onRefusal(refusal)
         refused.append((item.position, item.reference))
-      } else if item.link?.isDisputed != true {
+      } else if item.link?.isDisputed != true, !isSkipped, item.json != nil || item.link != nil {
         report.store(item.type, at: item.record.home)
       }
     }

@@ -9,10 +9,30 @@ struct LinkWriter {
   /// Warnings about references of the last resource that were not resolved.
   private(set) var notes: [ImportRefusal.Issue] = []
 
+  /// References of the current resource that name a patient by an identifier, and what they become.
+  private var linked: [JSONValue: JSONValue] = [:]
+
+  /// A patient's link to a merged record means that record, and not the one that stayed.
+  private var isOfPatient = false
+
   init(_ catalogue: Catalogue) { self.catalogue = catalogue }
 
   mutating func stored(_ resource: JSONValue, as record: ResourceID, _ context: ReferenceContext) -> JSONValue {
     notes = []
+    linked = [:]
+    isOfPatient = resource["resourceType"]?.string == R4.Patient.type
+    let subject = PatientReference(in: resource)
+    let described = References.described(in: resource)
+    for (_, value, condition) in described {
+      guard let record = patient(with: condition, value == subject?.json ? subject : nil, context) else {
+        note("noPatient", "no single patient on record fits the one that it names: it is stored in nobody's record")
+        continue
+      }
+      guard value["reference"] == nil else { continue }
+      linked[value] = .object(
+        [JSONMember("reference", .string("\(R4.Patient.type)/\(record)"))] + (value.members ?? []))
+    }
+    if let subject, described.isEmpty { judge(subject, of: resource, context) }
     var stored = written(resource, context)
     guard var members = stored.members, resource["id"]?.string != record.text else { return stored }
     if let place = members.firstIndex(where: { $0.name == "id" }) {
@@ -26,10 +46,51 @@ struct LinkWriter {
     return stored
   }
 
+  private mutating func note(_ code: String, _ reason: String) {
+    notes.append(ImportRefusal.Issue(code: code, path: "", reason: reason))
+  }
+
+  /// Returns the one record that a condition finds and that does not contradict a contained patient.
+  private func patient(with condition: String, _ reference: PatientReference?, _ context: ReferenceContext)
+    -> ResourceID?
+  {
+    guard let name = catalogue.knownName(R4.Patient.type, "?\(condition)", of: 0) else { return nil }
+    let target = catalogue.target(of: Catalogue.Reference(role: .described, name: name), from: context.input)
+    guard let reference, reference.identity != nil else { return catalogue.record(of: target) }
+    var people = catalogue.peopleOnRecord[name] ?? []
+    if case .node(let node) = target, let record = catalogue.nodes[node].record,
+      let person = catalogue.nodes[node].person
+    {
+      people = [PersonOnRecord(record: record, identity: catalogue.people[person])]
+    }
+    let fitting = reference.fitting(people, \.identity)
+    return fitting.count == 1 ? fitting[0].record : nil
+  }
+
+  /// Warns if a subject leads to no record, or if the number beside it is another record's.
+  private mutating func judge(_ subject: PatientReference, of resource: JSONValue, _ context: ReferenceContext) {
+    guard let reference = catalogue.reference(subject.json, .patient, context) else {
+      guard subject.number == nil, References.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil }) else {
+        return
+      }
+      return note("noPatient", "it does not name its patient by a record or a number: it is stored in nobody's record")
+    }
+    guard let beside = reference.beside,
+      let named = catalogue.record(of: catalogue.target(of: reference, from: context.input)),
+      let numbered = catalogue.record(
+        of: catalogue.target(of: Catalogue.Reference(role: .described, name: beside), from: context.input)),
+      named != numbered
+    else { return }
+    note(
+      "twoPatients",
+      "it is stored for Patient/\(named), but the number beside the reference is that of Patient/\(numbered)")
+  }
+
   private mutating func written(_ value: JSONValue, _ context: ReferenceContext) -> JSONValue {
     switch value {
     case .array(let elements): return .array(elements.map { written($0, context) })
     case .object(let members):
+      if !linked.isEmpty, value["identifier"] != nil, let resolved = linked[value] { return resolved }
       if let text = value["reference"]?.string, case .conditional(let type, let query) = ReferenceText(text) {
         return .object(conditional(members, value, type, query, context))
       }
@@ -57,11 +118,11 @@ struct LinkWriter {
   func isOnRecord(_ target: Catalogue.Target) -> Bool { reference(to: target) != nil }
 
   private func reference(to target: Catalogue.Target) -> String? {
+    guard let record = catalogue.record(of: target) else { return nil }
     switch target {
-    case .node(let node): return catalogue.nodes[node].record.map { "\(catalogue.nodes[node].type)/\($0)" }
-    case .name(let name):
-      guard case .record(let record) = catalogue.names[name].found else { return nil }
-      return "\(catalogue.names[name].type)/\(record)"
+    case .node(let node):
+      return "\(catalogue.nodes[node].type)/\((isOfPatient ? catalogue.nodes[node].mergedRecord : nil) ?? record)"
+    case .name(let name): return "\(catalogue.names[name].type)/\(record)"
     case .several, .nothing: return nil
     }
   }

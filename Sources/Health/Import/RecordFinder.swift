@@ -8,25 +8,31 @@ import QuartetJSON
 /// Decides which record each resource of an import updates or creates, and in which nation.
 ///
 /// 1. An id that Quartet made, or that the same source used before, means the same record as before.
-/// 2. A patient with the same number and date of birth as a record, or as another patient of the import, is that
-///    person.
+/// 2. A patient with the same number as a record, or as another patient of the import, is that person, unless
+///    `PersonIdentity` has a doubt.
 /// 3. An id without a source means the record with that id, unless the two differ too much.
 /// 4. Everything else is new.
 ///
 /// A resource that could end up in another patient's record is refused, with all resources that refer to it.
 struct RecordFinder<Store: KeyValueStore> {
-  private let encounters: EncounterStore<Store>
-  private let options: ImportOptions
-  private(set) var catalogue: Catalogue
+  let encounters: EncounterStore<Store>
+  let options: ImportOptions
+  let now: Instant
+  var catalogue: Catalogue
   /// The first patient of the import with each number.
-  private var holders: [PatientNumber: Int] = [:]
+  var holders: [PatientNumber: Int] = [:]
+  /// Numbers for which a patient was refused, as conditions. What names a patient by one of them may be that one's.
+  var contested: Set<String> = []
+  /// Patients who are stored beside another record with their number.
+  var sharing: [(node: Int, other: ResourceID)] = []
   /// Resources whose nation is unknown.
   private(set) var homeless: [Int] = []
 
   private static var partSize: Int { 100 }
   private static var partsMax: Int { 64 }
 
-  init(_ encounters: EncounterStore<Store>, _ options: ImportOptions, _ catalogue: Catalogue) {
+  init(_ encounters: EncounterStore<Store>, _ options: ImportOptions, _ catalogue: Catalogue, at now: Instant) {
+    self.now = now
     self.encounters = encounters
     self.options = options
     self.catalogue = catalogue
@@ -42,7 +48,11 @@ struct RecordFinder<Store: KeyValueStore> {
   mutating func find(in order: [Int]) async throws(ImportError) {
     try await findNames()
     let patients = catalogue.nodes.indices.filter { catalogue.nodes[$0].type == R4.Patient.type }
-    try await find(patients)
+    refuseCircles(among: patients)
+    // An active patient makes the record that inactive ones of the same person share.
+    try await find(
+      patients.filter { identity($0)?.isActive != false } + patients.filter { identity($0)?.isActive == false })
+    settleMergesIntoThemselves(among: patients)
     try await find(order.filter { catalogue.nodes[$0].type != R4.Patient.type })
     catalogue.spreadRefusals(in: order)
   }
@@ -50,7 +60,7 @@ struct RecordFinder<Store: KeyValueStore> {
   // MARK: Asking the store
 
   /// Splits a question into parts and asks several at the same time.
-  private func ask<Input: Sendable, Output: Sendable>(
+  func ask<Input: Sendable, Output: Sendable>(
     _ inputs: [Input], size: Int = partSize,
     _ question: @escaping @Sendable ([Input]) async throws(EncounterError) -> [Output]
   ) async throws(ImportError) -> [Output] {
@@ -129,7 +139,9 @@ struct RecordFinder<Store: KeyValueStore> {
     let asked = places.compactMap { place in number(askedFor: catalogue.names[place]).map { (place: place, number: $0) }
     }
     for ((place, _), people) in zip(asked, try await people(with: asked.map(\.number))) {
+      let people = people.contains(where: \.identity.isActive) ? people.filter(\.identity.isActive) : people
       guard let person = people.first else { continue }
+      catalogue.peopleOnRecord[place] = people
       catalogue.setFound(place, people.count == 1 ? .record(person.record) : .unsafe("several records have the number"))
     }
   }
@@ -137,7 +149,7 @@ struct RecordFinder<Store: KeyValueStore> {
   private func people(with numbers: [PatientNumber]) async throws(ImportError) -> [[PersonOnRecord]] {
     let (encounters, timeout) = (encounters, options.timeout)
     return try await ask(numbers, size: 1) { (part) async throws(EncounterError) in
-      [try await encounters.people(with: part[0], timeout: timeout)]
+      [try await encounters.people(with: part[0], releases: true, timeout: timeout)]
     }
   }
 
@@ -207,7 +219,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
-  private struct Known {
+  struct Known {
     var record: ResourceID
     var stored: EncounterStore<Store>.Stored
     /// Whether the map of source ids leads to it.
@@ -230,99 +242,6 @@ struct RecordFinder<Store: KeyValueStore> {
     return people
   }
 
-  // MARK: Patients
-
-  private mutating func decidePatient(
-    _ node: Int, _ known: [Known], isMapped: Bool, _ people: [PersonOnRecord]
-  ) async throws(ImportError) {
-    guard let place = catalogue.nodes[node].person else { return }
-    let person = catalogue.people[place]
-    if let same = same(node, known) { return try await take(node, same) }
-    let isFree = known.isEmpty
-    // Without a source, each nation may have a record with the same id.
-    let home = home(of: node) ?? Self.lastResort
-    let inTheWay = known.firstIndex { isMapped || !mayBeRenamed(node) && $0.record.home == home }
-    if let inTheWay, let difference = person.difference(from: PersonIdentity(patient: known[inTheWay].stored.body)) {
-      if !isMapped { catalogue.nodes[node].disputed = known[inTheWay].record }
-      return refuse(
-        node, "anothersRecord",
-        "the record under this id has \(difference): it is another person's, and stays" + Self.advice(isMapped))
-    }
-    let inImport = person.numbers.compactMap { holders[$0] }.first
-    if let match = people.first(where: { Self.isSame(person, $0.identity) == true }) {
-      return link(node, to: match.record)
-    }
-    if let inImport, let identity = catalogue.nodes[inImport].person.map({ catalogue.people[$0] }),
-      let record = catalogue.nodes[inImport].record
-    {
-      guard Self.isSame(person, identity) == true else { return refuse(node, identity, person, "in this import") }
-      return link(node, to: record)
-    }
-    if let other = people.first { return refuse(node, other.identity, person, "on record") }
-    takeNew(node, isFree: isFree)
-  }
-
-  /// Among the records under a patient's id, the one of the same person.
-  private func same(_ node: Int, _ known: [Known]) -> Known? {
-    guard let person = catalogue.nodes[node].person.map({ catalogue.people[$0] }) else { return nil }
-    return known.first { one in
-      let other = PersonIdentity(patient: one.stored.body)
-      // The id proves nothing if only one of the two came with a source.
-      return one.isMeant || !mayBeRenamed(node) ? person.difference(from: other) == nil : person.isCertainly(other)
-    }
-  }
-
-  private static func advice(_ isMapped: Bool) -> String {
-    isMapped ? "" : "; of another supplier's file say --source"
-  }
-
-  /// Whether two patients with the same number are the same person; nil if a date of birth is missing. If the number
-  /// was verified for both, no date of birth is needed.
-  private static func isSame(_ person: PersonIdentity, _ other: PersonIdentity) -> Bool? {
-    if let agrees = person.agreesInBirthDate(with: other) { return agrees }
-    return person.verified.isDisjoint(with: other.verified) ? nil : true
-  }
-
-  private mutating func refuse(
-    _ node: Int, _ other: PersonIdentity, _ person: PersonIdentity, _ place: String
-  ) {
-    let reason =
-      person.agreesInBirthDate(with: other) == false
-      ? "the date of birth there is another" : "no date of birth tells whether it is the same person"
-    refuse(node, "anotherPerson", "its number is \(place) already, and \(reason)")
-  }
-
-  /// Uses the record that an id means, or the one that it was merged into.
-  private mutating func take(_ node: Int, _ known: Known) async throws(ImportError) {
-    var record = known.record
-    if let patient = R4.Patient(json: known.stored.body), !patient.isActive, patient.replacedBy != nil {
-      let (encounters, timeout) = (encounters, options.timeout)
-      let active = try await ask([record]) { (part) async throws(EncounterError) in
-        [try await encounters.active(part[0], timeout: timeout)]
-      }
-      record = (active.first ?? nil) ?? record
-    }
-    catalogue.nodes[node].record = record
-    let isSame = References.mark(of: known.stored.body, isLinked: false) == catalogue.nodes[node].content
-    // A message contains a copy of the patient. The copy is not a new version of the record.
-    let isCopy = catalogue.nodes[node].isPlaceholder && !isSame
-    catalogue.nodes[node].isLinked = record != known.record || !isOwn(node, record) || isCopy
-    catalogue.nodes[node].isThere = true
-    hold(node)
-  }
-
-  private mutating func link(_ node: Int, to record: ResourceID) {
-    catalogue.nodes[node].record = record
-    catalogue.nodes[node].isLinked = true
-    catalogue.nodes[node].isThere = true
-    hold(node)
-  }
-
-  private mutating func hold(_ node: Int) {
-    guard let person = catalogue.nodes[node].person else { return }
-    for number in catalogue.people[person].numbers where holders[number] == nil { holders[number] = node }
-  }
-
   // MARK: Others
 
   private mutating func decide(_ node: Int, _ known: [Known], isMapped: Bool) {
@@ -336,6 +255,8 @@ struct RecordFinder<Store: KeyValueStore> {
     // If the id proves nothing, the content must be identical.
     let same = known.first {
       isAboutSame(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || isWordForWord($0))
+        || catalogue.patient(of: node) == nil && $0.stored.body.patientReferred?.hasPrefix("#") == true
+          && isWordForWord($0)
     }
     // An identical resource was checked when it was first imported.
     if !(same.map(isWordForWord) ?? false) { judgeReferences(of: node) }
@@ -344,13 +265,17 @@ struct RecordFinder<Store: KeyValueStore> {
     if let known = same ?? (isMapped ? known.first : nil) {
       catalogue.nodes[node].record = known.record
       catalogue.nodes[node].isThere = true
-      catalogue.nodes[node].isMended = isWordForWord(known) && pointsElsewhere(known.stored.body)
+      guard isWordForWord(known) else { return }
+      catalogue.nodes[node].isMended = pointsElsewhere(known.stored.body) || isFoundNow(node, known.stored.body)
+      catalogue.nodes[node].isSettled = namesMergedRecord(node, known.stored.body)
     } else if known.isEmpty || mayBeRenamed(node) {
       takeNew(node, isFree: known.isEmpty)
     } else {
       catalogue.nodes[node].disputed = known[0].record
       refuse(
-        node, "anothersRecord", "what is stored under this id is about another patient, and stays" + Self.advice(false))
+        node, "anothersRecord",
+        "what is stored under this id is about another patient, and stays" + "; of another supplier's file say --source"
+      )
     }
   }
 
@@ -360,9 +285,29 @@ struct RecordFinder<Store: KeyValueStore> {
     return true
   }
 
+  /// Whether a stored resource names its patient by an identifier alone, and the record is known now.
+  private func isFoundNow(_ node: Int, _ stored: JSONValue) -> Bool {
+    PatientReference(in: stored).map { $0.json["reference"] == nil } == true
+      && catalogue.targets(of: node).contains { $0.role == .described && catalogue.record(of: $0.target) != nil }
+  }
+
+  /// Whether a stored resource names a patient of the import by the record that has been merged since.
+  private func namesMergedRecord(_ node: Int, _ stored: JSONValue) -> Bool {
+    guard let record = PatientReference(in: stored)?.record else { return false }
+    return catalogue.targets(of: node).contains {
+      if case .node(let other) = $0.target { catalogue.nodes[other].mergedRecord == record } else { false }
+    }
+  }
+
   /// Whether a stored resource has the same patient as a resource of the import.
   private func isAboutSame(_ node: Int, _ stored: JSONValue) -> Bool {
-    guard let patient = catalogue.patient(of: node) else { return stored.patientReferred == nil }
+    if namesMergedRecord(node, stored) { return true }
+    guard let patient = catalogue.patient(of: node) else {
+      guard stored.patientReferred != nil else { return true }
+      // The import has added the reference beside the identifier.
+      let condition = Catalogue.condition(PatientReference(in: stored)?.json["identifier"])
+      return condition != nil && catalogue.condition(describingPatientOf: node) == condition
+    }
     guard let text = stored.patientReferred else { return false }
     if let record = record(of: patient, for: node) { if text == "\(R4.Patient.type)/\(record)" { return true } }
     switch (ReferenceText(text), patient) {
@@ -376,26 +321,22 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
-  /// The record that a reference means, stored or new.
+  /// The record that a reference of a resource means, stored or new.
   private func record(of target: Catalogue.Target, for node: Int) -> ResourceID? {
-    switch target {
-    case .node(let other): return catalogue.nodes[other].record
-    case .name(let name):
-      switch catalogue.names[name].found {
-      case .record(let record): return record
-      case .namesakes(let homes):
-        // A number beside the reference is more specific than the option for the whole import.
-        let meant = catalogue.nodes[node].toldBeside ?? options.nation
-        return meant.flatMap { homes.contains($0) ? ResourceID(catalogue.names[name].id, at: $0) : nil }
-      case .unknown, .unsafe: return nil
-      }
-    case .several, .nothing: return nil
+    guard case .name(let name) = target, case .namesakes(let homes) = catalogue.names[name].found else {
+      return catalogue.record(of: target)
     }
+    // A number beside the reference is more specific than the option for the whole import.
+    let meant = catalogue.nodes[node].toldBeside ?? options.nation
+    return meant.flatMap { homes.contains($0) ? ResourceID(catalogue.names[name].id, at: $0) : nil }
   }
 
   /// Refuses a resource if one of its references is refused, ambiguous or unknown.
   private mutating func judgeReferences(of node: Int) {
-    for (role, target) in catalogue.targets(of: node) {
+    if catalogue.condition(describingPatientOf: node).map(contested.contains) == true {
+      return refuse(node, "ambiguous", "it names its patient by a number that two people have: mend the patients first")
+    }
+    for (role, target) in catalogue.targets(of: node) where role != .described {
       switch target {
       case .node(let other):
         catalogue.refuse(node, becauseOf: other)
@@ -438,19 +379,19 @@ struct RecordFinder<Store: KeyValueStore> {
   // MARK: New records
 
   /// Whether the record may get another id than the resource has.
-  private func mayBeRenamed(_ node: Int) -> Bool {
+  func mayBeRenamed(_ node: Int) -> Bool {
     let one = catalogue.nodes[node]
     return one.isPlaceholder || one.source != 0
   }
 
   /// Whether a record has the id that a new record for this resource would get.
-  private func isOwn(_ node: Int, _ record: ResourceID) -> Bool {
+  func isOwn(_ node: Int, _ record: ResourceID) -> Bool {
     let one = catalogue.nodes[node]
     return record.text == one.id || record == record.home.map { ResourceID(home: $0, catalogue.sourceID(of: one)) }
   }
 
   /// - Parameter isFree: whether the store has nothing under the resource's own id.
-  private mutating func takeNew(_ node: Int, isFree: Bool) {
+  mutating func takeNew(_ node: Int, isFree: Bool) {
     let home = home(of: node) ?? Self.lastResort
     if self.home(of: node) == nil { homeless.append(node) }
     let one = catalogue.nodes[node]
@@ -486,7 +427,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   private func isSameInImport(_ first: Int, _ other: Int) -> Bool {
     if let one = catalogue.nodes[first].person, let another = catalogue.nodes[other].person {
-      return catalogue.people[another].difference(from: catalogue.people[one]) == nil
+      return catalogue.people[another].obstacle(toReplacing: catalogue.people[one]) == nil
     }
     guard let patient = catalogue.patient(of: first), let another = catalogue.patient(of: other) else { return true }
     if patient == another { return true }
@@ -494,7 +435,7 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   /// The home nation of a new record; nil if it is unknown.
-  private func home(of node: Int) -> Nation? {
+  func home(of node: Int) -> Nation? {
     let one = catalogue.nodes[node]
     if let told = one.told { return told }
     let targets = catalogue.targets(of: node)
@@ -504,15 +445,15 @@ struct RecordFinder<Store: KeyValueStore> {
       }
       return nil
     }
-    if let home = home(.patient) ?? one.toldBeside ?? home(.encounter) { return home }
-    if let home = one.bundle.flatMap({ catalogue.bundles[$0].home }) ?? home(.other) { return home }
+    if let home = home(.patient) ?? home(.described) ?? one.toldBeside ?? home(.encounter) { return home }
+    if let home = one.bundle.flatMap({ catalogue.bundles[$0].home }) ?? home(.other) ?? home(.successor) { return home }
     return options.nation
   }
 
   /// The nation for resources whose nation is unknown.
-  private static var lastResort: Nation { .england }
+  static var lastResort: Nation { .england }
 
-  private mutating func refuse(_ node: Int, _ code: String, _ reason: String) {
+  mutating func refuse(_ node: Int, _ code: String, _ reason: String) {
     catalogue.refuse(node, code, reason)
   }
 }

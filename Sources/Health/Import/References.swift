@@ -4,7 +4,7 @@ import QuartetJSON
 /// The references of a resource, and hashes of its content.
 enum References {
   /// Members that name the patient.
-  static let patientMembers = ["subject", "patient", "for", "beneficiary"]
+  static let patientMembers = PatientReference.members
   static let encounterMembers = ["encounter", "context"]
   /// Members of type `uri` that may name an entry of the same bundle (http://hl7.org/fhir/R4/http.html#trules).
   static let uriMembers: Set<String> = ["url", "valueUri", "valueUrl", "valueCanonical"]
@@ -19,6 +19,38 @@ enum References {
     }
     for member in resource.members ?? [] where !(patientMembers + encounterMembers).contains(member.name) {
       gather(member.value, into: &found)
+    }
+    for link in merges(in: resource) {
+      if let place = found.firstIndex(where: { $0.role == .other && $0.value == link.value }) { found[place] = link }
+    }
+    return found
+  }
+
+  /// The links by which a patient says that records were merged.
+  private static func merges(in resource: JSONValue) -> [(role: Catalogue.Reference.Role, value: JSONValue)] {
+    guard resource["resourceType"]?.string == R4.Patient.type else { return [] }
+    let roles: [String: Catalogue.Reference.Role] = ["replaced-by": .successor, "replaces": .replaced]
+    return (resource["link"]?.array ?? []).compactMap { link in
+      guard let role = roles[link["type"]?.string ?? ""], let other = link["other"] else { return nil }
+      return (role, other)
+    }
+  }
+
+  /// References that name a patient by an identifier alone, or by a contained resource, each with the condition that
+  /// finds the record. Resources that Quartet has exported stay as they are.
+  static func described(in resource: JSONValue) -> [(
+    role: Catalogue.Reference.Role, value: JSONValue, condition: String
+  )] {
+    guard resource["id"]?.string.flatMap({ ResourceID($0) })?.isMadeHere != true else { return [] }
+    var found = merges(in: resource).filter { $0.value["reference"] == nil }.compactMap { link in
+      Catalogue.condition(link.value["identifier"]).map { (role: link.role, value: link.value, condition: $0) }
+    }
+    if let reference = PatientReference(in: resource), reference.record == nil,
+      reference.json["reference"]?.string?.hasPrefix("#") != false,
+      let condition = reference.number.map({ Catalogue.condition($0) })
+        ?? Catalogue.condition(reference.json["identifier"])
+    {
+      found.append((.described, reference.json, condition))
     }
     return found
   }
@@ -51,13 +83,13 @@ enum References {
       hasher.combine(elements.count)
       for element in elements { combine(element, isLinked, &hasher) }
     case .object(let members):
-      hasher.combine(members.count)
       for member in members {
-        hasher.combine(member.name)
         let isLink = !isLinked && (member.name == "reference" || uriMembers.contains(member.name))
         if isLink, member.value.string != nil { continue }
+        hasher.combine(member.name)
         combine(member.value, isLinked, &hasher)
       }
+      hasher.combine(0)
     case .null, .bool, .number, .string: hasher.combine(value)
     }
   }

@@ -32,6 +32,7 @@ struct Survey {
   private(set) var digest = Digest.zero
 
   private let options: ImportOptions
+  private let now: Instant
   private var validator: ResourceValidator
   private let homes: ContentHome
   /// Warnings about valid resources. Those of refused resources are dropped later.
@@ -52,7 +53,8 @@ struct Survey {
   private var isUTF16 = false
   private let onRefusal: (ImportRefusal) -> Void
 
-  init(_ options: ImportOptions, report: ImportReport, onRefusal: @escaping (ImportRefusal) -> Void) {
+  init(_ options: ImportOptions, at now: Instant, report: ImportReport, onRefusal: @escaping (ImportRefusal) -> Void) {
+    self.now = now
     self.options = options
     self.report = report
     self.onRefusal = onRefusal
@@ -237,12 +239,17 @@ struct Survey {
   private mutating func take(
     _ entry: JSONValue, _ number: Int, _ place: ImportPlace, _ order: Int, _ map: InputMap, _ bundle: Int
   ) -> Int {
+    if entry["request"]?["method"]?.string == "DELETE" {
+      found.append(
+        ImportRefusal(place, order, "deletion", Self.reason(deleting: entry["request"]?["url"]?.string ?? "")))
+      return -1
+    }
     guard let resource = entry["resource"] else {
       found.append(ImportRefusal(place, order, "noResource", "the entry has no resource"))
       return -1
     }
     if let method = entry["request"]?["method"]?.string, method != "POST", method != "PUT" {
-      let shown = ["GET", "HEAD", "DELETE", "PATCH"].contains(method) ? " (\(method))" : ""
+      let shown = ["GET", "HEAD", "PATCH"].contains(method) ? " (\(method))" : ""
       found.append(
         ImportRefusal(place, order, "method", "it does not create or update\(shown)", path: "request.method"))
       return -1
@@ -252,6 +259,18 @@ struct Survey {
       return -1
     }
     return take(ImportEntry(resource, place, order, entry: entry, number: number), map, bundle)
+  }
+
+  /// A condition may hold a patient's data, and some servers use the number as the id. Neither is repeated.
+  private static func reason(deleting url: String) -> String {
+    let what =
+      switch ReferenceText(url) {
+      case .relative(let type, let id), .absolute(_, let type, let id):
+        (try? PatientNumber(id)) == nil ? "\(type)/\(id)" : "the \(type) whose id is a patient's number"
+      case .conditional(let type, _): "the \(type) that its condition finds"
+      case .contained, .urn, .elsewhere: "what its url names"
+      }
+    return "deletions are not imported, so \(what) stays: if it is wrong, import a version that says so, with --replace"
   }
 
   private mutating func take(_ entry: ImportEntry, _ map: InputMap, _ bundle: Int?) -> Int {
@@ -312,7 +331,10 @@ struct Survey {
     for (role, value) in References.all(in: resource) {
       if let reference = catalogue.reference(value, role, context) { references.append(reference) }
     }
-    let person = type == R4.Patient.type && isValid ? PersonIdentity(patient: resource) : nil
+    for (role, _, condition) in References.described(in: resource) {
+      references.append(Catalogue.Reference(role: role, name: catalogue.name(R4.Patient.type, "?\(condition)", of: 0)))
+    }
+    let person = type == R4.Patient.type && isValid ? PersonIdentity(patient: resource, at: now) : nil
     let place = catalogue.add(node, person, references)
     if let bundle, let home = node.told ?? node.toldBeside { catalogue.bundles[bundle].homes.insert(home) }
     call(place, entry, bundle)
@@ -339,8 +361,8 @@ struct Survey {
     }
     guard Self.directory.contains(entry.type) else { return }
     for identifier in entry.resource["identifier"]?.array ?? [] {
-      guard let system = identifier["system"]?.string, let value = identifier["value"]?.string else { continue }
-      catalogue.setCondition(entry.type, "identifier=\(system)|\(value)", to: node)
+      guard identifier.isCurrent(at: now), let condition = Catalogue.condition(identifier) else { continue }
+      catalogue.setCondition(entry.type, condition, to: node)
     }
   }
 
@@ -380,10 +402,8 @@ extension Catalogue {
   mutating func reference(_ value: JSONValue, _ role: Reference.Role, _ context: ReferenceContext) -> Reference? {
     guard let text = value["reference"]?.string else { return nil }
     var reference = Reference(role: role)
-    if let system = value["identifier"]?["system"]?.string, PatientNumber.Scheme(system: system) != nil,
-      let number = value["identifier"]?["value"]?.string
-    {
-      reference.beside = name(R4.Patient.type, "?identifier=\(system)|\(number)", of: 0)
+    if let number = PatientNumber(identifier: value["identifier"]) {
+      reference.beside = name(R4.Patient.type, "?\(Self.condition(number))", of: 0)
     }
     switch ReferenceText(text) {
     case .contained, .elsewhere:
@@ -402,7 +422,10 @@ extension Catalogue {
         of: ResourceID(id)?.isMadeHere ?? false
           ? 0 : source(ofBase: base, in: context.input, given: context.given, isOfEntry: false))
     case .conditional(let type, let query):
-      reference.name = name(type, "?\(ReferenceText.plain(query))", of: 0)
+      let number = ReferenceText.identifier(of: query).flatMap {
+        PatientNumber(identifier: ["system": .string($0.system), "value": .string($0.value)])
+      }
+      reference.name = name(type, "?\(number.map { Self.condition($0) } ?? ReferenceText.plain(query))", of: 0)
     }
     return reference
   }

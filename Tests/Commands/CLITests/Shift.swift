@@ -12,8 +12,7 @@ struct Shift {
   let store: EncounterStore<MemoryKeyspace>
   let nations: [MemoryKeyspace]
 
-  init() {
-    let nations = Nation.allCases.map { MemoryKeyspace("\($0)") }
+  init(_ nations: [MemoryKeyspace] = Nation.allCases.map { MemoryKeyspace("\($0)") }) {
     self.nations = nations
     store = EncounterStore { nations[Int($0.rawValue) - 1] }
   }

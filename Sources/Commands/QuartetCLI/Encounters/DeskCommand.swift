@@ -143,6 +143,7 @@ enum DeskWords {
   static let encounter = ArgumentSpec("ENCOUNTER", "Its id, or Encounter/ID.")
   static let task = ArgumentSpec("TASK", "Its id, or Task/ID.")
   static let queue = ArgumentSpec("NATION/ODS", "Whose queue, as england/RX6.", .one, .service)
+  static let despiteDeath = OptionSpec("--despite-death", nil, "Go ahead although the record says that the patient has died.")
   static let reason = OptionSpec("--reason", "TEXT", "Why.")
   static let service = OptionSpec("--service", "NATION/ODS", "Which service.", .service)
   static let limit = OptionSpec("--limit", "N", "At most so many. Default 100.", .wholeNumber)

@@ -46,6 +46,13 @@ extension EncounterDesk {
     try await store.despiteSilence(timeout: try invocation.timeout(), read)
   }
 
+  /// Says so if a nation may lack index rows that the answer needs.
+  func warnIfNotRebuilt(_ missing: String) async {
+    for nation in (try? await store.nationsToRebuild(timeout: .seconds(1))) ?? [] {
+      console.say("In \(nation), \(missing): run 'quartet encounters rebuild'")
+    }
+  }
+
   /// Names the nations that are missing from an answer, and returns the exit code.
   func report(silent: [Nation]) -> ExitCode {
     guard !silent.isEmpty else { return .ok }

@@ -69,6 +69,7 @@ struct EncounterDesk: Sendable {
       return try await body(request)
     } catch {
       var failure = CommandFailure(error)
+      if error.code == .deceased { failure.message += "; --despite-death overrides it" }
       if failure.exit == .unknown || failure.exit == .unavailable {
         failure.message += "; the same command with --request-id \(requestID) goes on with this one"
       }

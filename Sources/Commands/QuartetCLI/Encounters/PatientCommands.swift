@@ -131,25 +131,29 @@ extension EncounterDesk {
           found.patients.map {
             .object(present: [
               "patient": .string("Patient/\($0.patient)"), "verified": .bool($0.isVerified),
-              "agreement": $0.agreement.map { .integer($0) },
+              "agreement": $0.agreement.map { .integer($0) }, "alerts": $0.alerts.json,
             ])
           }),
         "keyspaces": .array(
           found.revisions.map { ["name": .string($0.nation.description), "revision": .integer($0.revision.rawValue)] }),
         "silent": .array(found.silent.map { .string($0.description) }),
+        "former_holders": .array(found.formerHolders.map { .string("Patient/\($0)") }),
       ])
     } else if found.patients.isEmpty {
       console.say("nobody is on record with that")
     } else {
-      var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">AGREE"])
+      var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">AGREE", "ALERTS"])
       for match in found.patients {
         table.add([
           match.patient.text, match.patient.home?.description ?? "-", match.isVerified ? "yes" : "no",
-          match.agreement.map { "\($0) of 5" } ?? "-",
+          match.agreement.map { "\($0) of 5" } ?? "-", match.alerts.text ?? "-",
         ])
       }
       console.write(table.text)
       for nation in found.silent { console.say("'\(nation)' did not answer: others may be on record there") }
+    }
+    if !invocation.isJSON {
+      for id in found.formerHolders { console.say("it is an old number of \(id), and does not identify that patient") }
     }
     return found.patients.isEmpty ? .no : .ok
   }
@@ -166,10 +170,11 @@ extension EncounterDesk {
       birthDate: invocation.text("--birth-date"), gender: invocation.text("--gender"),
       postcode: invocation.text("--postcode"))
     let timeout = try invocation.timeout()
-    return print(
-      try await reading { () async throws(EncounterError) in
-        try await store.matchPatients(demographics, timeout: timeout)
-      })
+    let found = try await reading { () async throws(EncounterError) in
+      try await store.matchPatients(demographics, timeout: timeout)
+    }
+    await warnIfNotRebuilt("people may be missing who have these details as former ones")
+    return print(found)
   }
 
   fileprivate func merge() async throws -> ExitCode {
@@ -192,4 +197,9 @@ extension EncounterDesk {
     default: throw CommandFailure.usage("give --patient-file or --number: who it is")
     }
   }
+}
+
+extension [PatientAlert] {
+  var json: JSONValue { .array(map { .string($0.name) }) }
+  var text: String? { isEmpty ? nil : map(\.name).joined(separator: ", ") }
 }

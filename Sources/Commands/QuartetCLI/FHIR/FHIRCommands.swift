@@ -32,8 +32,8 @@ enum FHIRCommands {
       another supplier's is refused. Ids of entries that are to be created (POST) are placeholders for their bundle. Ids that \
       were made here stay, so that an export can be imported again.
 
-      A patient whose number is on record is that person if the date of birth agrees: what refers to the patient stands in \
-      that record. If it does not agree, the patient is refused, and what refers to the patient too. No record ever becomes \
+      A patient whose number is on record is that person, unless date of birth, given name, gender or birth order contradict \
+      it. Then the patient is refused with the reasons, and so is what refers to the patient. No record ever becomes \
       another person's.
 
       References are resolved by fullUrl, relative or absolute, with a version, or by a condition (Patient?identifier=…), \
@@ -76,7 +76,7 @@ enum FHIRCommands {
     "export", "Write resources as they are stored, one a line",
     discussion: """
       Each nation's keyspace is written as of one revision, whatever is written meanwhile; the revisions stand in the report \
-      on standard error. Resources entered in error are among them. What was imported comes out as it went in.
+      on standard error. Resources entered in error are among them. What was imported comes out as it went in, with its references resolved.
 
       An export needs a majority, unless --max-age is given. Then each keyspace comes from one node's own state, and the \
       report names the node and says how old that state was when its export began. Newer writes are missing.
@@ -84,7 +84,7 @@ enum FHIRCommands {
     options: [
       OptionSpec("--type", "TYPE[,TYPE…]", "Only these types. Default all."),
       OptionSpec("--nation", "NATION", "Only this nation's keyspace. Default all four.", .nation),
-      OptionSpec("--patient", "ID", "Only this Patient and what refers to it; ID or SOURCE/ID."),
+      OptionSpec("--patient", "ID", "Only this person's whole record, with merged records; ID or SOURCE/ID."),
       OptionSpec("--encounter", "ID", "Only this Encounter and what refers to it; ID or SOURCE/ID."),
       OptionSpec("--revision", "REV", "As it was at this revision; with --nation, as each keyspace has its own.", .wholeNumber),
       OptionSpec("--max-age", "TIME", "Take one node's own state if it is no older. Works without a majority.", .duration),

@@ -17,6 +17,12 @@ struct FHIRExport {
     var stale: StaleKeyspace<Keyspace>.Pinned?
   }
 
+  /// What a patient's export may lack.
+  private struct Gaps {
+    var doubtful: [String] = []
+    var silent: [Nation] = []
+  }
+
   private let invocation: Invocation
   private let nation: Nation?
   private let revision: Revision
@@ -38,9 +44,9 @@ struct FHIRExport {
   func run() async throws -> ExitCode {
     let file = try OutputFile(invocation.text("--out"))
     let keys = try IndexKeyFile(invocation).keys
-    let parts: [Part]
+    let (parts, gaps): ([Part], Gaps)
     do {
-      parts = try await invocation.withClient { client, _ in try await export(from: client, keys, to: file) }
+      (parts, gaps) = try await invocation.withClient { client, _ in try await export(from: client, keys, to: file) }
     } catch {
       var failure = CommandFailure(error)
       if maxAge == nil, failure.exit == .unavailable {
@@ -49,19 +55,20 @@ struct FHIRExport {
       throw failure
     }
     try file.finish()
-    report(parts)
-    return .ok
+    report(parts, gaps)
+    return gaps.silent.isEmpty ? .ok : .partly
   }
 
-  private func export(from client: QuartetClient, _ keys: IndexKeys, to file: OutputFile) async throws -> [Part] {
+  private func export(from client: QuartetClient, _ keys: IndexKeys, to file: OutputFile) async throws -> ([Part], Gaps)
+  {
     let nations = nation.map { [$0] } ?? Nation.allCases
     var parts: [Part] = []
     guard let maxAge else {
-      let selection = try await selection(in: EncounterStore(client, secrets: keys))
+      let (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
       for nation in nations {
         parts.append(try await write(client.keyspace("\(nation)"), asOf: revision, selection, to: file, after: parts))
       }
-      return parts
+      return (parts, gaps)
     }
     let node = invocation.text("--node")
     let keyspace: @Sendable (Nation) -> StaleKeyspace<Keyspace> = {
@@ -78,14 +85,14 @@ struct FHIRExport {
         throw failure
       }
     }
-    let selection = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
+    let (selection, gaps) = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
     for state in states {
       let asOf = revision == .zero ? state.revision : revision
       var part = try await write(state.keyspace, asOf: asOf, selection, to: file, after: parts)
       part.stale = state
       parts.append(part)
     }
-    return parts
+    return (parts, gaps)
   }
 
   private func write<Store>(
@@ -102,38 +109,56 @@ struct FHIRExport {
 
   private func selection<Store>(
     in store: EncounterStore<Store>
-  ) async throws(CommandFailure) -> Exporter<Store>.Selection {
+  ) async throws -> (Exporter<Store>.Selection, Gaps) {
     var selection = Exporter<Store>.Selection()
     selection.types = types
-    selection.patient = try await reference(R4.Patient.type, "--patient", in: store)
-    selection.encounter = try await reference(R4.Encounter.type, "--encounter", in: store)
-    return selection
+    selection.encounter = try await id(R4.Encounter.type, "--encounter", in: store).map { "\(R4.Encounter.type)/\($0)" }
+    guard let patient = try await id(R4.Patient.type, "--patient", in: store) else { return (selection, Gaps()) }
+    // Every resource is read, because an older program may have written one without its index rows.
+    let found = try await store.despiteSilence(timeout: timeout) {
+      try await $0.record(of: patient, scanning: Nation.allCases, timeout: timeout)
+    }
+    selection.record = Dictionary(grouping: found.value.resources, by: \.nation.description).mapValues {
+      Set($0.map { "\($0.type)/\($0.id)" })
+    }
+    return (selection, Gaps(doubtful: found.value.doubtful, silent: found.silent))
   }
 
-  /// The record that an option names, as others refer to it.
-  private func reference<Store>(
+  /// The record that an option names.
+  private func id<Store>(
     _ type: String, _ option: String, in store: EncounterStore<Store>
-  ) async throws(CommandFailure) -> String? {
+  ) async throws(CommandFailure) -> ResourceID? {
     guard let word = invocation.text(option) else { return nil }
     guard var called = ResourceWord(word, type: type) else { throw .usage("\(option) takes the id of one \(type)") }
     called.nation = called.nation ?? nation
     do throws(EncounterError) {
-      return "\(type)/\(try await called.find(type, in: store, timeout: timeout))"
+      return try await called.find(type, in: store, timeout: timeout)
     } catch {
       // Others may refer to what was never stored.
-      guard error.code == .notFound, called.source == nil else { throw CommandFailure(error) }
-      return "\(type)/\(called.id)"
+      guard error.code == .notFound, called.source == nil, let id = ResourceID("\(called.id)") else {
+        throw CommandFailure(error)
+      }
+      return id
     }
   }
 
   /// The report goes to standard error. As JSON it goes to standard output if the data does not.
-  private func report(_ parts: [Part]) {
+  private func report(_ parts: [Part], _ gaps: Gaps) {
     let count = parts.reduce(0) { $0 + $1.count }
     guard invocation.isJSON else {
+      for one in gaps.doubtful {
+        invocation.console.say(
+          "warning: \(one) is left out: it may be this patient's, but the facts fit no single person")
+      }
+      for nation in gaps.silent { invocation.console.say("This may not be all: \(nation) did not answer") }
       let places = parts.map(Self.text).joined(separator: ", ")
       return invocation.console.progress("\(count) resources: \(places)", isMilestone: true)
     }
-    let json: JSONValue = ["exported": .integer(count), "keyspaces": .array(parts.map(Self.json))]
+    let json = JSONValue.object(present: [
+      "exported": .integer(count), "keyspaces": .array(parts.map(Self.json)),
+      "doubtful": gaps.doubtful.isEmpty ? nil : .array(gaps.doubtful.map { .string($0) }),
+      "silent": gaps.silent.isEmpty ? nil : gaps.silent.json,
+    ])
     if invocation.text("--out") == nil { invocation.console.say(json: json) } else { invocation.console.json(json) }
   }
 

@@ -31,7 +31,7 @@ extension ImportReport {
       lines.append("\(linked) patients were on record already: what refers to them stands in those records")
     }
     if skipped > 0 { lines.append("\(skipped) outcomes of searches were left out") }
-    if warnings > 0 { lines.append("\(warnings) warnings: what they name is stored as it is") }
+    if warnings > 0 { lines.append("\(warnings) warnings: read them, a person may have to decide") }
     if refused + refusedBefore > 0 {
       let before = refusedBefore > 0 ? " and \(refusedBefore) by an earlier run" : ""
       lines.append("\(refused) were refused\(before): mend them and import again, what is in is left alone")

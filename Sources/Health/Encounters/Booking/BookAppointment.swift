@@ -6,6 +6,8 @@ public struct BookAppointment: EncounterOperation {
   public var patient: ResourceID?
   /// What else is known; status, slot, times and participants are filled in.
   public var appointment: R4.Appointment
+  /// Set it to true to book although the record says that the patient has died.
+  public var despiteDeath: Bool?
 
   public init(
     _ slot: ResourceID, for encounter: ResourceID?, patient: ResourceID? = nil,
@@ -37,6 +39,7 @@ public struct BookAppointment: EncounterOperation {
     }
     guard let subject else { throw .refused(.invalid("patient", "say for whom it is, or for which encounter")) }
     try view.requireExists(R4.Patient.type, subject)
+    try view.requireAlive(subject, isOverridden: despiteDeath == true)
     let slot = try view.subject(R4.Slot.self, slot)
     view.note(encounter: encounter, patient: subject)
     try view.take(slot)

@@ -20,6 +20,7 @@ public struct RebookAppointment: EncounterOperation {
     let (old, status) = try view.appointment(appointment, .cancel)
     let new = try view.require(R4.Slot.self, slot)
     try view.require(old.resource.slot != slot, "slot", "the appointment is in this slot already")
+    try view.requireAlive(old.resource.patient, isOverridden: true)
     try view.take(new)
     var draft = old.resource
     draft.json.setMember("id", to: nil)

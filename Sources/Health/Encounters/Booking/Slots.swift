@@ -141,7 +141,7 @@ public struct WithdrawSlot: EncounterOperation {
 
 extension R4.Slot {
   /// Whether it is free or booked, and not withdrawn.
-  fileprivate var isOffered: Bool { status != .busyUnavailable && status != .enteredInError }
+  var isOffered: Bool { status != .busyUnavailable && status != .enteredInError }
 }
 
 extension IndexEntries {

@@ -40,14 +40,18 @@ public struct EncounterFound: Hashable, Sendable {
 }
 
 extension EncounterFound {
+  init?(_ id: ResourceID, _ json: JSONValue) {
+    guard let encounter = R4.Encounter(json: json), let status = encounter.status else { return nil }
+    let told = encounter.toldStart
+    self.init(
+      encounter: id, start: told.earliest ?? SharedRow.epoch, status: status, rank: encounter.rank,
+      isStartKnown: told.moment != nil, partialStart: told.moment == nil ? told.text : nil)
+  }
+
   /// - Parameter start: according to the row's key.
   init?(_ row: ListedRow, start: Instant?) {
-    if let encounter = row.resource.flatMap({ R4.Encounter(json: $0) }) {
-      guard let status = encounter.status else { return nil }
-      let told = encounter.toldStart
-      self.init(
-        encounter: row.id, start: told.earliest ?? SharedRow.epoch, status: status, rank: encounter.rank,
-        isStartKnown: told.moment != nil, partialStart: told.moment == nil ? told.text : nil)
+    if let json = row.resource {
+      self.init(row.id, json)
     } else {
       guard let start, let status = row.json?["status"]?.string.flatMap({ EncounterStatus(rawValue: $0) }) else {
         return nil

@@ -98,6 +98,7 @@ extension DecisionView {
   ) throws(DecisionStop) -> Opened {
     let id = ResourceID(home: home, request: request.id, role: "encounter")
     let verdict = try recordCall(of: patient, patientID, by: id, since: at)
+    warn(ofAlertsIn: patient, patientID)
     var encounter = draft
     encounter.setStatus(status, at: at)
     encounter.setPatient(patientID)

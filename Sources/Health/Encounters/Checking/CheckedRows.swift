@@ -94,6 +94,8 @@ struct CheckedRows {
   /// The most rows that there were at once.
   private(set) var countMax = 0
 
+  var secrets: IndexKeys { indexes[0].secrets }
+
   // MARK: What is asked
 
   mutating func isThere(_ key: Key, of nation: Nation) -> Bool {

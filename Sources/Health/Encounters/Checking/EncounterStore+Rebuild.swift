@@ -41,7 +41,7 @@ struct IndexRebuild<Store: KeyValueStore> {
   }
 
   mutating func run(_ nation: Nation) async throws(EncounterError) {
-    for prefix in ["r/", "rc/", "rq/", "ix/", "ob/", "q/", "u/", "un/slot/", "un/pid/pd/"] {
+    for prefix in ["r/", "rc/", "rq/", "ix/", "ob/", "q/", "u/", "un/slot/", "un/pid/pd/", Keys.filings] {
       var walk = RangeWalk(KeyRange(prefix: Key(prefix)))
       while true {
         let page = try await pages.next(walk.range, of: nation)
@@ -50,6 +50,11 @@ struct IndexRebuild<Store: KeyValueStore> {
       }
     }
     try await remember(of: nation)
+    let (store, timeout) = (store, timeout)
+    guard try await store.nationsToRebuild(timeout: timeout).contains(nation) else { return }
+    _ = try await store.reading { () async throws(QuartetError) in
+      try await store.store(of: nation).put(Keys.fullyIndexed, [], options: WriteOptions(timeout: timeout))
+    }
   }
 
   private mutating func mend(_ found: [Findings], of nation: Nation) async throws(EncounterError) {

@@ -38,11 +38,29 @@ struct Facts {
   var pharmacy: String?
   /// The units that an open task has.
   var units: [Unit] = []
+  /// Whose it is, if it says so in another way than by a record's id and names no encounter.
+  var described: PatientReference?
+  var isFoundByEncounter = false
+  /// Only a patient has one.
+  var identity: PersonIdentity?
+  /// The times of a slot that is on offer.
+  var offer: (schedule: ResourceID, service: String, start: Instant, end: Instant)?
 
   init(_ type: String, _ bytes: [UInt8], _ json: JSONValue) {
     digest = Digest(of: bytes)
     status = json["status"]?.string
+    isFoundByEncounter = IndexEntries.isFoundByEncounter(json, isImported: false)
+    if json.encounterReferred == nil, let reference = PatientReference(in: json), reference.record == nil,
+      reference.identity != nil || reference.json["reference"] == nil
+    {
+      described = reference
+    }
     switch type {
+    case R4.Slot.type:
+      guard let slot = R4.Slot(json: json), slot.isOffered, let schedule = slot.schedule,
+        let service = keyPart(slot.dosService), let start = slot.start, let end = slot.end
+      else { return }
+      offer = (schedule, service, start, end)
     case R4.Task.type:
       guard let task = R4.Task(json: json) else { return }
       kind = task.kind
@@ -61,6 +79,7 @@ struct Facts {
     case R4.Patient.type:
       guard let patient = R4.Patient(json: json) else { return }
       successor = patient.replacedBy
+      identity = PersonIdentity(patient: json)
       replaced = patient.replaced
       intent = patient.intent
     case R4.Communication.type: lease = Lease(json)

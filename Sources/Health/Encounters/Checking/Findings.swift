@@ -5,7 +5,7 @@ struct Findings {
   var faults: [CheckFault] = []
   /// Rows of indexes that are not what the resources say.
   var rows: [RowFault] = []
-  /// The same of rows by the plain spelling. Older programs neither write nor delete these: that is no fault.
+  /// The same of filing rows and rows by the plain spelling. Older programs neither write nor delete these: that is no fault.
   var plainRows: [RowFault] = []
   /// Slots that are busy with nobody in them, by the key of the row that names who is.
   var idle: [Key: CheckFault] = [:]

@@ -13,7 +13,24 @@ extension RowCheck {
       if facts.status == PrescriptionStatus.active.rawValue { checkEncounterStands(name, facts) }
     case R4.Appointment.type:
       if facts.status == AppointmentStatus.booked.rawValue { checkEncounterStands(name, facts) }
+    case R4.Slot.type: if !head.isImported { checkOverlap(name, facts) }
     default: break
+    }
+  }
+
+  /// Looks at the slots that begin while this one lasts, in its first day.
+  private mutating func checkOverlap(_ name: ResourceName, _ facts: Facts) {
+    guard let offer = facts.offer else { return }
+    // The first eight of a time's fifteen digits stand for 10,000 seconds.
+    let last = min(offer.end, offer.start.adding(seconds: 86_400)).milliseconds / 10_000_000
+    for block in stride(from: offer.start.milliseconds / 10_000_000, through: last, by: 1) {
+      for key in rows.keys(Keys.slots(offer.service, beginning: padded(block, 8)), of: nation) {
+        guard let start = key.part(fromEnd: 1).flatMap({ Instant(sortText: $0) }), start < offer.end,
+          let id = key.lastPart.flatMap({ ResourceID($0, at: nation) }), (offer.start, name.id) < (start, id),
+          self.facts(name.type, id)?.offer?.schedule == offer.schedule
+        else { continue }
+        report(2, "it overlaps another slot of its schedule: withdraw one", name, ["\(name.type)/\(id)"], isNote: true)
+      }
     }
   }
 

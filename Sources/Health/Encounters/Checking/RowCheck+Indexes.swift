@@ -104,7 +104,11 @@ extension RowCheck {
   }
 
   private mutating func add(_ fault: RowFault) {
-    if fault.key.isOfPlainSpelling { found.plainRows.append(fault) } else { found.rows.append(fault) }
+    if fault.key.isOfPlainSpelling || fault.key.isFiling {
+      found.plainRows.append(fault)
+    } else {
+      found.rows.append(fault)
+    }
   }
 
   private static let rules: [(prefix: [UInt8], rule: Int)] = [

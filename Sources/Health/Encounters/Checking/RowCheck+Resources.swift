@@ -17,7 +17,14 @@ extension RowCheck {
       if !head.isImported { checkConditions(name, body.facts) }
     }
     checkReferences(name, body, isImported: head?.isImported ?? false)
-    checkEntries(body.entries, owner: "\(name)")
+    let needsFiling = head?.isImported == true || !body.facts.isFoundByEncounter
+    checkEntries(body.entries.filter { needsFiling || !$0.key.isFiling }, owner: "\(name)")
+    if found.plainRows.contains(where: \.key.isFiling) {
+      report(
+        15, "an earlier version has left out rows of patients' records: run 'quartet encounters rebuild'",
+        ["index/\(nation)"], isNote: true)
+    }
+    checkOwner(name, body.facts)
     if let gap = body.gap { report(gap.isUrgent ? 4 : 15, gap.reason, name, isNote: !gap.isUrgent) }
     switch name.type {
     case R4.Task.type: checkWorkElsewhere(name, body.facts)

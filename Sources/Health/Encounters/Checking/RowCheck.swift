@@ -25,7 +25,7 @@ struct RowCheck {
   static func isOfOperations(_ key: Key) -> Bool {
     let text = String(decoding: key.bytes, as: UTF8.self)
     guard let end = text.firstIndex(of: "/"), Array(text.utf8) == key.bytes else { return false }
-    return words.contains(String(text[..<end]))
+    return key.isFiling || words.contains(String(text[..<end]))
   }
 
   /// - Returns: nil if it lacks rows.
@@ -46,7 +46,7 @@ struct RowCheck {
     case "rc" where parts.count == 2: checkCall(parts[1], bytes)
     case "un" where parts.count > 2: checkUnique(parts[1], row)
     case "meta" where row.key == Keys.indexKeys: break
-    case "ix", "q", "u", "ob": checkIndexRow(row)
+    case "ix", "q", "u", "ob", "quartet": checkIndexRow(row)
     default: report(15, "a row that no operation writes", [])
     }
     return rows.isComplete ? found : nil

@@ -185,12 +185,16 @@ extension DecisionView {
     for var staged in staged.sorted(by: { ($0.type, $0.id) < ($1.type, $1.id) }) {
       if var task = R4.Task(json: staged.body), !task.writeOut() { staged.body = task.json }
       versions.append(try writeVersion(staged))
-      let before = staged.before.map { index.of(staged.type, staged.id, $0.body) } ?? []
-      let after = index.of(staged.type, staged.id, staged.body)
+      var before = staged.before.map { index.of(staged.type, staged.id, $0.body) } ?? []
+      var after = index.of(staged.type, staged.id, staged.body)
+      if IndexEntries.isFoundByEncounter(staged.body, isImported: staged.isImported) {
+        before.removeAll(where: \.key.isFiling)
+        after.removeAll(where: \.key.isFiling)
+      }
       let owner = "\(staged.type)/\(staged.id)"
       for entry in before where !after.contains(where: { $0.key == entry.key }) { removed.append((entry, owner)) }
       // An older program that wrote the version before left out rows of these kinds.
-      for entry in after where !before.contains(entry) || entry.isUntold || entry.key.isOfPlainSpelling {
+      for entry in after where !before.contains(entry) || entry.isUntold || entry.key.isOfPlainSpelling || entry.key.isFiling {
         added.append((entry, owner))
       }
       if staged.type == R4.Patient.type {

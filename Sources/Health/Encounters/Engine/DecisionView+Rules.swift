@@ -98,11 +98,11 @@ extension DecisionView {
   mutating func activePatient(_ id: ResourceID) throws(DecisionStop) -> R4.Patient {
     let patient = try evidence(R4.Patient.self, id)
     guard patient.isActive else {
-      let survivor = patient.replacedBy.map { ["\(R4.Patient.type)/\($0)"] } ?? []
+      guard let survivor = patient.replacedBy else { throw .refused(.inactive(id)) }
       throw .refused(
         EncounterError(
           .conflict, "the patient's record was replaced: use the one that took its place",
-          about: survivor.isEmpty ? ["\(R4.Patient.type)/\(id)"] : survivor))
+          about: ["\(R4.Patient.type)/\(survivor)"]))
     }
     return patient
   }

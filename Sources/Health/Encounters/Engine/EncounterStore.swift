@@ -66,11 +66,14 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
-    try await requireNotOverlooked(operation, request)
+    let shared = try await checkNumbers(operation, request)
     var performance = Performance(operation, as: request, home: home, secrets: secrets)
     var demand = performance.start()
     while true {
-      if case .done(let result) = demand { return try result.get().noting(request) }
+      if case .done(let result) = demand {
+        let performed = try result.get().noting(request)
+        return performed.warning(performed.warnings + shared)
+      }
       guard let left = clock.left else { throw performance.expired() }
       switch demand {
       case .done(let result): return try result.get().noting(request)

@@ -19,6 +19,24 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let claimEnded = Code("claim-ended")
     /// The slot is over.
     public static let slotOver = Code("slot-over")
+    /// The record says that the patient has died.
+    public static let deceased = Code("deceased")
+    /// The patient's record is restricted.
+    public static let restricted = Code("restricted")
+    /// The patient's nation was silent, so the record was not checked for a death or restriction.
+    public static let unchecked = Code("unchecked")
+    /// The facts of two records contradict each other, or their merge could not be made.
+    public static let contradiction = Code("contradiction")
+    /// Another record has the same number.
+    public static let sharedNumber = Code("shared-number")
+    /// A record has gained, kept or lost a death or restriction through another record.
+    public static let alertChanged = Code("alert-changed")
+    /// Another source says things about a patient that were not stored.
+    public static let factsLeftOut = Code("facts-left-out")
+    /// An imported version was skipped, because the stored one is newer.
+    public static let olderVersion = Code("older-version")
+    /// An import has recorded a dispense of the item.
+    public static let givenOutBefore = Code("given-out-before")
 
     public var description: String { name }
   }

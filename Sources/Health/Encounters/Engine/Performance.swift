@@ -183,6 +183,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     }
     view.put(recordKey, record.bytes)
     if let patient = view.patient { view.put(Keys.audit(patient, view.at, view.request.id), []) }
+    if !view.request.isDivisible { view.fitIntoOneTransaction() }
     let transaction = Transaction(
       compares: view.compares + sealed, success: view.operations,
       failure: [.range(RangeQuery(range: KeyRange(only: recordKey), limit: 1))])
@@ -198,7 +199,9 @@ struct Performance<Work: EncounterOperation>: Sendable {
       return [Compare(key: Keys.indexKeys, relation: .equal, target: .value(Digest(of: seal)))]
     }
     switch try view.readRow(Keys.indexKeys) {
-    case nil: view.put(Keys.indexKeys, seal)
+    case nil:
+      view.put(Keys.indexKeys, seal)
+      view.put(Keys.fullyIndexed, [])
     case seal: break
     default: throw .refused(.wrongIndexKeys(view.home))
     }
@@ -311,7 +314,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       let row = ClaimRow(owner: claim.owner, home: view.home, request: view.request.id, at: view.at)
       return Operation.put(key: claim.key, value: Value(row.bytes), wantsPrevious: false)
     }
-    if !isSealed { puts.append(.put(key: Keys.indexKeys, value: Value(seal), wantsPrevious: false)) }
+    if !isSealed { puts += view.secrets.sealing }
     return Transaction(compares: compares, success: puts)
   }
 

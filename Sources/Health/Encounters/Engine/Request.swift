@@ -21,6 +21,8 @@ public struct Request: Hashable, Sendable {
   /// Typed in later, as from a paper form: ``at`` is the time on the form, and counts for targets and for repeat callers. Never more
   /// than ``aheadMax`` ahead of the cluster's time.
   public var isFromPaper = false
+  /// Whether the caller divides a request that is too large.
+  package var isDivisible = false
   /// The cluster's time when it is decided, as the store learns it; nil where nobody tells it.
   package var clusterTime: Instant?
   /// How long it may take.

@@ -9,6 +9,10 @@ struct IndexEntries {
   let secrets: IndexKeys
 
   func of(_ type: String, _ id: ResourceID, _ json: JSONValue) -> [IndexEntry] {
+    ofType(type, id, json) + (filing(type, id, json).map { [$0] } ?? [])
+  }
+
+  private func ofType(_ type: String, _ id: ResourceID, _ json: JSONValue) -> [IndexEntry] {
     switch type {
     case R4.Patient.type: R4.Patient(json: json).map { patient($0, id) } ?? []
     case R4.Encounter.type: R4.Encounter(json: json).map { encounter($0, id) } ?? []

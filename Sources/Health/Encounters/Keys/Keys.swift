@@ -33,6 +33,20 @@ enum Keys {
   /// The slot that was last added to an existing schedule at this time.
   static func slotStart(_ schedule: ResourceID, _ start: Instant) -> Key { Key("quartet/slots/\(schedule)/\(start.sortText)") }
 
+  /// Says that the keyspace has the index rows of 0.3.0: it began with that version, or was rebuilt by it.
+  static let fullyIndexed = Key("quartet/indexed")
+  /// The last completed dispense of an item that an import has brought.
+  static func importedDispense(of item: ResourceID) -> Key { Key("quartet/dispensed/\(item)") }
+
+  // MARK: Patients' records
+
+  static let filings = "quartet/of/"
+  /// How the keys begin of what names a patient's record.
+  static func filing(_ patient: ResourceID) -> String { "\(filings)\(patient)/" }
+  /// The same for a number. No id has an equals sign.
+  static func filing(number code: String) -> String { "\(filings)=\(code)/" }
+  static func filed(_ prefix: String, _ type: String, _ id: ResourceID) -> Key { Key("\(prefix)\(type)/\(id)") }
+
   // MARK: Requests
 
   /// What a request did: its memory and the audit's record in one.
@@ -149,6 +163,7 @@ enum Keys {
   static func slot(_ dosService: String, _ start: Instant, _ slot: ResourceID) -> Key {
     Key("ix/slot/\(dosService)/\(start.sortText)/\(slot)")
   }
+  static func slots(_ dosService: String, beginning digits: String) -> Key { Key("ix/slot/\(dosService)/\(digits)") }
   static func slots(_ dosService: String, from: Instant, before: Instant) -> KeyRange {
     KeyRange(
       start: Key("ix/slot/\(dosService)/\(from.sortText)/"), end: Key("ix/slot/\(dosService)/\(before.sortText)/"))
@@ -165,4 +180,6 @@ enum Keys {
 extension Key {
   /// Whether it is of a row by the plain spelling. Older programs neither write nor delete these.
   var isOfPlainSpelling: Bool { bytes.starts(with: Array("un/pid/pd/".utf8)) }
+  /// Whether the row leads from a patient to a resource. Programs before 0.3.0 do not know these rows.
+  var isFiling: Bool { bytes.starts(with: Keys.filings.utf8) }
 }

@@ -13,6 +13,11 @@ final class SealedKeyspaces: Sendable {
 }
 
 extension IndexKeys {
+  /// What binds a keyspace that has no resources yet.
+  var sealing: [Operation] {
+    [.put(key: Keys.indexKeys, value: Value(seal), wantsPrevious: false), .put(key: Keys.fullyIndexed, value: Value([]), wantsPrevious: false)]
+  }
+
   /// Whether this command binds its keyspace to some index keys, for ever.
   package static func areSealed(by command: CommandBody) -> Bool {
     guard case .transaction(let transaction) = command else { return false }
@@ -29,7 +34,7 @@ extension EncounterStore {
     try await requireOwnKeys(timeout: timeout)
     let seal = Transaction(
       compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .version(0))],
-      success: [.put(key: Keys.indexKeys, value: Value(secrets.seal), wantsPrevious: false)])
+      success: secrets.sealing)
     var newlySealed: [Nation] = []
     for nation in Nation.allCases {
       let keyspace = store(of: nation)

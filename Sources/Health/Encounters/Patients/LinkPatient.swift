@@ -19,6 +19,10 @@ public struct LinkPatient: EncounterOperation {
     let (loaded, _) = try view.encounter(encounter, .arrange)
     let identified = try view.activePatient(patient)
     let placeholder = try placeholder(&view, of: loaded, for: identified)
+    view.warn(ofAlertsIn: identified, patient)
+    if let before = loaded.resource.patient, let earlier = try view.load(R4.Patient.self, before) {
+      view.warn(ifTwoPeople: earlier.resource, identified, about: [before, patient])
+    }
     let since = try view.forgetCall(encounter) ?? loaded.resource.start ?? view.at
     let verdict = try view.recordCall(of: identified, patient, by: encounter, since: since)
 

@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// Two records are of one person: `duplicate` becomes inactive and points to `survivor`, which points back.
 ///
 /// Where the records are at home in two nations ask by ``EncounterStore/merge(_:as:)``.
@@ -19,8 +21,10 @@ public struct MergePatients: EncounterOperation {
     view.note(encounter: nil, patient: duplicate)
     try view.requireMergeable(loaded.resource, duplicate)
     var staying = try view.activePatient(survivor)
+    view.warn(ifTwoPeople: loaded.resource, staying, about: [duplicate, survivor])
     if try view.home(of: R4.Patient.type, survivor) == view.home {
       staying.setReplaces(duplicate, true)
+      view.warn(ofGained: staying.takeAlerts(from: loaded.resource), survivor)
       try view.update(try view.require(R4.Patient.self, survivor), staying)
     } else {
       try requireAnnounced(to: staying, by: loaded)
@@ -65,9 +69,13 @@ package struct AnnounceMerge: EncounterOperation {
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.require(R4.Patient.self, survivor)
     view.note(encounter: nil, patient: survivor)
-    try view.requireMergeable(try view.evidence(R4.Patient.self, duplicate), duplicate)
+    let merged = try view.evidence(R4.Patient.self, duplicate)
+    // An import may bring a merged record whose survivor does not name it.
+    if merged.replacedBy != survivor { try view.requireMergeable(merged, duplicate) }
     var staying = try view.activePatient(survivor)
-    guard !staying.replaces(duplicate) else {
+    let gained = staying.takeAlerts(from: merged)
+    view.warn(ofGained: gained, survivor)
+    guard !staying.replaces(duplicate) || !gained.isEmpty else {
       return VersionedID(type: R4.Patient.type, id: survivor, version: loaded.version)
     }
     staying.setReplaces(duplicate, true)
@@ -103,11 +111,15 @@ struct WithdrawMerge: EncounterOperation {
 
 extension DecisionView {
   func requireMergeable(_ patient: R4.Patient, _ id: ResourceID) throws(DecisionStop) {
-    guard patient.isActive else {
+    guard patient.isActive || patient.replacedBy == nil else {
       throw .refused(
         EncounterError(
-          .invalidTransition, "the record is not active: it cannot be merged", about: ["\(R4.Patient.type)/\(id)"]))
+          .invalidTransition, "the record is not active: it was merged already", about: ["\(R4.Patient.type)/\(id)"]))
     }
+  }
+
+  mutating func warn(ofGained alerts: [PatientAlert], _ id: ResourceID) {
+    warnings += alerts.map { .gained($0, id) }
   }
 }
 
@@ -131,8 +143,50 @@ extension EncounterStore {
     guard let home = duplicate.home, merging.survivor.home != home else {
       return try await perform(merging, as: request.within(clock))
     }
+    let before = try? await read(R4.Patient.self, merging.survivor, timeout: min(clock.rest / 4, .seconds(1))).resource
     let done = try await cross(
       .record(duplicate, into: merging.survivor), R4.Patient.self, duplicate, as: request, within: clock)
-    return noting(Performed(done.ended, nation: home, revision: done.revision, isRepeat: done.isRepeat), request)
+    var performed = Performed(done.ended, nation: home, revision: done.revision, isRepeat: done.isRepeat)
+    // The steps of a request over a border return no warnings.
+    if var staying = before, let merged = try? await read(R4.Patient.self, duplicate, timeout: clock.rest).resource {
+      performed.warnings =
+        [EncounterWarning(ifTwoPeople: merged, staying, about: [duplicate, merging.survivor])].compactMap { $0 }
+        + staying.takeAlerts(from: merged).map { .gained($0, merging.survivor) }
+    }
+    return noting(performed, request)
+  }
+
+  /// Makes both records say what an imported link says of one of them. If their facts contradict, a person decides.
+  ///
+  /// - Returns: what that person must know.
+  package func completeMerge(
+    of duplicate: ResourceID, into survivor: ResourceID, as request: Request
+  ) async throws(EncounterError) -> [EncounterWarning] {
+    var reader = RecordReader(self) { request.deadline }
+    func left(_ reason: String) -> [EncounterWarning] {
+      let about = [duplicate, survivor].map { "\(R4.Patient.type)/\($0)" }
+      return [EncounterWarning(.contradiction, "the records are not merged: \(reason)", about: about)]
+    }
+    guard let old = try await reader.patient(duplicate), let new = try await reader.patient(survivor) else {
+      return left("one of them is not on record")
+    }
+    let (from, to) = (try await reader.person(of: old), try await reader.person(of: new))
+    let doubt = EncounterWarning(ifTwoPeople: old.resource, new.resource, about: [duplicate, survivor])
+    guard from.key != to.key else {
+      guard old.resource.replacedBy == survivor, to.key == new.key, new.resource.isActive else { return [] }
+      var staying = new.resource
+      let isNews = !staying.replaces(duplicate)
+      // A person may have taken an alert away since the two were joined.
+      let isUnchanged = try await read(R4.Patient.self, new.id, timeout: request.deadline).version == 1
+      guard isNews || isUnchanged && !staying.takeAlerts(from: old.resource).isEmpty else {
+        return doubt.map { [$0] } ?? []
+      }
+      return try await perform(AnnounceMerge(of: old.id, into: new.id), as: request).warnings
+        + (doubt.map { [$0] } ?? [])
+    }
+    if let text = old.identity.contradictions(with: new.identity).text {
+      return left("they differ in \(text). If they are one person's, use 'quartet patient merge'")
+    }
+    return try await merge(MergePatients(old.id, into: to.id), as: request).warnings
   }
 }

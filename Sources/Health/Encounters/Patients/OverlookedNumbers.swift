@@ -24,49 +24,55 @@ extension AmendPatient: PatientRecording {
   var amended: ResourceID? { id }
 }
 
+extension CorrectNumber: PatientRecording {
+  var recorded: R4.Patient? { (try? PatientNumber(number)).map { R4.Patient($0, isVerified: isVerified) } }
+  var amended: ResourceID? { patient }
+}
+
 extension OpenEncounter: PatientRecording {
   var recorded: R4.Patient? { if case .new(let patient) = subject { patient } else { nil } }
   var amended: ResourceID? { nil }
 }
 
 extension EncounterStore {
-  /// Refuses a verified number that an active record has, though it is registered for nobody. Nations that do not answer at
-  /// once hold up nothing: the checker finds what was missed.
-  func requireNotOverlooked(_ operation: some EncounterOperation, _ request: Request) async throws(EncounterError) {
-    guard let recording = operation as? any PatientRecording, let patient = recording.recorded, patient.isActive else {
-      return
-    }
-    for (number, isVerified) in patient.numbers where isVerified {
+  /// Looks who else has the numbers that an operation records. It refuses a verified number that an active record has
+  /// without a claim. Nations that do not answer at once hold up nothing: the checker finds what was missed.
+  ///
+  /// - Returns: a warning for each number that two records will have.
+  func checkNumbers(
+    _ operation: some EncounterOperation, _ request: Request
+  ) async throws(EncounterError) -> [EncounterWarning] {
+    guard let recording = operation as? any PatientRecording, let patient = recording.recorded, patient.isActive,
+      let home = operation.home
+    else { return [] }
+    let own = recording.amended ?? ResourceID(home: home, request: request.id, role: "patient")
+    var warnings: [EncounterWarning] = []
+    for (number, isVerified) in patient.numbers {
       let clock = Deadline(min(request.deadline / 4, .milliseconds(500)))
       guard let found = try? await findPatients(number, timeout: clock.rest) else { continue }
-      let holders = found.patients.filter(\.isVerified).map(\.patient)
-      guard !holders.isEmpty, !holders.contains(where: { $0 == recording.amended }) else { continue }
-      let key = Keys.claim(ofNumber: secrets.code(of: number))
-      guard let claim = try? await store(of: number.scheme.registry).get(key, options: clock.reading),
+      if isVerified { await releaseIfGivenUp(number, found, timeout: request.deadline / 4) }
+      let others = found.patients.filter { $0.patient != own && !$0.alerts.contains(.merged) }
+      guard !others.isEmpty else { continue }
+      warnings.append(
+        EncounterWarning(
+          .sharedNumber, "another record has this number: merge the two if they are one person's, or correct a number",
+          about: others.map { "\(R4.Patient.type)/\($0.patient)" }))
+      guard isVerified, !found.patients.contains(where: { $0.patient == own && $0.isVerified }),
+        let holder = others.first(where: { $0.isVerified && !$0.alerts.contains(.inactive) })?.patient,
+        let claim = try? await store(of: number.scheme.registry).get(
+          Keys.claim(ofNumber: secrets.code(of: number)), options: clock.reading),
         claim.value == nil
       else { continue }
-      for holder in holders {
-        guard let record = try? await read(R4.Patient.self, holder, timeout: clock.rest), record.resource.isActive,
-          holder != ResourceID(home: record.nation, request: request.id, role: "patient")
-        else { continue }
-        throw .taken(10, by: "\(R4.Patient.type)/\(holder)", in: record.nation)
-      }
+      throw .taken(10, by: "\(R4.Patient.type)/\(holder)", in: holder.home ?? home)
     }
+    return warnings
   }
 
-  /// Those of some records whose number is verified by what the records themselves say.
-  func verified(
-    _ number: PatientNumber, among records: [ResourceID], at nation: Nation, timeout: Interval
-  ) async -> Set<ResourceID> {
-    let records = records.prefix(Limits.readKeysMax)
-    let keys = records.map { Keys.body(R4.Patient.type, $0) }
-    guard !keys.isEmpty, let rows = try? await store(of: nation).get(keys, options: ReadOptions(timeout: timeout))
-    else {
-      return []
-    }
-    let verified = zip(records, rows.value).filter { _, row in
-      (row?.json.flatMap { R4.Patient(json: $0) }?.numbers ?? []).contains { $0.number == number && $0.isVerified }
-    }
-    return Set(verified.map(\.0))
+  /// Frees a number that is registered for a record which calls it old. If that fails, the claim refuses its owner.
+  func releaseIfGivenUp(_ number: PatientNumber, _ found: PatientsFound, timeout: Interval) async {
+    guard !found.formerHolders.isEmpty, let owner = try? await claimant(of: number, Deadline(timeout)),
+      found.formerHolders.contains(owner)
+    else { return }
+    _ = try? await releaseClaim(on: number, timeout: timeout)
   }
 }

@@ -72,18 +72,29 @@ extension R4 {
       link["type"]?.string == "replaces" ? link["other"]?.referenced(type) : nil
     }
 
-    /// Numbers of the national schemes, in the order they stand; those that do not hold by their rules are none.
-    public var numbers: [(number: PatientNumber, isVerified: Bool)] {
-      (json["identifier"]?.array ?? []).compactMap { identifier in
-        guard let system = identifier["system"]?.string, let value = identifier["value"]?.string,
-          let scheme = PatientNumber.Scheme(system: system), let number = try? PatientNumber(value, as: scheme)
-        else { return nil }
-        return (number, NumberVerification.isTraced(identifier))
+    /// Numbers of the national schemes, in the order they stand. Invalid and old numbers are left out, and so are
+    /// those whose period ends before 2100.
+    public var numbers: [(number: PatientNumber, isVerified: Bool)] { numbers(at: .farFuture) }
+
+    /// The numbers that identify the patient at a time.
+    func numbers(at time: Instant) -> [(number: PatientNumber, isVerified: Bool)] {
+      Self.numbers((json["identifier"]?.array ?? []).filter { $0.isCurrent(at: time) })
+    }
+
+    /// The present numbers and the former ones.
+    var allNumbers: [(number: PatientNumber, isVerified: Bool)] { Self.numbers(json["identifier"]?.array ?? []) }
+
+    private static func numbers(_ identifiers: [JSONValue]) -> [(number: PatientNumber, isVerified: Bool)] {
+      identifiers.compactMap { identifier in
+        PatientNumber(identifier: identifier).map { ($0, NumberVerification.isTraced(identifier)) }
       }
     }
 
-    /// What a caller without a number is recognised by.
-    public var demographics: Demographics { Demographics(patient: json) }
+    /// Whether it has a link of the type `replaced-by`, wherever that leads.
+    var saysReplaced: Bool { links.contains { $0["type"]?.string == "replaced-by" } }
+
+    /// What a caller without a number is recognised by: the present name and address.
+    public var demographics: Demographics { demographics(names.first, addresses.first) }
 
     mutating func replace(by other: ResourceID) {
       json.setMember("active", to: false)
@@ -143,21 +154,6 @@ public struct Demographics: Hashable, Sendable, Encodable {
     self.birthDate = birthDate
     self.gender = gender
     self.postcode = postcode
-  }
-
-  /// The name by which the patient is recognised.
-  static func name(of patient: JSONValue) -> JSONValue? {
-    let names = patient["name"]?.array ?? []
-    return names.first { $0["use"]?.string == "official" } ?? names.first
-  }
-
-  init(patient: JSONValue) {
-    let name = Self.name(of: patient)
-    let addresses = patient["address"]?.array ?? []
-    let address = addresses.first { $0["use"]?.string == "home" } ?? addresses.first
-    self.init(
-      given: name?["given"]?[0]?.string, family: name?["family"]?.string, birthDate: patient["birthDate"]?.string,
-      gender: patient["gender"]?.string, postcode: address?["postalCode"]?.string)
   }
 
   func write(to patient: inout JSONValue) {

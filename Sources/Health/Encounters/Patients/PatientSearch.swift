@@ -59,8 +59,9 @@ struct PatientSearch {
       let some = ids[start..<min(start + Limits.readKeysMax, ids.count)]
       let keys = some.compactMap { ResourceID($0).map { Keys.body(R4.Patient.type, $0) } }
       for (id, row) in zip(some, try await store.get(keys, options: clock.reading).value) {
-        let record = row?.json.flatMap { R4.Patient(json: $0) }.flatMap { $0.isActive ? $0.spelled : nil }
-        let agreement = record.map { person.agreement(withRecord: $0) } ?? 0
+        let record = row?.json.flatMap { R4.Patient(json: $0) }
+        let details = record.flatMap { $0.isActive ? [$0.spelledAsIndexed] + $0.spelledVariants : nil } ?? []
+        let agreement = details.map { person.agreement(withRecord: $0) }.max() ?? 0
         agreements[id] = agreement >= 3 ? agreement : nil
       }
     }
@@ -100,7 +101,10 @@ struct PatientSearch {
       answer.revision = page.revision
       for row in page.value.items {
         guard let patient = row.key.lastPart else { continue }
-        let agreed = likeness.agreed(CallerMarks.fields(row.json?["fields"] ?? row.json))
+        var agreed = likeness.agreed(CallerMarks.fields(row.json?["fields"] ?? row.json))
+        for variant in row.json?["variants"]?.array ?? [] {
+          agreed.formUnion(likeness.agreed(CallerMarks.fields(variant)))
+        }
         answer.hits.append(
           Hit(patient: patient, agreed: agreed.union(part.pair?.places ?? []), isByPlain: part.pair != nil))
       }

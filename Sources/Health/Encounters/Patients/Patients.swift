@@ -10,6 +10,8 @@ public struct PatientsFound: Hashable, Sendable {
   public var revisions: [KeyspaceRevision]
   /// Nations whose keyspace did not answer: others may be on record there.
   public var silent: [Nation] = []
+  /// Records that had the number once. They are not in ``patients``, because it does not identify them.
+  public var formerHolders: [ResourceID] = []
 
   public struct Match: Hashable, Sendable {
     public var patient: ResourceID
@@ -17,6 +19,8 @@ public struct PatientsFound: Hashable, Sendable {
     public var agreement: Int?
     /// Whether the number was traced to the person.
     public var isVerified: Bool
+    /// Show these to the person who asked.
+    public var alerts: [PatientAlert] = []
   }
 
   public struct KeyspaceRevision: Hashable, Sendable {
@@ -37,22 +41,25 @@ extension EncounterStore {
     let code = secrets.code(of: number)
     let patience = Self.patience(of: clock)
     let answers = try await everywhere { (store: Store) async throws(QuartetError) in
-      try await store.range(
+      let rows = try await store.range(
         RangeQuery(range: Keys.patients(ofNumber: code), limit: 100), options: ReadOptions(timeout: patience))
+      let ids = rows.value.items.compactMap(\.key.lastPart)
+      return (rows.revision, ids, try await Self.patients(ids, in: store, Deadline(Self.patience(of: clock))))
     }
     var found = PatientsFound(patients: [], revisions: [], silent: answers.silent.map(\.nation))
-    for (nation, reply) in answers.heard {
-      if untold.contains(nation), reply.value.items.isEmpty { found.silent.append(nation) }
-      found.revisions.append(PatientsFound.KeyspaceRevision(nation: nation, revision: reply.revision))
-      for row in reply.value.items {
-        guard let patient = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }) else { continue }
-        let isVerified = row.json?["verified"]?.bool ?? false
-        found.patients.append(PatientsFound.Match(patient: patient, agreement: nil, isVerified: isVerified))
-      }
-      let doubtful = found.patients.filter { $0.patient.home == nation && !$0.isVerified }.map(\.patient)
-      let traced = await verified(number, among: doubtful, at: nation, timeout: Self.patience(of: clock))
-      for place in found.patients.indices where traced.contains(found.patients[place].patient) {
-        found.patients[place].isVerified = true
+    for (nation, (revision, ids, records)) in answers.heard {
+      if untold.contains(nation), ids.isEmpty { found.silent.append(nation) }
+      found.revisions.append(PatientsFound.KeyspaceRevision(nation: nation, revision: revision))
+      for id in ids {
+        guard let patient = ResourceID(id, at: nation), let record = records[id] else { continue }
+        let current = record.numbers(at: self.clock()).filter { $0.number == number }
+        if current.isEmpty {
+          found.formerHolders.append(patient)
+        } else {
+          found.patients.append(
+            PatientsFound.Match(
+              patient: patient, agreement: nil, isVerified: current.contains(where: \.isVerified), alerts: record.alerts))
+        }
       }
     }
     try found.requireSomebody()
@@ -65,13 +72,36 @@ extension EncounterStore {
     of number: PatientNumber, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> ResourceID? {
     let clock = Deadline(timeout)
+    guard let owner = try await claimant(of: number, clock) else { return nil }
+    var reader = RecordReader(self) { clock.rest }
+    guard let record = try await reader.patient(owner) else { return nil }
+    let (all, now) = (record.resource.allNumbers, record.resource.numbers(at: self.clock()))
+    guard now.contains(where: { $0.number == number }) || !all.contains(where: { $0.number == number }) else { return nil }
+    let person = try await reader.person(of: record)
+    return person.resource.isActive ? person.id : nil
+  }
+
+  /// The record for which a number is registered.
+  func claimant(of number: PatientNumber, _ clock: Deadline) async throws(EncounterError) -> ResourceID? {
     let row = try await reading { () async throws(QuartetError) in
       try await store(of: number.scheme.registry).get(Keys.claim(ofNumber: secrets.code(of: number)), options: clock.reading)
     }
     guard let claim = row.value?.value.flatMap({ ClaimRow($0.bytes) }), let owner = LocalReference(claim.owner) else {
       return nil
     }
-    return try await active(ResourceID(owner.id.text, at: claim.home) ?? owner.id, clock)?.id
+    return ResourceID(owner.id.text, at: claim.home)
+  }
+
+  private static func patients(
+    _ ids: [String], in store: Store, _ clock: Deadline
+  ) async throws(QuartetError) -> [String: R4.Patient] {
+    let ids = ids.compactMap { ResourceID($0) }
+    guard !ids.isEmpty else { return [:] }
+    var records: [String: R4.Patient] = [:]
+    for (id, row) in zip(ids, try await store.get(ids.map { Keys.body(R4.Patient.type, $0) }, options: clock.reading).value) {
+      records[id.text] = row?.json.flatMap { R4.Patient(json: $0) }
+    }
+    return records
   }
 
   /// One keyspace that is silent must leave time to tell what the others know.
@@ -92,13 +122,15 @@ extension EncounterStore {
     let untold = try await requireOwnKeys(timeout: Self.patience(of: clock))
     let patience = Deadline(Self.patience(of: clock))
     let answers = try await everywhere { (store: Store) async throws(QuartetError) in
-      try await search.run(in: store, within: patience)
+      let (agreements, revision) = try await search.run(in: store, within: patience)
+      return (agreements: agreements, revision: revision, records: try await Self.patients(Array(agreements.keys), in: store, patience))
     }
     var matches: [PatientsFound.Match] = []
     for (nation, answer) in answers.heard {
       for (id, agreement) in answer.agreements {
         guard let patient = ResourceID(id, at: nation) else { continue }
-        matches.append(PatientsFound.Match(patient: patient, agreement: agreement, isVerified: false))
+        let alerts = answer.records[id]?.alerts ?? []
+        matches.append(PatientsFound.Match(patient: patient, agreement: agreement, isVerified: false, alerts: alerts))
       }
     }
     matches.sort { ($1.agreement ?? 0, $0.patient) < ($0.agreement ?? 0, $1.patient) }
@@ -120,7 +152,7 @@ extension EncounterStore {
     let number = found.resource.numbers.first { $0.isVerified }?.number
     let person = found.resource.spelled
     var marks = CallerMarks(number: number, person, of: CallerMarks.name(found.id, at: found.nation), secrets)
-    marks.merged = try await merged(into: found, mustAnswer: false, clock).names
+    marks.merged = await merged(into: found, clock).names
     var tally = CallTally(
       marks: marks, Likeness(person, secrets), call: nil, windowStart: at.adding(seconds: -RepeatCaller.windowSeconds))
     let keys = tally.keys
@@ -138,53 +170,12 @@ extension EncounterStore {
     return tally.verdict
   }
 
-  /// The encounters of a patient, latest first, wherever they took place; with those of records that were merged into the
-  /// patient's. Those without a start come last.
-  public func encounters(
-    of patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5)
-  ) async throws(EncounterError) -> [EncounterFound] {
-    let clock = Deadline(timeout)
-    var found = try await encounters(filedUnder: patient, limit, clock)
-    do {
-      let record = try await read(R4.Patient.self, patient, includingHidden: true, timeout: clock.rest)
-      for merged in try await merged(into: record, mustAnswer: true, clock).ids {
-        found += try await encounters(filedUnder: merged, limit, clock)
-      }
-    } catch where error.code == .notFound {
-      // An imported encounter may name somebody who is not on record.
-    }
-    let rows = found.sorted(by: ListedRow.isBefore)
-    return Array(rows.compactMap { EncounterFound($0, start: Instant(reverseSortText: $0.place)) }.prefix(limit))
-  }
-
-  private func encounters(
-    filedUnder patient: ResourceID, _ limit: Int, _ clock: Deadline
-  ) async throws(EncounterError) -> [ListedRow] {
-    let others = try await namesakes(of: patient, R4.Patient.type, timeout: clock.rest)
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
-      try await store.range(RangeQuery(range: Keys.ofPatient(patient), limit: limit), options: clock.reading)
-    }
-    var found: [ListedRow] = []
-    for (nation, reply) in try answers.all() where !others.contains(nation) {
-      found += try await reading { () async throws(QuartetError) in
-        try await listed(reply.value.items, R4.Encounter.type, of: nation) { (keys) async throws(QuartetError) in
-          try await store(of: nation).get(keys, options: clock.reading).value
-        }
-      }
-    }
-    return found
-  }
-
-  /// The records that were merged into one.
-  ///
-  /// - Parameter mustAnswer: whether a list without one of them is no answer.
-  private func merged(
-    into patient: Found<R4.Patient>, mustAnswer: Bool, _ clock: Deadline
-  ) async throws(EncounterError) -> MergedRecords {
+  /// The records that were merged into one. A silent nation is not waited for.
+  private func merged(into patient: Found<R4.Patient>, _ clock: Deadline) async -> MergedRecords {
     var records = MergedRecords(into: patient.resource, patient.id)
     while !records.unread.isEmpty {
       let unread = records.unread
-      let options = ReadOptions(timeout: mustAnswer ? clock.rest : min(clock.rest, .seconds(1)))
+      let options = ReadOptions(timeout: min(clock.rest, .seconds(1)))
       let answers = await withTaskGroup(of: (place: Int, answer: MergedRecords.Answer).self) { group in
         for (place, claimed) in unread.enumerated() {
           group.addTask {
@@ -194,11 +185,6 @@ extension EncounterStore {
           }
         }
         return await group.reduce(into: []) { $0.append($1) }.sorted { $0.place < $1.place }.map(\.answer)
-      }
-      for (claimed, answer) in zip(unread, answers) where mustAnswer {
-        guard case .silent = answer else { continue }
-        throw EncounterError(
-          .unavailable, "'\(claimed.nation)' does not answer, where a record of the patient is: ask again")
       }
       records.learn(answers)
     }

@@ -8,27 +8,61 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   /// Numbers of the national schemes.
   public let numbers: [PatientNumber]
   /// The verified ones.
-  public let verified: Set<PatientNumber>
-  /// The first given name, and all of them, in ``NameFolding/plain(_:)``'s form without titles; nil if unknown.
-  private let given: String?
-  private let allGiven: String?
-  /// The same of the family name.
-  private let family: String?
+  public private(set) var verified: Set<PatientNumber>
+  private let formerNumbers: [PatientNumber]
+  /// Present and former names.
+  private var names: [Name]
   /// As in FHIR: a year, a month or a day.
-  private let birthDate: String?
+  private var birthDate: String?
+  /// Nil unless the gender is male or female.
+  private var isFemale: Bool?
+  private var birthOrder: Int16?
+  package let isActive: Bool
 
-  public init(patient json: JSONValue) {
-    let found = R4.Patient(json: json)?.numbers ?? []
+  /// The parts are in ``NameFolding/plain(_:)``'s form, without titles.
+  private struct Name: Hashable, Sendable {
+    var given: String?
+    var allGiven: String?
+    var family: String?
+    /// The single words of the given names.
+    var words: [String]
+
+    /// Newborns are recorded as "Twin One" or "Baby Girl", so these words say nothing alone.
+    private static let placeholders: Set<String> = ["baby", "infant", "twin", "triplet"]
+
+    /// People also go by a middle name or an initial.
+    func hasGivenName(of other: Name) -> Bool {
+      guard allGiven != other.allGiven else { return true }
+      guard let first = other.words.first, !Self.placeholders.contains(first) else { return false }
+      return given == other.given || words.contains(first) || first.count == 1 && words.first?.hasPrefix(first) == true
+    }
+  }
+
+  public init(patient json: JSONValue) { self.init(patient: json, at: .farFuture) }
+
+  /// - Parameter time: numbers that have ended before it do not count.
+  package init(patient json: JSONValue, at time: Instant) {
+    let patient = R4.Patient(json: json)
+    let found = patient?.numbers(at: time) ?? []
     numbers = found.map(\.number)
     verified = Set(found.filter(\.isVerified).map(\.number))
-    let name = Demographics.name(of: json)
-    let names = (name?["given"]?.array ?? []).compactMap(\.string)
-    given = Self.plain(names.first)
-    allGiven = Self.plain(names.joined(separator: " "))
-    family = Self.plain(name?["family"]?.string)
+    formerNumbers = (patient?.allNumbers ?? []).map(\.number).filter { old in !found.contains { $0.number == old } }
+    names = (patient?.names ?? []).prefix(16).map { name in
+      let given = (name["given"]?.array ?? []).compactMap(\.string)
+      let all = given.joined(separator: " ")
+      let words = (SpelledDemographics.untitled(all).first ?? all).split(whereSeparator: \.isWhitespace)
+      return Name(
+        given: Self.plain(given.first), allGiven: Self.plain(all), family: Self.plain(name["family"]?.string),
+        words: words.map { NameFolding.plain(String($0)) }.filter { !$0.isEmpty })
+    }.filter { $0.given != nil || $0.family != nil }
     let date = json["birthDate"]?.string
     birthDate = date.flatMap { BirthDateText.iso($0) } ?? date
+    isFemale = ["female": true, "male": false][json["gender"]?.string ?? ""]
+    birthOrder = json["multipleBirthInteger"]?.int64.map { Int16(clamping: $0) }
+    isActive = patient.map { $0.isActive && !$0.saysReplaced } ?? true
   }
+
+  private var given: String? { names.first?.given }
 
   private static func plain(_ name: String?) -> String? {
     guard let name else { return nil }
@@ -39,7 +73,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   public var description: String { "a person's identity" }
 
   /// Whether there is anything to compare.
-  public var isKnown: Bool { !numbers.isEmpty || given != nil || family != nil || birthDate != nil }
+  public var isKnown: Bool { !numbers.isEmpty || !names.isEmpty || birthDate != nil }
 
   /// Why two records are not of the same person.
   public enum Difference: Hashable, Sendable, CustomStringConvertible {
@@ -65,7 +99,9 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   /// not everything at once. A record without any identity may get one.
   public func difference(from earlier: PersonIdentity) -> Difference? {
     guard earlier.isKnown else { return nil }
-    switch (agreesInNumber(with: earlier), names(comparedWith: earlier), agreesInBirthDate(with: earlier)) {
+    // A record that lists its earlier number as old has been given a new one.
+    let number = formerNumbers.contains { earlier.numbers.contains($0) } ? true : agreesInNumber(with: earlier)
+    switch (number, names(comparedWith: earlier), agreesInBirthDate(with: earlier)) {
     case (false, _, _): return .number
     case (_, .another, false), (_, .partly, false): return .nameAndBirthDate
     case (true, _, _), (_, .same, _), (_, .partly, true), (_, .unknown, true): return nil
@@ -79,7 +115,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Whether it is the same person beyond doubt, judged by the data alone.
   public func isCertainly(_ other: PersonIdentity) -> Bool {
-    guard difference(from: other) == nil, agreesInBirthDate(with: other) != false else { return false }
+    guard difference(from: other) == nil, contradictions(with: other).isEmpty else { return false }
     if agreesInNumber(with: other) == true { return true }
     return names(comparedWith: other) == .same && agreesInBirthDate(with: other) == true
   }
@@ -97,13 +133,74 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     return one.hasPrefix(another) || another.hasPrefix(one)
   }
 
-  private enum Names { case same, partly, another, unknown }
+  /// The cases are ordered from the best agreement to the worst.
+  private enum Names: Comparable { case same, partly, another, unknown }
 
   private func names(comparedWith other: PersonIdentity) -> Names {
+    names.flatMap { name in other.names.map { Self.compare(name, $0) } }.min() ?? .unknown
+  }
+
+  private static func compare(_ one: Name, _ other: Name) -> Names {
     var parts: [Bool] = []
-    if let given, let theirs = other.given { parts.append(given == theirs || allGiven == other.allGiven) }
-    if let family, let theirs = other.family { parts.append(family == theirs) }
+    if let given = one.given, let theirs = other.given {
+      parts.append(given == theirs || one.allGiven == other.allGiven)
+    }
+    if let family = one.family, let theirs = other.family { parts.append(family == theirs) }
     let same = parts.count { $0 }
     return parts.isEmpty ? .unknown : same == parts.count ? .same : same == 0 ? .another : .partly
+  }
+
+  // MARK: One person or two
+
+  /// A fact in which two records cannot both be right about one person.
+  package enum Contradiction: String, Sendable {
+    case birthDate = "date of birth"
+    case givenName = "given name"
+    case gender
+    case birthOrder = "birth order"
+  }
+
+  /// Twins share a date of birth and a family name, and sometimes a number by mistake. These facts tell them apart.
+  package func contradictions(with other: PersonIdentity) -> [Contradiction] {
+    var found: [Contradiction] = []
+    if agreesInBirthDate(with: other) == false { found.append(.birthDate) }
+    let (mine, theirs) = (names.filter { $0.given != nil }, other.names.filter { $0.given != nil })
+    let agrees = mine.contains { name in theirs.contains { name.hasGivenName(of: $0) || $0.hasGivenName(of: name) } }
+    if !mine.isEmpty, !theirs.isEmpty, !agrees { found.append(.givenName) }
+    if let isFemale, let theirs = other.isFemale, isFemale != theirs { found.append(.gender) }
+    if let birthOrder, let theirs = other.birthOrder, birthOrder != theirs { found.append(.birthOrder) }
+    return found
+  }
+
+  /// Adds what a record says that was merged into this one. The one that stayed may be a bare number.
+  mutating func add(_ merged: PersonIdentity) {
+    verified.formUnion(merged.verified)
+    names += merged.names.filter { !names.contains($0) }
+    birthDate = birthDate ?? merged.birthDate
+    isFemale = isFemale ?? merged.isFemale
+    birthOrder = birthOrder ?? merged.birthOrder
+  }
+
+  /// Why two records with the same number are not taken for one person; nil if they are.
+  package func doubt(thatItIs other: PersonIdentity) -> String? {
+    if let text = contradictions(with: other).text { return "the two differ in \(text)" }
+    guard agreesInBirthDate(with: other) == nil, verified.isDisjoint(with: other.verified) else { return nil }
+    return "no date of birth tells whether it is the same person"
+  }
+
+  /// What the earlier record has that keeps this one from being its next version; nil if it can be.
+  package func obstacle(toReplacing earlier: PersonIdentity) -> String? {
+    if let difference = difference(from: earlier) { return difference.description }
+    // A given name or a birth order may be corrected. Both at once make the record a twin's.
+    let found = contradictions(with: earlier)
+    return found.contains(.givenName) && found.contains(.birthOrder) ? "another given name and birth order" : nil
+  }
+}
+
+extension [PersonIdentity.Contradiction] {
+  /// For example "given name and gender". It is nil for an empty list.
+  package var text: String? {
+    guard let last else { return nil }
+    return (count > 1 ? dropLast().map(\.rawValue).joined(separator: ", ") + " and " : "") + last.rawValue
   }
 }

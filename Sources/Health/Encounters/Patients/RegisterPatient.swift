@@ -45,6 +45,13 @@ public struct AmendPatient: EncounterOperation {
           about: ["\(R4.Patient.type)/\(replacedBy)"]))
     }
     try view.requireReferred(by: patient, before: loaded.resource)
+    let differences = PersonIdentity(patient: patient.json).contradictions(
+      with: PersonIdentity(patient: loaded.resource.json))
+    if differences.count > 1, let text = differences.text {
+      view.warnings.append(
+        EncounterWarning(
+          .contradiction, "the \(text) have changed: check that it is the same person", about: [loaded.reference]))
+    }
     // Whoever writes the demographics anew does not undo a merge.
     var changed = patient
     for replaced in loaded.resource.replaced where !patient.replaces(replaced) { changed.setReplaces(replaced, true) }

@@ -101,10 +101,3 @@ struct SpelledDemographics {
 extension Demographics {
   var spelled: SpelledDemographics { SpelledDemographics(self) }
 }
-
-extension R4.Patient {
-  var spelled: SpelledDemographics {
-    let given = Demographics.name(of: json)?["given"]?.array ?? []
-    return SpelledDemographics(demographics, furtherGiven: given.dropFirst().compactMap(\.string))
-  }
-}

@@ -12,6 +12,8 @@ public struct IssuePrescription: EncounterOperation {
   public var items: [R4.MedicationRequest]
   /// ODS code of the pharmacy that is to dispense it: needed for a token, as urgent care sends to a named pharmacy.
   public var pharmacy: String?
+  /// Set it to true to prescribe although the record says that the patient has died.
+  public var despiteDeath: Bool?
 
   public init(
     for encounter: ResourceID, number: String, _ form: PrescriptionForm, _ items: [R4.MedicationRequest],
@@ -33,6 +35,7 @@ public struct IssuePrescription: EncounterOperation {
     guard let subject = loaded.resource.json["subject"] else {
       throw .refused(.damaged("an encounter has no patient", [loaded.reference]))
     }
+    try view.requireAlive(loaded.resource.patient, isOverridden: despiteDeath == true)
     let registry = IndexEntries.registry(of: form, home: view.home)
     let code = view.secrets.code(ofPrescription: number, system: form.system, registry: registry)
     let before = try view.sharedRow(from: try view.row(Keys.items(ofPrescription: code)))

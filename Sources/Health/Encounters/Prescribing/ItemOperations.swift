@@ -70,6 +70,8 @@ public struct RecordDispense: EncounterOperation {
     let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
     try requireNoOtherPharmacy(&view, loaded)
     try requireNotInError(&view, loaded)
+    try view.requireAlive(loaded.resource.patient, isOverridden: true)
+    try warnIfGivenOut(&view, loaded)
     let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
     var changed = loaded.resource
     changed.setStatus(status)
@@ -109,5 +111,19 @@ extension DecisionView {
     let loaded = try subject(R4.MedicationRequest.self, id)
     note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
     return loaded
+  }
+}
+
+extension RecordDispense {
+  /// Other systems leave an item active after a dispense, also to repeat it. So this is no reason to refuse.
+  fileprivate func warnIfGivenOut(_ view: inout DecisionView, _ item: Loaded<R4.MedicationRequest>) throws(DecisionStop)
+  {
+    guard try view.stored(R4.MedicationRequest.type, item.id)?.head.isImported == true, !item.resource.isPartlyGiven,
+      let dispense = try view.row(Keys.importedDispense(of: item.id))
+    else { return }
+    view.warnings.append(
+      EncounterWarning(
+        .givenOutBefore, "an import has recorded a dispense of this item: check before you hand it over",
+        about: [String(decoding: dispense, as: UTF8.self)]))
   }
 }

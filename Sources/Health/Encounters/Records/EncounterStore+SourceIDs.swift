@@ -145,49 +145,38 @@ extension EncounterStore {
   }
 }
 
-/// A patient in the store.
+/// A person in the store.
 package struct PersonOnRecord: Sendable {
-  /// The active record, with its home.
+  /// The record that stands for the person, with its home.
   package var record: ResourceID
   package var identity: PersonIdentity
+
+  package init(record: ResourceID, identity: PersonIdentity) {
+    self.record = record
+    self.identity = identity
+  }
 }
 
 extension EncounterStore {
-  /// The active records with a number, verified or not, in all nations. A merged record is replaced by the one that
-  /// it was merged into.
+  /// The people who have a number, verified or not, in all nations. Some may be inactive.
+  ///
+  /// - Parameter releases: whether the number is freed if it is registered for a record that calls it old.
   package func people(
-    with number: PatientNumber, timeout: Interval
+    with number: PatientNumber, releases: Bool = false, timeout: Interval
   ) async throws(EncounterError) -> [PersonOnRecord] {
     let clock = Deadline(timeout)
-    var people: [PersonOnRecord] = []
-    for match in try await findPatients(number, timeout: clock.rest).patients {
-      guard let found = try await active(match.patient, clock) else { continue }
-      guard !people.contains(where: { $0.record == found.id && $0.record.home == found.nation }) else { continue }
-      let record = ResourceID(found.id.text, at: found.nation) ?? found.id
-      people.append(PersonOnRecord(record: record, identity: PersonIdentity(patient: found.resource.json)))
-    }
-    return people
+    let found = try await findPatients(number, timeout: clock.rest)
+    if releases { await releaseIfGivenUp(number, found, timeout: clock.rest) }
+    var reader = RecordReader(self) { clock.rest }
+    return try await reader.people(found).map { PersonOnRecord(record: $0.id, identity: $0.identity) }
   }
 
   /// The record itself, or the one that it was merged into; nil if neither is active.
-  package func active(
-    _ id: ResourceID, timeout: Interval
-  ) async throws(EncounterError) -> ResourceID? {
-    try await active(id, Deadline(timeout)).flatMap { ResourceID($0.id.text, at: $0.nation) }
-  }
-
-  func active(_ id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> Found<R4.Patient>? {
-    var id = id
-    do {
-      for _ in 0..<MergedRecords.countMax {
-        let found = try await read(R4.Patient.self, id, timeout: clock.rest)
-        if found.resource.isActive { return found }
-        guard let successor = found.resource.replacedBy else { return nil }
-        id = try await locate(R4.Patient.type, successor, near: found.nation, timeout: clock.rest)
-      }
-    } catch  where error.code == .notFound {
-      // The record was never stored, or was entered in error.
-    }
-    return nil
+  package func active(_ id: ResourceID, timeout: Interval) async throws(EncounterError) -> ResourceID? {
+    let clock = Deadline(timeout)
+    var reader = RecordReader(self) { clock.rest }
+    guard let record = try await reader.patient(id) else { return nil }
+    let person = try await reader.person(of: record)
+    return person.resource.isActive ? person.id : nil
   }
 }

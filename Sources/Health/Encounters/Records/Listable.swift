@@ -6,6 +6,10 @@ extension JSONValue {
   /// - Parameter service: of a slot: the identifier of its healthcare service.
   func listable(of service: JSONValue?) -> JSONValue {
     if var task = R4.Task(json: self), !task.writeOut() { return task.json }
+    if var patient = R4.Patient(json: self), patient.saysReplaced, patient.isActive {
+      patient.json.setMember("active", to: false)
+      return patient.json
+    }
     guard let service, var slot = R4.Slot(json: self), slot.service == nil else { return self }
     slot.setService(service)
     return slot.json
@@ -14,7 +18,7 @@ extension JSONValue {
   /// The resource in a form that is the same before and after ``listable(of:)``, to be compared.
   package var compared: JSONValue {
     switch resourceType {
-    case R4.Task.type: return listable(of: nil)
+    case R4.Task.type, R4.Patient.type: return listable(of: nil)
     case R4.Slot.type:
       guard var slot = R4.Slot(json: self), slot.service != nil else { return self }
       slot.setService(nil)

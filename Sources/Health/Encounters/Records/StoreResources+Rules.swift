@@ -13,6 +13,9 @@ extension StoreResources {
       if let before = staged.before { try requireForward(before.body, staged.body, about) }
       if let dispense = R4.MedicationDispense(json: staged.body), dispense.json["status"]?.string == "completed" {
         for reference in dispense.json["authorizingPrescription"]?.array ?? [] {
+          if let item = reference.referenced(R4.MedicationRequest.type) {
+            view.put(Keys.importedDispense(of: item), Array(about.utf8))
+          }
           guard
             let item = try madeByOperation(
               R4.MedicationRequest.self, reference.referenced(R4.MedicationRequest.type), &view)
@@ -31,6 +34,27 @@ extension StoreResources {
             rule: 2, "its slot was published here: book it with 'quartet encounter book'", [about, slot.reference]))
       }
       if let item = R4.MedicationRequest(json: staged.body) { try requireUnissued(item, about, &view) }
+      if let patient = R4.Patient(json: staged.body) { try requireNoCircle(patient, staged.id, &view) }
+    }
+  }
+
+  private func requireNoCircle(_ patient: R4.Patient, _ id: ResourceID, _ view: inout DecisionView) throws(DecisionStop)
+  {
+    var next = patient.replacedBy
+    for _ in 0..<MergedRecords.countMax {
+      guard let other = next else { return }
+      guard other != id else {
+        throw .refused(
+          .broken(rule: 10, "the record that replaces it was merged into it", ["\(R4.Patient.type)/\(id)"]))
+      }
+      var json = view.staged.first { $0.type == R4.Patient.type && $0.id == other }?.body
+      if json == nil,
+        case .row(let bytes?) = try view.elsewhere(
+          other.home ?? view.home, Keys.body(R4.Patient.type, other), mustAnswer: false)
+      {
+        json = try? JSONValue(parsing: bytes)
+      }
+      next = json.flatMap { R4.Patient(json: $0) }?.replacedBy
     }
   }
 

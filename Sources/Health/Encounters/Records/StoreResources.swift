@@ -12,6 +12,8 @@ public struct StoreResources: EncounterOperation {
   public var replaces: Bool
   /// Ids of sources that mean records of this nation: those given here, or such that are stored. Nil: none.
   public var links: [SourceLink]?
+  /// What other sources say of patients who are on record here. Nil: nothing.
+  package var additions: [PatientAddition]?
 
   public init(at nation: Nation, _ resources: [JSONValue], replaces: Bool = false, links: [SourceLink] = []) {
     self.nation = nation
@@ -24,7 +26,7 @@ public struct StoreResources: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let links = links ?? []
-    try view.require(!resources.isEmpty || !links.isEmpty, "resources", "there is none")
+    try view.require(!resources.isEmpty || !links.isEmpty || additions != nil, "resources", "there is none")
     var items: [(type: String, id: ResourceID, json: JSONValue)] = []
     for (place, json) in resources.enumerated() {
       guard let type = json.resourceType, keyPart(type) != nil, let id = json["id"]?.string.flatMap({ ResourceID($0) })
@@ -36,19 +38,24 @@ public struct StoreResources: EncounterOperation {
         id.home == nil || id.home == view.home, "resources[\(place)].id", "its id says that it is at home elsewhere")
       items.append((type, id, json))
     }
-    let isOfStored = links.contains { link in !items.contains { $0.type == link.id.type && $0.id == link.record } }
+    let isOfStored =
+      additions != nil || links.contains { link in !items.contains { $0.type == link.id.type && $0.id == link.record } }
     if view.isFirstTry, !replaces, !isOfStored {
       view.expectNothing()
     } else {
       try view.need(
         items.flatMap { [Keys.head($0.type, $0.id), Keys.body($0.type, $0.id)] }
-          + links.flatMap { [view.secrets.key(of: $0.id), Keys.head($0.id.type, $0.record)] })
+          + links.flatMap { [view.secrets.key(of: $0.id), Keys.head($0.id.type, $0.record)] }
+          + (additions ?? []).flatMap {
+            [Keys.head(R4.Patient.type, $0.record), Keys.body(R4.Patient.type, $0.record)]
+          })
     }
     if replaces { try needWriters(&view, of: items) }
     let services = try self.services(&view, of: items)
     var written: [VersionedID] = []
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }
     for link in links { try store(&view, link) }
+    for addition in additions ?? [] { try addition.apply(&view) }
     try requireRules(&view)
     try countCalls(&view)
     return Written(written)
@@ -80,13 +87,13 @@ public struct StoreResources: EncounterOperation {
   /// Refuses what would make one person's record another's, or file what is one patient's under another. A source may
   /// put right whom something of its own is about; of a resource without a source nobody knows that it is the same one.
   private func requireSameRecord(
-    _ before: JSONValue, _ json: JSONValue, _ type: String, _ id: ResourceID
+    _ before: JSONValue, _ json: JSONValue, _ type: String, _ id: ResourceID, at time: Instant
   ) throws(DecisionStop) {
     var difference: String?
     var isOfNumber = false
     if type == R4.Patient.type {
-      let found = PersonIdentity(patient: json).difference(from: PersonIdentity(patient: before))
-      (difference, isOfNumber) = (found?.description, found == .number)
+      let (now, earlier) = (PersonIdentity(patient: json, at: time), PersonIdentity(patient: before, at: time))
+      (difference, isOfNumber) = (now.obstacle(toReplacing: earlier), now.difference(from: earlier) == .number)
     } else if !(links ?? []).contains(where: { $0.id.type == type && $0.record == id }),
       let earlier = before.patientReferred, let now = json.patientReferred, earlier != now
     {
@@ -154,9 +161,24 @@ public struct StoreResources: EncounterOperation {
 
   /// Whether the version as it stands came by import. What an operation has made of an imported resource since, as that
   /// a prescription was dispensed, must not be undone by the same file read again.
-  private func isAsImported(_ view: inout DecisionView, _ head: ResourceHead) throws(DecisionStop) -> Bool {
-    guard head.isImported, let bytes = try view.row(Keys.request(head.request)) else { return false }
-    return RequestRecord(bytes, request: head.request, home: view.home)?.operation == Self.name
+  private func isAsImported(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ current: ResourceHead)
+    throws(DecisionStop) -> Bool
+  {
+    var head = current
+    while head.isImported, let bytes = try view.row(Keys.request(head.request)),
+      let record = RequestRecord(bytes, request: head.request, home: view.home)
+    {
+      if record.operation == Self.name, type != R4.Patient.type { return true }
+      let stored = record.operation == Self.name ? Written(recorded: record.result, home: view.home)?.resources : nil
+      if stored?.contains(where: { $0.type == type && $0.id == id }) == true { return true }
+      // A patient's next version keeps what these operations wrote, so they do not stand in its way.
+      let kept = [Self.name, MergePatients.name, AnnounceMerge.name, CorrectNumber.name]
+      guard type == R4.Patient.type, kept.contains(record.operation), head.version > 1,
+        let earlier = try view.row(Keys.oldHead(type, id, head.version - 1)).flatMap({ ResourceHead($0) })
+      else { return false }
+      head = earlier
+    }
+    return false
   }
 
   /// - Parameter service: of a slot that does not name its healthcare service.
@@ -164,6 +186,11 @@ public struct StoreResources: EncounterOperation {
     _ view: inout DecisionView, _ type: String, _ id: ResourceID, _ sent: JSONValue, of service: JSONValue?
   ) throws(DecisionStop) -> VersionedID {
     var json = sent.listable(of: service)
+    // A source's two records may have become one here.
+    if var patient = R4.Patient(json: json), patient.replaces(id) {
+      patient.setReplaces(id, false)
+      json = patient.json
+    }
     let isHidden = json["status"]?.string == "entered-in-error"
     let id = ResourceID(id.text, at: view.home) ?? id
     // What has no head has no body: one condition is enough for what is taken to be new.
@@ -176,14 +203,24 @@ public struct StoreResources: EncounterOperation {
       return VersionedID(type: type, id: id, version: 1)
     }
     if let known = R4.Slot(json: before.body)?.service { json = sent.listable(of: known) }
+    if replaces, let old = before.body.lastUpdated, let new = json.lastUpdated, new < old {
+      view.warnings.append(
+        EncounterWarning(
+          .olderVersion, "it is skipped: the stored version has a later meta.lastUpdated", about: ["\(type)/\(id)"]))
+      return VersionedID(type: type, id: id, version: before.head.version)
+    }
+    if let patient = R4.Patient(json: json), let earlier = R4.Patient(json: before.body) {
+      json = view.next(patient, after: earlier, id).json
+    }
     if before.bytes == json.serialized() {
       relist(&view, type, id, json)
       return VersionedID(type: type, id: id, version: before.head.version)
     }
     // An older program has stored it as it was sent: only what lists need is added.
     if before.bytes != sent.serialized() {
-      try requireSameRecord(before.body, json, type, id)
-      guard replaces, try isAsImported(&view, before.head) else {
+      try requireSameRecord(before.body, json, type, id, at: view.at)
+      let undoesMerge = R4.Patient(json: before.body)?.replacedBy != nil && R4.Patient(json: json)?.replacedBy == nil
+      guard replaces, !undoesMerge, try isAsImported(&view, type, id, before.head) else {
         throw .refused(
           EncounterError(
             .duplicate,
@@ -202,4 +239,8 @@ public struct StoreResources: EncounterOperation {
       view.put(entry.key, IndexEntry.untold.serialized())
     }
   }
+}
+
+extension JSONValue {
+  fileprivate var lastUpdated: Instant? { self["meta"]?["lastUpdated"]?.instant }
 }

@@ -53,7 +53,7 @@ extension JSONValue {
 
   /// Of a resource: the text of the reference that says whose it is; nil where there is none.
   package var patientReferred: String? {
-    for name in ["subject", "patient", "for", "beneficiary"] {
+    for name in PatientReference.members {
       if let text = self[name]?["reference"]?.string { return text }
     }
     return nil

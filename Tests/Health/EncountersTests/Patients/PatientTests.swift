@@ -25,7 +25,7 @@ struct PatientTests {
       #expect(refusal.about == [first.reference])
       // What was not verified is nobody's yet.
       try await ward.run(RegisterPatient(at: other, R4.Patient(number, isVerified: false)))
-      #expect(try await ward.store.check().faults.isEmpty)
+      #expect(try await ward.store.check().faults.map { "\($0.rule) \($0.isNote)" } == ["18 true"])
     }
   }
 

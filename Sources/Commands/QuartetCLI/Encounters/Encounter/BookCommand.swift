@@ -13,6 +13,7 @@ extension EncounterCommands {
       OptionSpec("--encounter", "ID", "The encounter that it is for."),
       OptionSpec("--patient", "ID", "The patient, if there is no encounter."),
       OptionSpec("--cancel", nil, "Cancel the appointment, with --reason: its slot is free again."), DeskWords.reason,
+      DeskWords.despiteDeath,
     ] + DeskWords.writing,
     examples: [
       .init("quartet encounter book SLOT --encounter ID", "Prints the appointment's id."),
@@ -31,7 +32,9 @@ extension EncounterDesk {
     guard encounter != nil || patient != nil else {
       throw CommandFailure.usage("give --encounter, --patient or both: whom the slot is for")
     }
-    let booked = try await perform(BookAppointment(slot, for: encounter, patient: patient))
+    var booking = BookAppointment(slot, for: encounter, patient: patient)
+    if invocation.has("--despite-death") { booking.despiteDeath = true }
+    let booked = try await perform(booking)
     report(booked, [JSONMember("appointment", booked.result.json)], ["\(booked.result.id)"])
     return .ok
   }

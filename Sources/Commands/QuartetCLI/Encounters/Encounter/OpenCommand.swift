@@ -112,33 +112,23 @@ extension EncounterDesk {
     }
     var active: [ResourceID] = []
     for match in found.patients {
-      guard let patient = try await activePatient(match.patient, timeout), !active.contains(patient) else { continue }
-      active.append(patient)
+      let patient = try await reading { () async throws(EncounterError) in
+        try await store.active(match.patient, timeout: timeout)
+      }
+      if let patient, !active.contains(patient) { active.append(patient) }
     }
     switch active.count {
     case 1: return .patient(active[0])
     case 0:
+      if let inactive = found.patients.first { throw CommandFailure(EncounterError.inactive(inactive.patient)) }
+      let former = found.formerHolders.map { "; it is an old number of \($0), who can be named with --patient" }
       throw CommandFailure(
-        .notApplied, "not-found", "no patient has this number on record: add --new to make a record with it")
+        .notApplied, "not-found",
+        "no patient has this number on record: add --new to make a record with it" + former.joined())
     default:
       throw CommandFailure(
         .notApplied, "ambiguous",
         "several patients have it: say which with --patient \(active.map(\.text).joined(separator: " or "))")
     }
-  }
-
-  /// The record itself, or the one that took its place; nil when there is none any more.
-  private func activePatient(_ id: ResourceID, _ timeout: Interval) async throws -> ResourceID? {
-    var id = id
-    for _ in 0..<8 {
-      let patient = try await reading { () async throws(EncounterError) in
-        try await store.read(R4.Patient.self, id, includingHidden: true, timeout: timeout)
-      }
-      if patient.isHidden { return nil }
-      if patient.resource.isActive { return patient.id }
-      guard let next = patient.resource.replacedBy else { return nil }
-      id = next
-    }
-    return nil
   }
 }

@@ -19,7 +19,7 @@ extension EncounterCommands {
       OptionSpec("--items", "FILE", "A MedicationRequest or a list of them instead; '-' for standard input."),
       OptionSpec("--pharmacy", "ODS", "Who is to dispense it; an electronic one needs it.", .organisation),
       OptionSpec("--number", "NUMBER", "An electronic prescription's number.", .prescription),
-      OptionSpec("--paper", "SERIAL", "On a paper form with this serial number."),
+      OptionSpec("--paper", "SERIAL", "On a paper form with this serial number."), DeskWords.despiteDeath,
     ] + DeskWords.writing,
     examples: [
       .init(
@@ -38,9 +38,10 @@ extension EncounterDesk {
       throw CommandFailure.usage("a paper form has the number that --paper gives: leave --number out")
     }
     let number = try paper ?? invocation.text("--number") ?? newNumber()
-    let issued = try await perform(
-      IssuePrescription(
-        for: encounter, number: number, paper == nil ? .electronic : .paper, items, to: invocation.text("--pharmacy")))
+    var issuing = IssuePrescription(
+      for: encounter, number: number, paper == nil ? .electronic : .paper, items, to: invocation.text("--pharmacy"))
+    if invocation.has("--despite-death") { issuing.despiteDeath = true }
+    let issued = try await perform(issuing)
     let written = issued.result.resources.filter { $0.type == R4.MedicationRequest.type }
     report(
       issued, [JSONMember("number", .string(number)), JSONMember("items", .array(written.map(\.json)))],

@@ -5,7 +5,7 @@ extension EncounterCommands {
   static let show = DeskCommand(
     "show", "Print where an encounter stands and what belongs to it",
     discussion: """
-      The page has no word about the patient; --json has the resources whole. An encounter that is not there ends with exit \
+      The page says nothing of the patient but alerts, such as deceased; --json has the resources whole. An encounter that is not there ends with exit \
       code 1.
       """,
     arguments: [DeskWords.encounter],
@@ -38,12 +38,25 @@ extension EncounterDesk {
         try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: timeout)
       }
       let parts = try await despiteSilence { try await $0.everything(of: id, timeout: timeout) }
-      if invocation.isJSON { printJSON(found, parts) } else { printPage(found, parts.value) }
+      let alerts = try await alerts(of: parts.value, timeout)
+      if invocation.isJSON { printJSON(found, parts, alerts) } else { printPage(found, parts.value, alerts) }
       return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {
       console.say(failure.message)
       return .no
     }
+  }
+
+  /// The patient's alerts. After a merge they include those of the record that stayed, if its nation answers.
+  private func alerts(of parts: [StoredJSON], _ timeout: Interval) async throws -> [PatientAlert] {
+    guard let part = parts.first(where: { $0.type == R4.Patient.type }), let patient = R4.Patient(json: part.json)
+    else {
+      return []
+    }
+    guard patient.replacedBy != nil, let id = try? await store.active(part.id, timeout: timeout / 2),
+      let survivor = try? await store.read(R4.Patient.self, id, timeout: timeout / 2).resource
+    else { return patient.alerts }
+    return survivor.alerts + [.merged]
   }
 
   private func history(_ id: ResourceID, _ timeout: Interval) async throws -> ExitCode {
@@ -69,16 +82,16 @@ extension EncounterDesk {
     return .ok
   }
 
-  private func printJSON(_ found: Found<R4.Encounter>, _ parts: PartialAnswer<[StoredJSON]>) {
+  private func printJSON(_ found: Found<R4.Encounter>, _ parts: PartialAnswer<[StoredJSON]>, _ alerts: [PatientAlert]) {
     console.json([
       "keyspace": .string(found.nation.description), "revision": .integer(found.revision.rawValue),
       "version": .integer(found.version), "hidden": .bool(found.isHidden), "encounter": found.resource.json,
-      "resources": .array(parts.value.dropFirst().map(\.json)), "silent": parts.silent.json,
+      "resources": .array(parts.value.dropFirst().map(\.json)), "silent": parts.silent.json, "alerts": alerts.json,
     ])
   }
 
   /// No word about the patient: the resources themselves are for --json.
-  private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON]) {
+  private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON], _ alerts: [PatientAlert]) {
     let encounter = found.resource
     let rows: [(String, String?)] = [
       (
@@ -90,7 +103,7 @@ extension EncounterDesk {
       ("start", encounter.start?.shown ?? encounter.json["period"]?["start"]?.string),
       ("disposition", encounter.disposition), ("rank", encounter.rank.map { "\($0)" }),
       ("repeat caller", encounter.repeatCaller?.rawValue), ("patient", encounter.patient?.text),
-      ("part of", encounter.partOf?.text),
+      ("alerts", alerts.text), ("part of", encounter.partOf?.text),
     ]
     for (name, value) in rows {
       guard let value else { continue }

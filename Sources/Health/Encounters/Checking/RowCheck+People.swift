@@ -1,0 +1,61 @@
+import QuartetBase
+import QuartetIdentifiers
+
+// Rule 18: each resource is in one person's record. A person decides these cases, so each finding is a note.
+extension RowCheck {
+  mutating func checkOwner(_ name: ResourceName, _ facts: Facts) {
+    if let reference = facts.described {
+      let people = reference.fitting(reference.number.map { self.people(with: $0) } ?? [], \.identity)
+      guard people.count != 1 else { return }
+      let reason = people.isEmpty ? "no patient on record fits it" : "several patients fit it"
+      report(18, "it is in nobody's record: \(reason)", name, people.map { "\($0.name)" }, isNote: true)
+    }
+    guard let identity = facts.identity, identity.isActive else { return }
+    // Rule 10 guards verified numbers.
+    for number in identity.numbers where !identity.verified.contains(number) {
+      let people = people(with: number).filter(\.identity.isActive).map { "\($0.name)" }.sorted()
+      guard people.count > 1 else { continue }
+      report(18, "they have the same number: merge them, or correct a number", people, isNote: true)
+    }
+    for id in facts.replaced {
+      guard let other = patient(id, near: nation), other.facts.successor == nil, other.facts.intent == nil,
+        // The rules of requests over a border speak of the others.
+        rows.head(name, of: nation)?.head?.isImported == true
+      else { continue }
+      report(
+        18, "it says that it replaces a record which was not merged into it", name, ["\(other.name)"], isNote: true)
+    }
+  }
+
+  /// The people who have a number now, after all merges.
+  private mutating func people(with number: PatientNumber) -> [(name: ResourceName, identity: PersonIdentity)] {
+    var people: [(name: ResourceName, identity: PersonIdentity)] = []
+    let prefix = Keys.patients(ofNumber: rows.secrets.code(of: number)).start
+    for home in Nation.allCases {
+      for key in rows.keys(prefix, of: home) {
+        guard let id = key.lastPart.flatMap({ ResourceID($0, at: home) }), var found = patient(id, near: home),
+          let own = found.facts.identity, own.numbers.contains(number)
+        else { continue }
+        for _ in 0..<MergedRecords.countMax {
+          guard let next = found.facts.successor.flatMap({ patient($0, near: found.name.id.home ?? home) }) else {
+            break
+          }
+          found = next
+        }
+        guard let identity = found.facts.identity else { continue }
+        let place = people.firstIndex { $0.name == found.name && $0.name.id.home == found.name.id.home } ?? people.count
+        if place == people.count { people.append((found.name, identity)) }
+        people[place].identity.add(own)
+      }
+    }
+    return people
+  }
+
+  private mutating func patient(_ id: ResourceID, near: Nation) -> (name: ResourceName, facts: Facts)? {
+    for home in id.home.map({ [$0] }) ?? [near] + Nation.allCases {
+      guard let id = ResourceID(id.text, at: home), let facts = facts(R4.Patient.type, id) else { continue }
+      return (ResourceName(type: R4.Patient.type, id: id), facts)
+    }
+    return nil
+  }
+}

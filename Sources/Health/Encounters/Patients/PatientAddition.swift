@@ -1,0 +1,65 @@
+package import QuartetJSON
+
+/// What a second source says of a patient who is on record. A death or a restriction is added to the record. The other
+/// facts are only named, because nothing tells which source is right.
+package struct PatientAddition: Hashable, Sendable, Encodable {
+  package var record: ResourceID
+  /// The Patient resource of the second source.
+  package var patient: JSONValue
+
+  package init(to record: ResourceID, _ patient: JSONValue) {
+    self.record = record
+    self.patient = patient
+  }
+
+  func apply(_ view: inout DecisionView) throws(DecisionStop) {
+    guard let other = R4.Patient(json: patient) else { return }
+    let loaded = try view.require(R4.Patient.self, record)
+    var changed = loaded.resource
+    let gained = changed.takeAlerts(from: other)
+    if !gained.isEmpty { try view.update(loaded, changed) }
+    view.warn(ofGained: gained, record)
+    var known = changed.json
+    known.setMember("active", to: .bool(changed.isActive))
+    let left = (patient.members ?? []).filter { member in
+      !["id", "meta", "text", "link"].contains(member.name) && !Self.isCovered(member.value, by: known[member.name])
+    }
+    guard !left.isEmpty else { return }
+    let warning = EncounterWarning(
+      .factsLeftOut,
+      "the patient is on record, and what this says of \(left.map(\.name).joined(separator: ", ")) was not stored: "
+        + "use 'quartet patient amend' to take it over", about: [loaded.reference])
+    if !view.warnings.contains(warning) { view.warnings.append(warning) }
+  }
+
+  /// Whether `known` says everything that `value` says.
+  private static func isCovered(_ value: JSONValue, by known: JSONValue?) -> Bool {
+    switch value {
+    case .array(let elements): elements.allSatisfy { one in known?.array?.contains { isCovered(one, by: $0) } ?? false }
+    case .object(let members): members.allSatisfy { isCovered($0.value, by: known?[$0.name]) }
+    case .null, .bool, .number, .string: value == known
+    }
+  }
+}
+
+extension DecisionView {
+  /// Returns an imported version of a patient with the merges and alerts of the stored one. These may have come from
+  /// another source, so an alert only ends if the new version denies it.
+  mutating func next(_ patient: R4.Patient, after earlier: R4.Patient, _ id: ResourceID) -> R4.Patient {
+    var next = patient
+    for replaced in earlier.replaced where !patient.replaces(replaced) && replaced != patient.replacedBy {
+      next.setReplaces(replaced, true)
+    }
+    let kept = next.takeAlerts(from: earlier, except: patient.deniedAlerts)
+    for alert in [PatientAlert.deceased, .restricted]
+    where earlier.alerts.contains(alert) && !patient.alerts.contains(alert) {
+      let message =
+        kept.contains(alert)
+        ? "the record still says '\(alert)', though this version does not: use 'quartet patient amend' if that is wrong"
+        : "the record said '\(alert)', and this version takes that back"
+      warnings.append(EncounterWarning(.alertChanged, message, about: ["\(R4.Patient.type)/\(id)"]))
+    }
+    // What was put back may stand in another place than before.
+    return Set(next.json.members ?? []) == Set(earlier.json.members ?? []) ? earlier : next
+  }
+}

@@ -1,0 +1,135 @@
+import QuartetJSON
+
+/// Something in a patient's record that a desk must see before it acts.
+public struct PatientAlert: Hashable, Sendable, CustomStringConvertible {
+  public let name: String
+
+  /// The record says that the patient has died. Such entries can be wrong.
+  public static let deceased = PatientAlert(name: "deceased")
+  /// The record has a security label that restricts it. Do not read out the address or other details.
+  public static let restricted = PatientAlert(name: "restricted")
+  /// The record is not in use, and no other has taken its place.
+  public static let inactive = PatientAlert(name: "inactive")
+  /// The record was merged into another.
+  public static let merged = PatientAlert(name: "merged")
+
+  public var description: String { name }
+}
+
+extension R4.Patient {
+  public var alerts: [PatientAlert] {
+    let all: [(PatientAlert, Bool)] = [
+      (.deceased, isDeceased), (.restricted, !restrictions.isEmpty), (.inactive, !isActive && replacedBy == nil),
+      (.merged, replacedBy != nil),
+    ]
+    return all.filter(\.1).map(\.0)
+  }
+
+  var isDeceased: Bool { json["deceasedBoolean"]?.bool == true || json["deceasedDateTime"]?.string != nil }
+
+  private var labels: [JSONValue] { json["meta"]?["security"]?.array ?? [] }
+
+  /// These are HL7's codes for restricted, very restricted and redacted.
+  private var restrictions: [JSONValue] { labels.filter { ["R", "V", "REDACTED"].contains($0["code"]?.string) } }
+
+  /// The alerts that the record denies in so many words.
+  var deniedAlerts: [PatientAlert] {
+    (json["deceasedBoolean"]?.bool == false ? [.deceased] : [])
+      + (labels.contains { ["U", "N"].contains($0["code"]?.string) } ? [.restricted] : [])
+  }
+
+  /// Copies a death and a restriction from another record of the same person.
+  ///
+  /// - Returns: the alerts that this record has gained.
+  mutating func takeAlerts(from other: R4.Patient, except: [PatientAlert] = []) -> [PatientAlert] {
+    var taken: [PatientAlert] = []
+    if other.isDeceased, !isDeceased, !except.contains(.deceased) {
+      for member in ["deceasedBoolean", "deceasedDateTime"] { json.setMember(member, to: other.json[member]) }
+      taken.append(.deceased)
+    }
+    if !other.restrictions.isEmpty, restrictions.isEmpty, !except.contains(.restricted) {
+      var meta = json["meta"] ?? .object([])
+      let kept = labels.filter { !["U", "N"].contains($0["code"]?.string) }
+      meta.setMember("security", to: .array(kept + other.restrictions))
+      json.setMember("meta", to: meta)
+      taken.append(.restricted)
+    }
+    return taken
+  }
+}
+
+extension EncounterWarning {
+  /// Returns nil unless the facts of two records contradict. The caller has decided that they are one person's.
+  init?(ifTwoPeople one: R4.Patient, _ other: R4.Patient, about ids: [ResourceID]) {
+    guard let text = PersonIdentity(patient: one.json).contradictions(with: PersonIdentity(patient: other.json)).text
+    else { return nil }
+    self.init(
+      .contradiction, "the two records differ in \(text): check that they are one person's",
+      about: ids.map { "\(R4.Patient.type)/\($0)" })
+  }
+
+  static func gained(_ alert: PatientAlert, _ id: ResourceID) -> EncounterWarning {
+    EncounterWarning(
+      .alertChanged, "the record now says '\(alert)', as the other record does", about: ["\(R4.Patient.type)/\(id)"])
+  }
+}
+
+extension DecisionView {
+  mutating func warn(ofAlertsIn patient: R4.Patient, _ id: ResourceID) {
+    let about = ["\(R4.Patient.type)/\(id)"]
+    if patient.isDeceased {
+      warnings.append(
+        EncounterWarning(.deceased, "the record says that the patient is deceased: check who it is", about: about))
+    }
+    if patient.alerts.contains(.restricted) {
+      warnings.append(EncounterWarning(.restricted, "the record is restricted: read out no details", about: about))
+    }
+  }
+
+  mutating func warn(ifTwoPeople one: R4.Patient, _ other: R4.Patient, about ids: [ResourceID]) {
+    if let warning = EncounterWarning(ifTwoPeople: one, other, about: ids) { warnings.append(warning) }
+  }
+
+  /// Refuses an order for a patient who is recorded as deceased, or warns if the caller has overridden that.
+  /// A nation that does not answer does not hold the order up.
+  mutating func requireAlive(_ patient: ResourceID?, isOverridden: Bool) throws(DecisionStop) {
+    guard let patient else { return }
+    var (id, nation) = (patient, home)
+    for _ in 0..<MergedRecords.countMax {
+      guard let found = try lookUp(id, near: nation) else { return }
+      nation = found.nation
+      if let next = found.patient.replacedBy {
+        id = next
+        continue
+      }
+      guard isOverridden || !found.patient.isDeceased else {
+        throw .refused(
+          EncounterError(
+            .deceased, "the record says that the patient is deceased: check who it is, as such entries can be wrong",
+            about: ["\(R4.Patient.type)/\(id)"]))
+      }
+      return warn(ofAlertsIn: found.patient, id)
+    }
+  }
+
+  /// Reads a patient that a resource of `nation` refers to, and warns if a silent nation may have it.
+  private mutating func lookUp(
+    _ id: ResourceID, near nation: Nation
+  ) throws(DecisionStop) -> (patient: R4.Patient, nation: Nation)? {
+    var isUnheard = false
+    for home in id.home.map({ [$0] }) ?? [nation] + Nation.allCases.filter({ $0 != nation }) {
+      switch try elsewhere(home, Keys.body(R4.Patient.type, id), mustAnswer: false) {
+      case .silent: isUnheard = true
+      case .row(nil): break
+      case .row(let bytes?): return (try? JSONValue(parsing: bytes)).flatMap { R4.Patient(json: $0) }.map { ($0, home) }
+      }
+    }
+    if isUnheard {
+      warnings.append(
+        EncounterWarning(
+          .unchecked, "the patient's nation does not answer, so the record was not checked for a death or restriction",
+          about: ["\(R4.Patient.type)/\(id)"]))
+    }
+    return nil
+  }
+}

@@ -1,0 +1,184 @@
+import QuartetBase
+import QuartetClient
+import QuartetIdentifiers
+import QuartetJSON
+import QuartetModel
+
+/// Decides whose a resource is. It reads what that takes from all nations, and each resource once.
+struct RecordReader<Store: KeyValueStore> {
+  /// A person is known by the record at the end of all merges. The home is nil if that record is not stored.
+  struct Person: Hashable {
+    var id: ResourceID
+    var home: Nation?
+  }
+
+  struct Record {
+    /// It has its home.
+    var id: ResourceID
+    var nation: Nation
+    var resource: R4.Patient
+    var identity: PersonIdentity
+
+    var key: Person { Person(id: id, home: nation) }
+  }
+
+  let store: EncounterStore<Store>
+  /// How long the next read may take.
+  let timeout: () -> Interval
+  private var bodies: [RowAddress: JSONValue?] = [:]
+  private var ends: [Person: Record] = [:]
+  private var holders: [PatientNumber: [Record]] = [:]
+
+  init(_ store: EncounterStore<Store>, timeout: @escaping () -> Interval) {
+    self.store = store
+    self.timeout = timeout
+  }
+
+  // MARK: Whose it is
+
+  /// Returns nil if the resource names nobody, or if the facts do not tell one person.
+  mutating func owner(of resource: StoredJSON) async throws(EncounterError) -> Person? {
+    if resource.type == R4.Patient.type { return try await person(resource.id, near: resource.nation) }
+    let reference = PatientReference(in: resource.json)
+    var call: Person?
+    if resource.type != R4.Encounter.type, let id = resource.json.encounterReferred,
+      let encounter = try await find(R4.Encounter.type, id, near: resource.nation)
+    {
+      call = try await owner(of: encounter)
+      guard let reference, reference.record != nil || reference != PatientReference(in: encounter.json) else {
+        return call
+      }
+      if try await wasLinked(encounter, awayFrom: reference) { return call }
+    }
+    guard let reference else { return nil }
+    if let record = reference.record { return try await person(record, near: resource.nation) }
+    var people: [Record] = []
+    if let number = reference.number { people = try await self.people(with: number) }
+    if people.isEmpty, let call, let record = try await patient(call.id, near: call.home),
+      reference.identity?.agreesInNumber(with: record.identity) != false
+    {
+      people = [record]
+    }
+    let fitting = reference.fitting(people, \.identity).map(\.key)
+    return fitting.count == 1 ? fitting[0] : fitting.first { $0 == call }
+  }
+
+  /// Whether a link has given the encounter to another patient. What was ordered before it names the earlier one.
+  private func wasLinked(_ encounter: StoredJSON, awayFrom reference: PatientReference) async throws(EncounterError)
+    -> Bool
+  {
+    guard reference.json != encounter.json["subject"] else { return false }
+    var before: JSONValue?
+    for note in try await store.history(encounter.type, encounter.id, timeout: timeout()).reversed() {
+      let version = try await store.read(R4.Encounter.self, encounter.id, version: note.version, timeout: timeout())
+      defer { before = version.resource.json["subject"] }
+      guard let before, before != version.resource.json["subject"],
+        before == reference.json || reference.record != nil && before.referenced(R4.Patient.type) == reference.record,
+        let row = try await rows([Keys.request(note.request)], of: encounter.nation)[0]?.value
+      else { continue }
+      if RequestRecord(row.bytes, request: note.request, home: encounter.nation)?.operation == LinkPatient.name {
+        return true
+      }
+    }
+    return false
+  }
+
+  // MARK: People
+
+  mutating func person(_ id: ResourceID, near nation: Nation?) async throws(EncounterError) -> Person {
+    guard let record = try await patient(id, near: nation) else { return Person(id: id, home: nil) }
+    return try await person(of: record).key
+  }
+
+  /// Follows merges to their end. In a circle, the lowest id stands for all.
+  mutating func person(of first: Record) async throws(EncounterError) -> Record {
+    var path = [first]
+    var places = [first.key: 0]
+    var end = first
+    while true {
+      if let known = ends[end.key] {
+        end = known
+        break
+      }
+      guard let id = end.resource.replacedBy, let next = try await patient(id, near: end.nation) else { break }
+      if let place = places[next.key] {
+        end = path[place...].min { ($0.id, $0.nation.rawValue) < ($1.id, $1.nation.rawValue) } ?? end
+        break
+      }
+      places[next.key] = path.count
+      path.append(next)
+      end = next
+    }
+    for record in path { ends[record.key] = end }
+    return end
+  }
+
+  /// Returns each person once.
+  mutating func people(_ found: PatientsFound) async throws(EncounterError) -> [Record] {
+    var people: [Record] = []
+    for match in found.patients {
+      guard let record = try await patient(match.patient) else { continue }
+      let person = try await person(of: record)
+      let place = people.firstIndex { $0.key == person.key } ?? people.count
+      if place == people.count { people.append(person) }
+      people[place].identity.add(record.identity)
+    }
+    return people
+  }
+
+  private mutating func people(with number: PatientNumber) async throws(EncounterError) -> [Record] {
+    if let known = holders[number] { return known }
+    let found = try await store.findPatients(number, timeout: timeout())
+    if let nation = found.silent.first {
+      throw EncounterError(.unavailable, "'\(nation)' does not answer, where the patient may be: ask again")
+    }
+    let people = try await people(found)
+    holders[number] = people
+    return people
+  }
+
+  // MARK: Reading
+
+  mutating func patient(_ id: ResourceID, near nation: Nation? = nil) async throws(EncounterError) -> Record? {
+    guard let found = try await find(R4.Patient.type, id, near: nation), let resource = R4.Patient(json: found.json)
+    else { return nil }
+    return Record(
+      id: found.id, nation: found.nation, resource: resource,
+      identity: PersonIdentity(patient: found.json, at: store.clock()))
+  }
+
+  /// An imported id means the resource of the nation that refers to it, or else the only one elsewhere.
+  private mutating func find(
+    _ type: String, _ id: ResourceID, near nation: Nation?
+  ) async throws(EncounterError) -> StoredJSON? {
+    if let home = id.home ?? nation, let found = try await load([ResourceName(type: type, id: id)], of: home).first {
+      return found
+    }
+    guard id.home == nil else { return nil }
+    var found: [StoredJSON] = []
+    for home in Nation.allCases { found += try await load([ResourceName(type: type, id: id)], of: home) }
+    return found.count == 1 ? found[0] : nil
+  }
+
+  /// Returns those of the resources that exist.
+  mutating func load(_ names: [ResourceName], of nation: Nation) async throws(EncounterError) -> [StoredJSON] {
+    let keys = names.map { Keys.body($0.type, $0.id) }
+    let missing = keys.filter { bodies[RowAddress(nation, $0)] == nil }
+    for (key, row) in zip(missing, try await rows(missing, of: nation)) {
+      bodies.updateValue(row?.json, forKey: RowAddress(nation, key))
+    }
+    return zip(names, keys).compactMap { name, key in
+      guard let json = bodies[RowAddress(nation, key)] ?? nil, let id = ResourceID(name.id.text, at: nation) else {
+        return nil
+      }
+      return StoredJSON(type: name.type, id: id, nation: nation, json: json)
+    }
+  }
+
+  private func rows(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [KeyValue?] {
+    guard !keys.isEmpty else { return [] }
+    return try await store.reading { () async throws(QuartetError) in
+      try await store.store(of: nation).get(keys, options: ReadOptions(timeout: timeout())).value
+    }
+  }
+}
