@@ -3,6 +3,7 @@ import QuartetClient
 import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
+import QuartetModel
 import QuartetSystem
 import QuartetTestSupport
 import QuartetTesting
@@ -40,6 +41,20 @@ import Testing
     let next = try await send(to: "england/RX6", "3")
     #expect(next.exit == .ok && next.errors.isEmpty, "the service is known, though its queue was empty")
     #expect(try await shift.store.check().faults == [])
+  }
+
+  @Test("The repeat of a request that an older program carried out changes no row")
+  func repeatOfOlderRequest() async throws {
+    let words = [
+      "encounter", "dispatch", try await shift.call(), "--service", "england/RX6", "--priority", "C1", "--to",
+      "the pier",
+      "--request-id", String(repeating: "1", count: 32),
+    ]
+    try await shift.json(words: words)
+    shift.nations[0].damage([.delete(KeyRange(prefix: "quartet/queues/"), wantsPrevious: false)])
+    let before = shift.nations[0].rows
+    try await shift.json(words: words)
+    #expect(shift.nations[0].rows == before)
   }
 
   @Test(

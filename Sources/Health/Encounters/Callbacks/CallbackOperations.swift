@@ -54,9 +54,10 @@ public struct RequestCallback: EncounterOperation {
 
 extension RequestCallback: FollowedUp {
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
+    warnings: inout [EncounterWarning]
   ) async {
-    await store.warnOfFirstTask(of: provider, clock, warnings: &warnings)
+    await store.warnOfFirstTask(of: provider, clock, isRepeat: isRepeat, warnings: &warnings)
   }
 }
 
@@ -165,9 +166,10 @@ public struct MoveCallback: EncounterOperation {
 
 extension MoveCallback: FollowedUp {
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
+    warnings: inout [EncounterWarning]
   ) async {
-    await store.warnOfFirstTask(of: provider, clock, warnings: &warnings)
+    await store.warnOfFirstTask(of: provider, clock, isRepeat: isRepeat, warnings: &warnings)
   }
 }
 

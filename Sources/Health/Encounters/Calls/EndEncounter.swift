@@ -59,7 +59,8 @@ public struct CloseEncounter: EncounterOperation {
 extension CloseEncounter: FollowedUp {
   /// The decision cannot see tasks that have ended, so it always warns. This takes the warning back if there was one.
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
+    warnings: inout [EncounterWarning]
   ) async {
     guard let home, warnings.contains(where: { $0.code == .noAmbulance }),
       let tasks = try? await store.resources(R4.Task.self, of: encounter, in: home, clock),
@@ -148,7 +149,8 @@ public struct MarkEnteredInError: EncounterOperation {
 
 extension MarkEnteredInError: FollowedUp {
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
+    warnings: inout [EncounterWarning]
   ) async {
     let reason = "its encounter was entered in error"
     func withdraw(_ operation: some EncounterOperation, _ about: String) async {

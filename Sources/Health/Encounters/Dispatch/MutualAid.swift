@@ -36,7 +36,7 @@ extension EncounterStore {
       performed = noting(
         Performed(done.made, nation: aid.service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
     }
-    await warnOfFirstTask(of: aid.service, clock, warnings: &performed.warnings)
+    await warnOfFirstTask(of: aid.service, clock, isRepeat: performed.isRepeat, warnings: &performed.warnings)
     return performed
   }
 }

@@ -112,8 +112,9 @@ public struct RequestAmbulance: EncounterOperation {
 
 extension RequestAmbulance: FollowedUp {
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
+    warnings: inout [EncounterWarning]
   ) async {
-    await store.warnOfFirstTask(of: service, clock, warnings: &warnings)
+    await store.warnOfFirstTask(of: service, clock, isRepeat: isRepeat, warnings: &warnings)
   }
 }

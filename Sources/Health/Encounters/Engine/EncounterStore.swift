@@ -49,7 +49,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       let clock = Deadline(request.deadline)
       try await (operation as? any CheckedFirst)?.check(in: self, request, clock)
       var performed = try await carryOut(operation, as: request, within: clock)
-      await (operation as? any FollowedUp)?.followUp(in: self, request, clock, warnings: &performed.warnings)
+      await (operation as? any FollowedUp)?.followUp(in: self, request, clock, isRepeat: performed.isRepeat, warnings: &performed.warnings)
       return performed
     } catch {
       throw error.told(of: request)

@@ -12,6 +12,7 @@ protocol CheckedFirst: EncounterOperation {
 protocol FollowedUp: EncounterOperation {
   /// It cannot fail, because the request has been carried out. It says in `warnings` what it could not do.
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
+    warnings: inout [EncounterWarning]
   ) async
 }

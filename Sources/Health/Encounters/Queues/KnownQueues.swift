@@ -13,7 +13,8 @@ final class KnownQueues: Sendable {
 
 extension EncounterStore {
   /// Warns if the task that has just joined a service's queue is its first. No desk watches a mistyped service.
-  func warnOfFirstTask(of service: Service, _ clock: Deadline, warnings: inout [EncounterWarning]) async {
+  func warnOfFirstTask(of service: Service, _ clock: Deadline, isRepeat: Bool, warnings: inout [EncounterWarning]) async
+  {
     guard !knownQueues.contains(service), !warnings.contains(where: { $0.code == .inAnotherQueue }) else { return }
     let (keyspace, key) = (store(of: service.nation), Keys.knownQueue(service.code))
     // The task is safe already, so the caller must not wait long for a warning.
@@ -34,6 +35,8 @@ extension EncounterStore {
             EncounterWarning(.firstTask, "no earlier task of \(service) is known: check that a desk watches this queue")
           )
         }
+        // A repeat of a request changes no row.
+        if isRepeat { return }
         try await keyspace.put(key, [UInt8](), options: WriteOptions(timeout: clock.rest))
       }
       knownQueues.insert(service)
