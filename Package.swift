@@ -81,18 +81,20 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Model", ["Base"]),
     library("Wire", ["Base", "Raft", "Model"]),
     library("Topology", ["Base"], cold),
-    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model"], cold, hasPage: true),
+    library("Rights", ["Base", "Model", "Wire"]),
+    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model", "Rights"], cold, hasPage: true),
     library("SQLite", ["CQuartetSQLite", "Base"]),
-    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration"], hasPage: true),
+    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration", "Rights"], hasPage: true),
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
     // It computes more than it waits for the compiler.
     tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], strict),
     tests("ModelTests", ["Model", "Base"]),
     tests("WireTests", ["Wire", "Raft", "Model", "Base", "System", "TestSupport"], exclude: ["Golden"]),
     tests("TopologyTests", ["Topology", "Base", "System", "TestSupport"]),
-    tests("AdministrationTests", ["Administration", "JSON", "Topology", "Raft", "Model", "Base", "TestSupport"]),
+    tests("RightsTests", ["Rights", "Wire", "Model", "Base"]),
+    tests("AdministrationTests", ["Administration", "Rights", "JSON", "Topology", "Raft", "Model", "Base", "TestSupport"]),
     tests("SQLiteTests", ["SQLite", "CQuartetSQLite", "Rig", "Storage", "Base", "TestSupport"]),
-    tests("ReplicaTests", ["Replica", "Administration", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
+    tests("ReplicaTests", ["Replica", "Administration", "Rights", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
     tests(
       "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"]),
   ],
@@ -101,7 +103,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], hasPage: true),
     library(
       "Operating",
-      ["Base", "JSON", "Network", "System", "Raft", "Model", "Wire", "Topology", "Administration", "QuartetClient"], cold),
+      ["Base", "JSON", "Network", "System", "Raft", "Model", "Wire", "Topology", "Administration", "Rights", "QuartetClient"], cold),
     tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
     tests("QuartetClientTests", ["QuartetClient", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
   ],
@@ -118,7 +120,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests(
       "EncountersTests",
       [
-        "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
+        "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Rights", "Gateway", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
       ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",
@@ -126,14 +128,14 @@ let layers: KeyValuePairs<String, [Target]> = [
       exclude: ["Packed"]),
   ],
   "Server": [
-    library("Gateway", ["Base", "Model", "Wire", "JSON", "HTTP", "QuartetClient"], hasPage: true),
+    library("Gateway", ["Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "QuartetClient"], hasPage: true),
     library(
       "Node",
       [
         "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
-        "QuartetClient", "Gateway", "CQuartetLinux", "Administration",
+        "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights",
       ]),
-    tests("GatewayTests", ["Gateway", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
+    tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],
   "Commands": [
@@ -141,14 +143,14 @@ let layers: KeyValuePairs<String, [Target]> = [
       "QuartetCLI",
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
-        "Encounters", "Import", "Administration", "System", "Operating",
+        "Encounters", "Import", "Administration", "Rights", "System", "Operating",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     tests(
       "CLITests",
       [
         "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Synthetic", "Network", "Topology", "JSON", "Wire",
-        "Model", "Base", "TestSupport", "Administration", "Raft", "Replica", "Rig", "Storage", "System", "Operating",
+        "Model", "Base", "TestSupport", "Administration", "Rights", "Gateway", "Raft", "Replica", "Rig", "Storage", "System", "Operating",
       ],
       exclude: ["Golden", "Released.txt"]),
   ],

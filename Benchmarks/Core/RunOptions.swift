@@ -39,6 +39,8 @@ public struct RunOptions: Hashable, Sendable {
   public var transport = Transport.native
   /// Whether a Quartet cluster of its own uses TLS, between nodes and to clients.
   public var usesTLS = false
+  /// Whether its clients are a service with roles, in place of an administrator without grants.
+  public var usesRoles = false
   public var nodes = 5
   public var workload = "put"
   public var clients = 64
@@ -94,6 +96,7 @@ public struct RunOptions: Hashable, Sendable {
       "Quartet: the client library, or HTTP on connections spread over all nodes (default native)"
     ),
     ("--tls", nil, "run and failover: Quartet with mutual TLS between nodes and to clients"),
+    ("--roles", nil, "run: as --tls, and the clients are a service whose rights are checked"),
     ("--nodes", "3|5|7", "nodes of a cluster of its own (default 5; PostgreSQL always has a primary and two standbys)"),
     ("--workload", "NAME", (Workload.names + ["winter-weekend"]).joined(separator: ", ")),
     ("--clients", "N", "operations that may be under way at once (default 64)"),
@@ -147,6 +150,7 @@ public struct RunOptions: Hashable, Sendable {
         case "--json": isJSON = true
         case "--syncs": countsSyncs = true
         case "--tls": usesTLS = true
+        case "--roles": (usesTLS, usesRoles) = (true, true)
         case "--hot": hasHotSpots = true
         default: keepsThresholds = true
         }
@@ -265,6 +269,7 @@ public struct RunOptions: Hashable, Sendable {
     }
     if cluster != nil, target != .quartet { throw UsageError("--cluster is a running Quartet's") }
     if workload == "winter-weekend", target != .quartet { throw UsageError("winter-weekend runs on Quartet alone") }
+    if usesRoles, cluster != nil { throw UsageError("--roles sets up a cluster of its own: no --cluster") }
     if usesTLS, target != .quartet || transport != .native {
       throw UsageError("--tls measures Quartet through the client library: no --target or --protocol http")
     }

@@ -52,7 +52,7 @@ public struct RunReport: Sendable {
   /// What the clients spoke.
   private var protocolName: String {
     switch options.target {
-    case .quartet: options.transport.rawValue + (options.usesTLS ? "+tls" : "")
+    case .quartet: options.transport.rawValue + (options.usesTLS ? "+tls" : "") + (options.usesRoles ? "+roles" : "")
     case .etcd: "grpc"
     case .postgres: "postgres"
     }

@@ -22,7 +22,7 @@ struct QuartetCluster {
 
   var nodes: [Node]
   /// What clients show; nil of a cluster in plaintext.
-  let tls: TLSFiles?
+  var tls: TLSFiles?
   /// `quartet dev`, when this run started it.
   private var dev: Int32?
   let directory: String

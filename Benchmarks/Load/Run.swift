@@ -26,7 +26,7 @@ enum Run {
   }
 
   private static func quartet(_ options: RunOptions) async throws -> RunReport {
-    let cluster: QuartetCluster
+    var cluster: QuartetCluster
     let fileSystem: String
     if let file = options.cluster {
       cluster = try QuartetCluster(file: file)
@@ -40,6 +40,7 @@ enum Run {
       cluster = try await QuartetCluster.start(nodes: options.nodes, usesTLS: options.usesTLS, under: root.path)
     }
     defer { cluster.stop() }
+    if options.usesRoles { try cluster.becomeService() }
     let driver: any QuartetLoad
     if let workload = Workload(options.workload) {
       driver = try QuartetDriver(options, workload, cluster)

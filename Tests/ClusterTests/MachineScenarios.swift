@@ -30,6 +30,7 @@ extension ClusterScenarios {
           try await machines.untilStatus()
           try await machines.manual("Finish an upgrade")
           try await cutEach(machines, desks)
+          try await attacked(machines)
         }
       }
     }
@@ -41,7 +42,7 @@ extension ClusterScenarios {
         COMP_WORDS=(quartet --json cluster re) COMP_CWORD=3; _quartet; echo "${COMPREPLY[@]}"
         COMP_WORDS=(quartet cluster replace wales-1 --b) COMP_CWORD=4; _quartet; echo "${COMPREPLY[@]}"
         """)
-      #expect(completed == "replace remove\n--by\n")
+      #expect(completed == "replace remove readmit\n--by\n")
       let control = try await machines.shell("dpkg-deb --field quartet.deb; ls package package/usr/share/doc/quartet")
       #expect(control.contains("libsqlite3-0 (>=") && control.contains("changelog.gz") && !control.contains("\nlib\n"))
       let page = try await machines.shell("zcat package/usr/share/man/man1/quartet.1.gz")
@@ -75,6 +76,41 @@ extension ClusterScenarios {
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
     }
 
+    /// The runbook "A supplier is attacked".
+    private func attacked(_ machines: Machines) async throws {
+      let own = ["england-2", "wales-1"]
+      let stolen =
+        "quartet kv put r/Slot/x y --keyspace wales --timeout 2s --tls-certificate stolen/b/booking/service.pem"
+      try await machines.shell(
+        "cp -r pki stolen; quartet kv put ix/slot/x y --keyspace wales --tls-certificate stolen/b/booking/service.pem")
+      _ = try await eventually("B may be lost", within: .seconds(60)) {
+        try? await machines.shell("quartet cluster drill supplier B --plan")
+      }
+      print("measured: \(try await machines.manual("Practise", of: "RECOVERY").split(separator: "\n").last ?? "")")
+      for keyspace in ["system", "wales"] {
+        _ = try await eventually("B leads \(keyspace)", within: .seconds(60)) {
+          try? await machines.shell("quartet cluster transfer \(keyspace) wales-1")
+        }
+      }
+      let isolated = try await machines.manual("Shut it out", of: "RECOVERY")
+      #expect(isolated.contains("Supplier B is isolated since"))
+      print("measured: \(isolated.split(separator: "\n").first { $0.hasPrefix("Done") } ?? "")")
+      try await machines.shell("quartet kv del ix/slot/x --keyspace wales")
+      #expect(try await machines.manual("See what it did", of: "RECOVERY").contains("b/service/booking  put ix/slot/x"))
+      for name in own { try await machines.shell("ssh \(name) systemctl restart quartet") }
+      try await machines.shell("! \(stolen) || exit 1")
+      #expect(try await machines.untilStatus()["nodes"]?.array?.count == 5)
+      try await machines.manual("Make new keys", of: "RECOVERY")
+      for name in own {
+        try await machines.shell("ssh \(name) systemctl kill quartet; rm -r \(name)")
+        try await machines.manual("Prepare a machine", node: name)
+        try await machines.manual("Start a node", node: name)
+      }
+      #expect(try await machines.manual("Take it back", of: "RECOVERY").contains("Done:"))
+      #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
+      try await machines.shell("! \(stolen) || exit 1")
+    }
+
     private func cutEach(_ machines: Machines, _ desks: MachineDesks) async throws {
       let suppliers = ["A", "B", "C", "D"].map { name in machines.nodes.filter { $0.supplier.name == name } }
       let nations = Nation.allCases.map { nation in machines.nodes.filter { $0.nation == nation } }
@@ -94,7 +130,7 @@ extension ClusterScenarios {
       let names = inside.map(\.id.name)
       let outside = try desks.client(try #require(machines.nodes.first { !inside.contains($0) }))
       let home = try desks.home(of: inside[0])
-      let key = Key("before/\(names)")
+      let key = Key("probe/\(names)")
       // The worst case: a leader is cut off.
       _ = try await eventually("\(names[0]) leads", within: .seconds(60)) {
         try? await machines.shell("quartet cluster transfer \(inside[0].nation) \(names[0])")
@@ -104,11 +140,11 @@ extension ClusterScenarios {
       try await machines.network(verb, names)
       let begun = Clock.now()
       async let resumed = writeEverywhere(outside)
-      let first = await #expect(throws: QuartetError.self) { try await home.put(Key("inside"), [1]) }
+      let first = await #expect(throws: QuartetError.self) { try await home.put(Key("probe/inside"), [1]) }
       let refused = Clock.now() - begun
       #expect(first?.code == .unavailable && first?.message.contains("cut off from the majority") == true)
       // The first may have reached the leader before it stepped down.
-      let second = await #expect(throws: QuartetError.self) { try await home.put(Key("inside"), [2]) }
+      let second = await #expect(throws: QuartetError.self) { try await home.put(Key("probe/inside"), [2]) }
       #expect(second?.code == .unavailable && second?.outcome == .notApplied)
       let opening = await #expect(throws: EncounterError.self) { try await desks.openEncounter(at: inside[0]) }
       #expect(opening?.message.contains("cut off from the majority") == true)

@@ -1,4 +1,6 @@
 import QuartetBase
+import QuartetClient
+import QuartetWire
 import Testing
 
 extension ClusterScenarios {
@@ -24,12 +26,30 @@ extension ClusterScenarios {
         let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
         #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
         try await lab.does("cluster", "status")
+        try await lab.refuses("cluster", "upgrade", "--finish", saying: "upgrade")
+        try await lab.refuses("grant", "a/person/x", "administrator", saying: "")
         try await restart(lab.nodes.prefix(3), with: released)
         try await restart(lab.nodes, with: nil)
-        try await lab.does("cluster", "upgrade", "--finish")
+        let wales = lab.client.keyspace("wales")
+        try await wales.put("level", "1")
+        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 2 now"))
+        _ = try await eventually("a write is stamped") {
+          try await wales.put("level", "2")
+          return try await wales.history("level").value.items.first?.stamp
+        }
+        #expect(try await wales.history("level").value.items.last?.stamp == nil)
+        try LabFiles.run(released, "kv", "history", "level", "--keyspace", "wales", "--cluster", lab.clusterFile)
         let judgement = try await HistoryJudgement.of(try await clients.stop(), through: lab.client)
         #expect(judgement.isGood && judgement.acknowledged > 0, "\(judgement.summary)")
         try await lab.does("cluster", "verify")
+        #expect(try await lab.stop("wales-1") == 0)
+        lab.setProgram(released)
+        try lab.start("wales-1")
+        #expect(try await lab.end(of: "wales-1") != 0)
+        lab.setProgram(nil)
+        try lab.start("wales-1")
+        try await lab.untilCaughtUp()
+        #expect(await lab.status("wales-1")?.groups.allSatisfy { $0.rebuilds == 0 } == true)
       }
     }
 
@@ -54,7 +74,7 @@ extension ClusterScenarios {
           wait
           """)
         for name in machines.names { try await machines.manual("Move a cluster from one machine", node: name) }
-        try await machines.start()
+        try await machines.start(isMoved: true)
         try await machines.untilStatus()
         try await machines.shell(
           "quartet cluster verify && quartet fhir export --index-keys index-keys.json --out after.ndjson")

@@ -141,7 +141,7 @@ extension ClientMachine {
     _ node: Int, _ reply: ClientReply, at now: Moment, into effects: inout [ClientEffect]
   ) {
     guard nodes[node].state == .greeting else { return }
-    guard case .hello = reply.body else {
+    guard case .hello(let version) = reply.body else {
       var reason = "it answered a greeting with something else"
       if case .failed(let failure) = reply.body { reason = failure.message }
       // What the two programs disagree about will not change soon.
@@ -153,6 +153,7 @@ extension ClientMachine {
       return drop(node, "another node answers where it was", at: now, into: &effects)
     }
     nodes[node].state = .ready
+    nodes[node].version = version
     nodes[node].failures = 0
     nodes[node].avoidUntil = .zero
     nodes[node].avoidance = .zero

@@ -187,7 +187,7 @@ extension ClientMachine {
     calls[id]!.lastRefusal = heard
     calls[id]!.noteTried(request.node)
     switch (failure.code, target) {
-    case (.notLeader, .leader), (.unavailable, .leader):
+    case (.notLeader, .leader), (.unavailable, .leader), (.notServing, .leader):
       let slot = calls[id]!.slot!
       refuted(
         slot, by: request.node, asked: request.sentAt, hint: failure.leader, term: reply.header.term, at: now,

@@ -251,6 +251,9 @@ public struct ClientMachine: Sendable {
     case .read(let keyspace, let request, _): body = .read(keyspace: keyspace, request)
     case .ask(let question, _): body = question
     }
+    guard body.versionNeeded <= nodes[node].version else {
+      return end(id, .unsupported, "the program of node \(nodes[node].name) is too old for this: upgrade it", at: now, into: &effects)
+    }
     calls[id]!.live += 1
     calls[id]!.open += 1
     var epoch: UInt64 = 0

@@ -20,6 +20,8 @@ struct KnownNode: Sendable {
   var name: String
   var nation: String
   var state = State.down
+  /// The protocol version of the present connection.
+  var version: UInt16 = 1
   /// The present attempt, unless `down`.
   var link = LinkID(0)
   /// In a row, without a greeting answered in between.

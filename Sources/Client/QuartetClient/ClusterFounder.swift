@@ -44,7 +44,7 @@ public struct ClusterFounder: Sendable {
       identities.append(identity)
     }
     let existing = try existing(in: identities)
-    let genesis = if let existing { existing } else { try fresh(identities) }
+    let genesis = if let existing { existing } else { try fresh(identities, level: try await lowestLevel(client)) }
     try check(genesis, against: identities)
     for (node, identity) in zip(nodes, identities) where identity.genesis.isEmpty {
       try await client.send(genesis, to: node.client)
@@ -88,7 +88,14 @@ public struct ClusterFounder: Sendable {
     return found?.genesis
   }
 
-  private func fresh(_ identities: [NodeIdentity]) throws(QuartetError) -> Genesis {
+  /// The feature level that every founder can apply.
+  private func lowestLevel(_ client: QuartetClient) async throws(QuartetError) -> UInt16 {
+    var lowest = UInt16.max
+    for node in nodes { lowest = min(lowest, try await client.status(at: node.client).detail?.featureLevel ?? 1) }
+    return lowest
+  }
+
+  private func fresh(_ identities: [NodeIdentity], level: UInt16) throws(QuartetError) -> Genesis {
     var members: [Member] = []
     for (position, identity) in identities.enumerated() {
       guard let node = NodeID(identity.node), let nation = Nation(identity.nation) else {
@@ -101,7 +108,7 @@ public struct ClusterFounder: Sendable {
     }
     let configuration = Configuration(members: members)
     return Genesis(
-      cluster: .random(), epoch: 1, createdAt: Clock.wall(), featureLevel: Versions.featureLevel, nodes: nodes,
+      cluster: .random(), epoch: 1, createdAt: Clock.wall(), featureLevel: level, nodes: nodes,
       groups: Self.keyspaces.map {
         Genesis.Group(keyspace: $0.name, group: $0.group, configuration: configuration)
       })

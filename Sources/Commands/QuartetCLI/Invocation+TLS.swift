@@ -26,6 +26,9 @@ extension Invocation {
     return files
   }
 
+  /// The caller's certificate. It is nil without TLS.
+  func credentials() throws -> TLSCredentials? { try tlsFiles(for: try findCluster()).map { try TLSCredentials($0) } }
+
   /// A client that shows the caller's certificate, if there is one.
   func client(nodes: [String], tls: TLSFiles?, timeout: Interval) throws -> QuartetClient {
     let options = QuartetClient.Options(name: "quartet \(command.path.first ?? "")", timeout: timeout)

@@ -38,6 +38,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let deadline = Code("deadline")
     /// The index keys are not those that the store's rows were made with.
     public static let wrongIndexKeys = Code("wrong-index-keys")
+    /// The caller's roles lack a right to one of the rows, or its certificate is refused.
+    public static let unauthorised = Code("unauthorised")
     /// What is stored does not make sense: run `encounters check`.
     public static let damaged = Code("damaged")
 

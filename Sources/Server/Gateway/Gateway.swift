@@ -3,11 +3,12 @@ public import QuartetHTTP
 import QuartetJSON
 import QuartetNetwork
 public import QuartetClient
+import QuartetRights
 public import QuartetWire
 
 /// Everything that a node serves over HTTP: keys and values in etcd's v3 JSON shape under `/keyspaces/{keyspace}/v3`,
 /// health and metrics. `GET /` names the routes. Without TLS whatever comes in on another address than loopback is refused, but
-/// for `/livez`, `/readyz` and `/metrics`. With TLS all but `/livez` and `/readyz` needs a certificate.
+/// for `/livez`, `/readyz` and `/metrics`. With TLS all but `/livez` and `/readyz` needs a certificate or a token.
 ///
 /// What differs from etcd is refused by name, never done otherwise in silence: an answer is etcd's, or an error with
 /// gRPC's code for it. Beyond etcd's fields an answer's header tells `keyspace`, `node` and `nation`, and of a stale
@@ -25,6 +26,7 @@ public final class Gateway: Sendable {
   private let admission: Admission
   private let syncs: Admission
   private let tls: (@Sendable () -> TLSState)?
+  private let noteRefusal: @Sendable (String) -> Void
   private let metrics = HTTPMetrics()
 
   /// - Parameters:
@@ -48,18 +50,22 @@ public final class Gateway: Sendable {
   }
 
   /// The same for a node that may have TLS.
+  /// - Parameter noteRefusal: is told why a caller was refused for lack of rights.
   public convenience init(
     client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
+    noteRefusal: @escaping @Sendable (String) -> Void = { _ in },
     status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
   ) {
     self.init(
-      stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls)
+      stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls,
+      noteRefusal: noteRefusal)
   }
 
   init(
     stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
-    tls: (@Sendable () -> TLSState)? = nil
+    tls: (@Sendable () -> TLSState)? = nil, noteRefusal: @escaping @Sendable (String) -> Void = { _ in }
   ) {
+    self.noteRefusal = noteRefusal
     self.tls = tls
     self.stores = stores
     self.node = node
@@ -79,8 +85,17 @@ public final class Gateway: Sendable {
   func handle(_ request: HTTPRequest, answer: @escaping @Sendable (HTTPResponse) -> Void) {
     let match = RouteMatch(request)
     let exchange = Exchange(match.route, request, metrics, answer: answer)
+    let state = match.route.isProbe ? nil : tls?()
+    var caller: Caller?
     if request.isEncrypted {
-      guard match.route.isProbe || request.identity != nil else { return exchange.respond(.noCertificate()) }
+      do {
+        if !match.route.isProbe {
+          caller = try (state ?? TLSState(expires: .zero, knowsRevocations: true)).caller(of: request, at: Clock.wall())
+        }
+      } catch {
+        if error.code == .unauthenticated { noteRefusal(error.explanation) }
+        return exchange.respond(error)
+      }
     } else {
       guard match.route.isOpen || request.local?.isLoopback ?? true else { return exchange.respond(.plaintext()) }
     }
@@ -99,23 +114,20 @@ public final class Gateway: Sendable {
     case .noKeyspace: exchange.respond(.noKeyspace())
     case .unimplemented: exchange.respond(.unimplemented("this service of etcd's is not served here"))
     case .put, .range, .deleteRange, .transaction, .compaction, .status, .outcome, .keyspaces:
-      answerFromStore(match, exchange)
+      answerFromStore(match, exchange, caller, state)
     }
   }
 
   // MARK: The store
 
-  private func answerFromStore(_ match: RouteMatch, _ exchange: Exchange) {
-    guard tls?().knowsRevocations ?? true else {
-      return exchange.respond(
-        GatewayError(.unavailable, reason: "unavailable", "this node does not know yet which certificates are revoked"))
-    }
+  private func answerFromStore(_ match: RouteMatch, _ exchange: Exchange, _ caller: Caller?, _ state: TLSState?) {
+    guard state?.knowsRevocations ?? true else { return exchange.respond(.unknownRevocations()) }
     guard let ticket = admission.enter(match.keyspace, bytes: exchange.request.body.count) else {
       return exchange.respond(.overloaded("too many requests are under way; try again later"))
     }
     Task {
       do throws(GatewayError) {
-        let response = HTTPResponse.json(.ok, try await answer(match, exchange.request, ticket))
+        let response = HTTPResponse.json(.ok, try await answer(match, exchange.request, ticket, caller, state))
         // Before the answer, so that a caller who has it finds the room that it took.
         ticket.leave()
         exchange.respond(response)
@@ -127,14 +139,17 @@ public final class Gateway: Sendable {
   }
 
   private func answer(
-    _ match: RouteMatch, _ request: HTTPRequest, _ ticket: Admission.Ticket
+    _ match: RouteMatch, _ request: HTTPRequest, _ ticket: Admission.Ticket, _ caller: Caller?, _ state: TLSState?
   ) async throws(GatewayError) -> [UInt8] {
     let headers = try CallHeaders(request.headers, limits: limits)
     if match.route == .keyspaces { return try await keyspaces(headers).serialized() }
     // A keyspace is named like a node: whatever else is asked for cannot exist.
     guard NodeID(match.keyspace) != nil else { throw .unknownKeyspace() }
-    let calls = EtcdCalls(
-      store: stores.store(match.keyspace), headers: headers, limits: limits, ticket: ticket)
+    var store = stores.store(match.keyspace)
+    if let caller, let state {
+      store = CallersKeyspace(store: store, caller: caller, rules: state.rules, noteRefusal: noteRefusal)
+    }
+    let calls = EtcdCalls(store: store, headers: headers, limits: limits, ticket: ticket)
     if match.route == .outcome {
       return try await calls.outcome(of: try CallHeaders.identifier("the request's id", match.argument)).serialized()
     }

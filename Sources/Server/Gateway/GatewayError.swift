@@ -76,7 +76,17 @@ struct GatewayError: Error, Hashable, Sendable {
   static func noCertificate() -> GatewayError {
     GatewayError(
       .permissionDenied, reason: "noCertificate", error: EtcdText.permissionDenied,
-      "without a client certificate only /livez and /readyz are served: 'quartet cert service' makes one")
+      "without a client certificate or a token only /livez and /readyz are served: see 'quartet cert service' and "
+        + "'quartet token'")
+  }
+
+  static func unknownRevocations() -> GatewayError {
+    GatewayError(.unavailable, reason: "unavailable", "this node does not know yet which certificates are revoked")
+  }
+
+  static func badToken(_ reason: String) -> GatewayError {
+    GatewayError(
+      .unauthenticated, reason: "badToken", error: EtcdText.invalidToken, "\(reason): 'quartet token create' makes a new one")
   }
 
   static func foreignOrigin() -> GatewayError {
@@ -101,6 +111,7 @@ struct GatewayError: Error, Hashable, Sendable {
     ])
     var response = HTTPResponse.json(status ?? code.status, body.serialized())
     if let allow { response.headers.append("allow", allow) }
+    if code == .unauthenticated { response.headers.append("www-authenticate", "Bearer") }
     // RFC 9110 §10.2.3. Of what will not be otherwise in a second, such as a full disk, nothing is said.
     if reason == "overloaded" || reason == "unavailable" { response.headers.append("retry-after", "1") }
     return response
@@ -128,6 +139,7 @@ enum EtcdText {
   static let tooLarge = "etcdserver: request is too large"
   static let tooManyRequests = "etcdserver: too many requests"
   static let permissionDenied = "etcdserver: permission denied"
+  static let invalidToken = "etcdserver: invalid auth token"
   static let noLeader = "etcdserver: no leader"
   static let leaderChanged = "etcdserver: leader changed"
   static let connectionLost = "etcdserver: request timed out, possibly due to connection lost"

@@ -1,4 +1,5 @@
 public import QuartetBase
+package import QuartetRights
 
 extension Gateway {
   /// What the gateway needs to know of its node's TLS.
@@ -9,6 +10,9 @@ extension Gateway {
     public var knowsRevocations: Bool
     /// Why clients refuse the node's certificate now, by its dates; nil if they accept it.
     public var dateProblem: String?
+    package var rules = AccessRules()
+    /// The name in the node's certificate.
+    package var node: Principal?
 
     public init(expires: WallTime, knowsRevocations: Bool) {
       self.expires = expires

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetNetwork
+import QuartetRights
 
 /// Connections of clients, by a number that is never used again.
 struct ClientConnections {
@@ -7,6 +8,7 @@ struct ClientConnections {
     var connection: ConnectionID
     var number: UInt64
     var hasPreamble = false
+    var caller: Caller?
     /// The protocol version that was settled by the hello; who sends none speaks the first.
     var version: UInt16 = 1
     /// Since when it has left more unread than it may.
@@ -25,7 +27,11 @@ struct ClientConnections {
   }
 
   func awaitsPreamble(_ connection: ConnectionID) -> Bool { !(byConnection[connection]?.hasPreamble ?? true) }
-  mutating func passedPreamble(_ connection: ConnectionID) { byConnection[connection]?.hasPreamble = true }
+  mutating func passedPreamble(_ connection: ConnectionID, of caller: Caller? = nil) {
+    byConnection[connection]?.hasPreamble = true
+    byConnection[connection]?.caller = caller
+  }
+  func caller(_ connection: ConnectionID) -> Caller? { byConnection[connection]?.caller }
   mutating func speaks(_ version: UInt16, on number: UInt64) {
     if let connection = byNumber[number] { byConnection[connection]?.version = version }
   }

@@ -32,6 +32,17 @@ extension NodeLog {
     case .readmitted(let group, let replica): info("\(group) is a member again, as replica \(replica)")
     case .rivalHeard(let group, let node):
       error("\(group): \(node) has a rival history, which lacks the last change of voters; this node does not follow it")
+    // The node logs it where it counts it.
+    case .callerRefused: break
+    case .supplierCut(let cut):
+      switch cut.purpose {
+      case .isolation: warning("cuts supplier \(cut.supplier) off, which is being isolated")
+      case .drill: warning("does not talk to the nodes of supplier \(cut.supplier): a drill begins")
+      case .endOfDrill: info("talks to the nodes of supplier \(cut.supplier) again: the drill is over")
+      }
+    case .cutEnded(let cut, let keyspace):
+      let reason = keyspace.map { "'\($0)' has no majority without it" } ?? "the time of the cut is over"
+      warning("talks to supplier \(cut.supplier) again: \(reason)")
     case .putBack:
       warning(
         "less time has passed here than at other nodes: this machine stood still, or was put back to a snapshot with its memory; "

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetNetwork
 import QuartetRaft
 import QuartetReplica
+import QuartetRights
 import QuartetTopology
 import QuartetWire
 
@@ -117,6 +118,8 @@ extension NodeLoop {
     for place in peers.indices { peers[place].roundTrip = roundTrips.to(peers[place].node, at: now) }
     let members = replicas.knownNodes
     var facts = replicas.statusFacts
+    facts.lacksGrants = context.tls != nil && record.genesis != nil && replicas.controlView.access.isOpen
+    facts.refusals = context.tls?.refusals ?? 0
     for place in peers.indices where !peers[place].isConnected {
       let name = peers[place].node
       guard let (address, error) = self.peers.tlsProblem(with: name) else { continue }

@@ -3,6 +3,7 @@ import QuartetModel
 import QuartetNetwork
 import QuartetRaft
 import QuartetReplica
+import QuartetRights
 import QuartetTopology
 import QuartetWire
 
@@ -28,7 +29,7 @@ final class NodeLoop: ReactorHandler {
   private var unreadSince = Moment.never
 
   private var inbox: [(link: LinkID, frame: PeerFrame, sender: TLSName?, refuser: NodeID?)] = []
-  private var requests: [(ClientToken, ClientRequest.Body)] = []
+  private var requests: [(ClientToken, ClientRequest.Body, Caller?)] = []
   var events: [ReplicaEvent] = []
   private var effects: [ReplicaEffect] = []
   private var messages: [ReactorMessage] = []
@@ -40,6 +41,7 @@ final class NodeLoop: ReactorHandler {
   var revocationWait: RevocationWait?
   /// The revision of the control rows that handshakes are checked against.
   var certificatesAsOf = Revision.zero
+  private var shownKeys = ShownKeys()
   var isFounding = false
   var waitingForGenesis: [ClientToken] = []
   /// Set when the store failed: the reason, for the supervisor.
@@ -78,6 +80,7 @@ final class NodeLoop: ReactorHandler {
   // MARK: Connections
 
   func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
+    if let identity = reactor.identity(of: connection) { shownKeys.note(identity) }
     if listener == peers.listener {
       peers.accepted(connection)
     } else {
@@ -137,19 +140,18 @@ final class NodeLoop: ReactorHandler {
   private func receivedFromClient(_ connection: ConnectionID, _ bytes: inout InputBuffer) throws {
     if clients.awaitsPreamble(connection) {
       guard try takePreamble(&bytes, .client) else { return }
-      clients.passedPreamble(connection)
-      logHolder(of: connection)
+      clients.passedPreamble(connection, of: caller(on: connection))
     }
-    let number = clients.number(connection)
+    let (number, caller) = (clients.number(connection), clients.caller(connection))
     while requests.count + refusals.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
       requestBytes += payload.count
       do {
         let request = try ClientRequest(decoding: payload)
         let token = ClientToken(connection: number, number: request.number)
-        if let (code, message) = refusal(of: request.body, from: connection) {
+        if let (code, message) = refusal(of: request.body, by: caller) {
           refusals.append((token, code, message))
         } else {
-          requests.append((token, request.body))
+          requests.append((token, request.body, caller))
         }
       } catch {
         // All callers of a gateway share its connection: one who asks for nonsense must not end it for the others.
@@ -204,7 +206,7 @@ final class NodeLoop: ReactorHandler {
     let refused = refusals
     refusals.removeAll()
     for refusal in refused { refuse(refusal.token, refusal.code, refusal.message) }
-    for (token, body) in requests { handle(token, body, at: now) }
+    for (token, body, caller) in requests { handle(token, body, caller, at: now) }
     requests.removeAll(keepingCapacity: true)
     requestBytes = 0
     reportDisk(at: now)
@@ -341,6 +343,7 @@ final class NodeLoop: ReactorHandler {
       case .reply(let token, let reply): self.reply(token, reply)
       case .control(let view): follow(view)
       case .join(let genesis, let control): join(genesis, control)
+      case .note(.callerRefused(let reason)): context.tls?.noteRefusal(reason)
       case .note(let note): context.log.note(note)
       }
     }
@@ -363,10 +366,14 @@ final class NodeLoop: ReactorHandler {
   }
 
   func reply(_ token: ClientToken, _ reply: ClientReply) {
-    guard token != RevocationWait.token else { return revocationsRead(reply.body) }
+    guard token != RevocationWait.token else {
+      revocationWait?.answered(reply, at: reactor.now)
+      return
+    }
     guard let connection = clients.connection(token.connection) else { return }
     let version = clients.version(token.connection)
-    let reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : reply
+    var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : reply
+    if case .cut(let supplier, _) = reply.body { reply.body = .cut(supplier: supplier, keys: shownKeys[supplier]) }
     scratch.removeAll()
     QuartetWire.Frame.append(version < 3 ? withoutHostNames(reply) : reply, to: &scratch)
     reactor.send(connection, scratch.bytes)
@@ -386,23 +393,23 @@ final class NodeLoop: ReactorHandler {
       if question.isOverdue(at: reactor.now) {
         refusals.append((question.token, .overloaded, "too many ranges of this connection are before it; try again later"))
       } else {
-        events.append(.client(question.token, question.body))
+        events.append(.client(question.token, question.body, question.caller))
       }
     }
   }
 
-  private func handle(_ token: ClientToken, _ body: ClientRequest.Body, at now: Moment) {
+  private func handle(_ token: ClientToken, _ body: ClientRequest.Body, _ caller: Caller?, at now: Moment) {
     switch body {
     case .hello, .status, .identity, .genesis: answerOwn(token, body, at: now)
-    case .read(_, let request) where request.query.isWide:
+    case _ where RangeTurns.takesTurns(body):
       // It may have gone in the turn that brought its question, and is forgotten already.
       guard clients.connection(token.connection) != nil else { return }
-      switch ranges.ask(RangeTurns.Question(token: token, body: body, asked: now)) {
-      case .now: replicas.handle(.client(token, body), at: now, into: &effects)
+      switch ranges.ask(RangeTurns.Question(token: token, body: body, asked: now, caller: caller)) {
+      case .now: replicas.handle(.client(token, body, caller), at: now, into: &effects)
       case .later: break
       case .never: refuse(token, .overloaded, "\(RangeTurns.waitingMax) ranges of this connection wait already; try again later")
       }
-    default: replicas.handle(.client(token, body), at: now, into: &effects)
+    default: replicas.handle(.client(token, body, caller), at: now, into: &effects)
     }
   }
 }

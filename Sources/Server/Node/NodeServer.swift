@@ -240,7 +240,8 @@ public final class NodeServer: Sendable {
         credentials: context.tls?.credentials)
       let mailbox = mailbox
       let state = context.tls.map { tls -> @Sendable () -> Gateway.TLSState in { tls.gatewayState } }
-      let gateway = Gateway(client: client, node: configuration.node.id.name, tls: state) { answer in
+      let refused: @Sendable (String) -> Void = { [tls = context.tls] in tls?.noteRefusal($0) }
+      let gateway = Gateway(client: client, node: configuration.node.id.name, tls: state, noteRefusal: refused) { answer in
         mailbox.put(.status(StatusQuestion(answer: answer)))
       }
       var limits = HTTPLimits()

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetModel
 import QuartetReplica
+import QuartetRights
 import QuartetWire
 
 /// Whose ranges are read next: a few of each connection and keyspace at a time, and none while it leaves unread what it was told.
@@ -12,6 +13,7 @@ struct RangeTurns {
     var token: ClientToken
     var body: ClientRequest.Body
     var asked: Moment
+    var caller: Caller?
 
     /// Whether its caller may be gone by now: see ``ReaderPool/patience``.
     func isOverdue(at now: Moment) -> Bool { now - asked > ReaderPool.patience }
@@ -41,9 +43,11 @@ struct RangeTurns {
       var isStale: Bool
 
       init(_ question: Question) {
-        guard case .read(let keyspace, let request) = question.body else { preconditionFailure("no read stands in line") }
-        self.keyspace = keyspace
-        isStale = request.consistency != .linearizable
+        switch question.body {
+        case .read(let name, let request): (keyspace, isStale) = (name, request.consistency != .linearizable)
+        case .changes(let name, _, let consistency): (keyspace, isStale) = (name, consistency != .linearizable)
+        default: preconditionFailure("no read stands in line")
+        }
       }
     }
 
@@ -118,6 +122,15 @@ struct RangeTurns {
   }
 
   private var connections: [UInt64: Connection] = [:]
+
+  /// Whether a request may read many rows.
+  static func takesTurns(_ body: ClientRequest.Body) -> Bool {
+    switch body {
+    case .read(_, let request): request.query.isWide
+    case .changes: true
+    default: false
+    }
+  }
 
   /// A client asks for a range.
   mutating func ask(_ question: Question) -> Turn {

@@ -90,7 +90,7 @@ final class ReaderPool: Sendable {
       let result: ReadDone.Result
       do throws(StorageError) {
         let reader = try readers.reader(of: job.group, slots.withLock { $0[job.group] })
-        result = answer(job.work, reader) { serveShort(&readers, log) }
+        result = reader.result(of: job.work) { serveShort(&readers, log) }
       } catch {
         result = .failed(.storage(error))
       }
@@ -111,19 +111,6 @@ final class ReaderPool: Sendable {
   private func done(_ job: ReadJob, _ result: ReadDone.Result) -> ReactorMessage {
     if case .failed(.storage(let error)) = result, error.isFatal { return .storageFailed(StorageFailure(error, of: "state file")) }
     return .readDone(ReadDone(id: job.id, group: job.group, result: result))
-  }
-
-  private func answer(_ work: ReadJob.Work, _ reader: any StateReader, between: () -> Void) -> ReadDone.Result {
-    do throws(ReadError) {
-      switch work {
-      case .query(let query):
-        let (value, revision) = try reader.answer(query, between: between)
-        return .value(value, revision)
-      case .digest(let query): return .digest(try reader.digest(query))
-      }
-    } catch {
-      return .failed(error)
-    }
   }
 
   private func load(_ group: GroupID, _ load: LogLoad, _ log: any LogReader) -> ReactorMessage {

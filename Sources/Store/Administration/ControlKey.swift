@@ -9,6 +9,17 @@ public enum ControlKey: Hashable, Sendable {
   case level
   /// A certificate or an authority, by the SHA-256 of its public key.
   case revoked(Digest)
+  /// Every certificate of a name.
+  case revokedName(Principal)
+  case role(String)
+  /// The roles of a principal, or of all below a prefix such as `b/service/`.
+  case grant(String)
+  /// A token for HTTP, by the SHA-256 of its secret.
+  case token(Digest)
+  /// A supplier that is or was isolated, by its label.
+  case supplier(String)
+  /// The last drill of a supplier's loss, by its label.
+  case drill(String)
 
   public static let keyspace = "system"
 
@@ -19,21 +30,34 @@ public enum ControlKey: Hashable, Sendable {
   public init?(_ key: Key) {
     // Not `String(decoding:)`: it would repair bytes that are no text, and two keys would have one name.
     guard let text = String(validating: key.bytes, as: UTF8.self) else { return nil }
-    if text == "c/next" {
-      self = .nextReplica
-    } else if text == "c/goals" {
-      self = .goals
-    } else if text == "c/level" {
-      self = .level
-    } else if text.hasPrefix("c/revoked/"), let hash = Digest(hexadecimal: String(text.dropFirst(10))) {
-      self = .revoked(hash)
-    } else if text.hasPrefix("c/node/"), let node = NodeID(String(text.dropFirst(7))) {
-      self = .node(node)
-    } else if text.hasPrefix("c/group/"), text.utf8.count > 8 {
-      self = .group(keyspace: String(text.dropFirst(8)))
-    } else {
-      return nil
-    }
+    let parts = text.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
+    guard parts.count >= 2, parts[0] == "c" else { return nil }
+    let name = parts.count == 3 ? parts[2] : ""
+    let found: ControlKey? =
+      switch parts[1] {
+      case "next": .nextReplica
+      case "goals": .goals
+      case "level": .level
+      case "revoked": Digest(hexadecimal: name).map { .revoked($0) }
+      case "node": NodeID(name).map { .node($0) }
+      case "group": name.isEmpty ? nil : .group(keyspace: name)
+      case "revoked-name": Principal(name).map { .revokedName($0) }
+      case "role": Principal.isPart(name) ? .role(name) : nil
+      case "grant": Self.isGrantee(name) ? .grant(name) : nil
+      case "token": Digest(hexadecimal: name).map { .token($0) }
+      case "supplier": Principal.isPart(name) ? .supplier(name) : nil
+      case "drill": Principal.isPart(name) ? .drill(name) : nil
+      default: nil
+      }
+    guard let found, found.key == key else { return nil }
+    self = found
+  }
+
+  /// Whether roles can be granted to it: `b/service/booking`, `b/service/` or `b/`. Nodes and tokens take no grants.
+  public static func isGrantee(_ text: String) -> Bool {
+    guard text == text.lowercased() else { return false }
+    let whole = text.hasSuffix("/") ? [text + "any", text + "service/any"] : [text]
+    return whole.contains { Principal($0).map { $0.kind == .service || $0.kind == .person } ?? false }
   }
 
   public var key: Key {
@@ -44,14 +68,36 @@ public enum ControlKey: Hashable, Sendable {
     case .goals: "c/goals"
     case .level: "c/level"
     case .revoked(let hash): Key("c/revoked/\(hash)")
+    case .revokedName(let principal): Key("c/revoked-name/\(principal)")
+    case .role(let name): Key("c/role/\(name)")
+    case .grant(let grantee): Key("c/grant/\(grantee)")
+    case .token(let hash): Key("c/token/\(hash)")
+    case .supplier(let label): Key("c/supplier/\(label)")
+    case .drill(let label): Key("c/drill/\(label)")
     }
   }
 
   /// Whether the row must stay once it is written. Without it nodes would forget members, or use a replica id twice.
   public var isPermanent: Bool {
     switch self {
-    case .node, .group, .nextReplica, .level: true
-    case .goals, .revoked: false
+    case .node, .group, .nextReplica, .level, .supplier: true
+    case .goals, .revoked, .revokedName, .role, .grant, .token, .drill: false
+    }
+  }
+
+  /// The feature level from which the row may be written. An older node would not enforce it.
+  public var level: UInt16 {
+    switch self {
+    case .node, .group, .nextReplica, .goals, .level, .revoked: 1
+    case .revokedName, .role, .grant, .token, .supplier, .drill: 2
+    }
+  }
+
+  /// Whether the row shuts somebody out.
+  public var isRevocation: Bool {
+    switch self {
+    case .revoked, .revokedName, .supplier: true
+    case .node, .group, .nextReplica, .goals, .level, .role, .grant, .token, .drill: false
     }
   }
 }

@@ -1,6 +1,7 @@
 public import QuartetBase
 import QuartetJSON
 public import QuartetModel
+public import QuartetRights
 public import QuartetTopology
 
 /// The rows that steer the cluster as one read found them, and the transactions that change them.
@@ -14,6 +15,19 @@ public struct ControlRows: Hashable, Sendable {
   /// The cluster's feature level; nil while it is that of genesis.
   public private(set) var level: UInt16?
   public private(set) var revoked: [Digest: RevokedRow] = [:]
+  public private(set) var revokedNames: [Principal: RevokedRow] = [:]
+  /// The roles that are not built in, by name.
+  public private(set) var roles: [String: Role] = [:]
+  /// The names of roles, by principal or prefix.
+  public private(set) var grants: [String: [String]] = [:]
+  public private(set) var tokens: [Digest: AccessRules.Token] = [:]
+  /// By label.
+  public private(set) var suppliers: [String: SupplierRow] = [:]
+  public private(set) var drills: [String: DrillRow] = [:]
+  /// What the roles, grants and tokens above allow.
+  public private(set) var access = AccessRules()
+  /// Whom the revocations and suppliers above shut out.
+  public private(set) var revocations = Revocations()
   /// When each of the rows above was last written.
   private var revisions: [ControlKey: Revision] = [:]
 
@@ -32,6 +46,15 @@ public struct ControlRows: Hashable, Sendable {
     case goals([SurvivalGoal])
     case level(UInt16)
     case revoked(Digest, RevokedRow)
+    case revokedName(Principal, RevokedRow)
+    case role(Role)
+    case grant(String, roles: [String])
+    case token(Digest, AccessRules.Token)
+    case supplier(SupplierRow)
+    case drill(supplier: String, DrillRow)
+    case deletion(ControlKey)
+    /// The row is not written, but the transaction fails if it has changed.
+    case unchanged(ControlKey)
   }
 
   /// No rows: the cluster is as it was founded.
@@ -55,15 +78,30 @@ public struct ControlRows: Hashable, Sendable {
           level = try reader.value("level").uint64.flatMap { UInt16(exactly: $0) }
           guard (level ?? 0) > 0 else { throw .invalid("level", expected: "a number from 1 to \(UInt16.max)") }
         case .revoked(let hash): revoked[hash] = RevokedRow(from: bytes)
+        case .revokedName(let principal): revokedNames[principal] = RevokedRow(from: bytes)
+        case .role(let name): roles[name] = try Role(name, from: bytes)
+        case .grant(let grantee):
+          var reader = try RowReader(bytes)
+          grants[grantee] = try reader.roleNames()
+        case .token(let hash): tokens[hash] = try AccessRules.Token(from: bytes)
+        case .supplier(let label): suppliers[label] = try SupplierRow(from: bytes)
+        case .drill(let label): drills[label] = try DrillRow(from: bytes)
         }
       } catch { throw Unreadable(key: key, error: error) }
       revisions[key] = item.modRevision
     }
+    revocations.keys = Set(revoked.keys).union(suppliers.values.flatMap(\.former))
+    revocations.names = suppliers.mapValues { $0.state == .isolated ? [] : $0.accepted }
+    for (principal, row) in revokedNames { revocations.names[principal.description] = Set(row.accepted) }
+    let valid = tokens.filter { hash, token in
+      !revocations.keys.contains(hash) && suppliers[token.principal.supplier]?.state != .isolated
+    }
+    access = AccessRules(grants: grants, roles: Array(roles.values), tokens: valid)
   }
 
-  /// The stores that were removed or replaced. None of them becomes a member again.
+  /// The stores that were removed, isolated or replaced. None of them becomes a member again.
   public var departed: Set<Identifier> {
-    Set(nodes.values.flatMap { $0.replaced + ($0.state == .removed ? [$0.store] : []) })
+    Set(nodes.values.flatMap { $0.replaced + ($0.state == .member ? [] : [$0.store]) })
   }
 
   /// Whether these rows lack a change of members that `other` has. Then they are not newer, whatever their revision.
@@ -78,7 +116,8 @@ public struct ControlRows: Hashable, Sendable {
   /// Compared are the rows written, those of all groups, `c/next`, goals and level: a plan looks at them. A node's
   /// address may change meanwhile. An absent row must still be absent. Of two changes of one row the last counts.
   public func transaction(_ changes: [Change]) -> Transaction {
-    var puts: [ControlKey: [UInt8]] = [:]
+    var puts: [ControlKey: [UInt8]?] = [:]
+    var read = Set(groups.keys.map { ControlKey.group(keyspace: $0) }).union([.nextReplica, .goals, .level])
     for change in changes {
       switch change {
       case .node(let row): puts[.node(row.node.id)] = row.bytes
@@ -87,15 +126,24 @@ public struct ControlRows: Hashable, Sendable {
       case .goals(let goals): puts[.goals] = row(["survives": .array(goals.map { .string($0.word) })], []).serialized()
       case .level(let level): puts[.level] = row(["level": .integer(level)], []).serialized()
       case .revoked(let hash, let row): puts[.revoked(hash)] = row.bytes
+      case .revokedName(let principal, let row): puts[.revokedName(principal)] = row.bytes
+      case .role(let role): puts[.role(role.name)] = row(["rights": role.rightsJSON], []).serialized()
+      case .grant(let grantee, let names):
+        puts[.grant(grantee)] = row(["roles": .array(names.map { .string($0) })], []).serialized()
+      case .token(let hash, let token): puts[.token(hash)] = token.json.serialized()
+      case .supplier(let row): puts[.supplier(Principal.label(ofSupplier: row.name))] = row.json.serialized()
+      case .drill(let label, let row): puts[.drill(label)] = row.json.serialized()
+      case .deletion(let key): puts.updateValue(nil, forKey: key)
+      case .unchanged(let key): read.insert(key)
       }
     }
-    let read = Set(puts.keys).union(groups.keys.map { .group(keyspace: $0) }).union([.nextReplica, .goals, .level])
     return Transaction(
-      compares: read.sorted { $0.key < $1.key }.map { key in
+      compares: read.union(puts.keys).sorted { $0.key < $1.key }.map { key in
         Compare(key: key.key, relation: .equal, target: .modRevision(revisions[key] ?? .zero))
       },
       success: puts.sorted { $0.key.key < $1.key.key }.map { key, bytes in
-        .put(key: key.key, value: Value(bytes), wantsPrevious: false)
+        bytes.map { .put(key: key.key, value: Value($0), wantsPrevious: false) }
+          ?? .delete(KeyRange(only: key.key), wantsPrevious: false)
       })
   }
 }

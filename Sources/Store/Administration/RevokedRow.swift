@@ -1,6 +1,8 @@
+public import QuartetBase
 import QuartetJSON
 
 /// The row `c/revoked/SHA256`: a certificate or an authority that every node refuses. The key alone decides.
+/// A row `c/revoked-name/PRINCIPAL` has the same form.
 public struct RevokedRow: Hashable, Sendable {
   /// The name in the certificate.
   public let name: String
@@ -8,6 +10,8 @@ public struct RevokedRow: Hashable, Sendable {
   public let by: String
   public let at: String
   public let reason: String
+  /// The new keys with which a revoked name is accepted again.
+  public var accepted: [Digest] = []
 
   public init(name: String, by: String, at: String, reason: String) {
     self.name = name
@@ -21,9 +25,20 @@ public struct RevokedRow: Hashable, Sendable {
     let value = try? JSONValue(parsing: bytes)
     func text(_ name: String) -> String { value?[name]?.string ?? "" }
     self.init(name: text("name"), by: text("by"), at: text("at"), reason: text("reason"))
+    accepted = (value?["accepted"]?.array ?? []).compactMap { $0.string.flatMap { Digest(hexadecimal: $0) } }
   }
 
   public var bytes: [UInt8] {
-    row(["name": .string(name), "by": .string(by), "at": .string(at), "reason": .string(reason)], []).serialized()
+    row(
+      [
+        "name": .string(name), "by": .string(by), "at": .string(at), "reason": .string(reason),
+        "accepted": hashes(accepted),
+      ], []
+    ).serialized()
   }
+}
+
+/// Returns nil for none, so that the member is left out.
+func hashes(_ digests: [Digest]) -> JSONValue? {
+  digests.isEmpty ? nil : .array(digests.map(\.description).sorted().map { .string($0) })
 }

@@ -50,6 +50,13 @@ public struct Roster: Sendable {
   /// By name.
   public var members: [NodeRow] { nodes.values.filter { $0.state == .member }.sorted { $0.node.id < $1.node.id } }
 
+  /// The members that are to vote. The others are learners of a supplier that returns.
+  public var voters: [NodeRow] {
+    members.filter { row in
+      groups.values.contains { $0.members.contains { $0.node == row.node.id && $0.role != .learner } }
+    }
+  }
+
   public func member(_ id: NodeID) throws(Refusal) -> NodeRow {
     guard let row = nodes[id], row.state == .member else {
       let names = members.map(\.node.id.name).joined(separator: ", ")
@@ -60,12 +67,21 @@ public struct Roster: Sendable {
 
   /// A blank store becomes a voter of every group. It takes the place of a member that has its name.
   public mutating func admit(_ node: NodeDescription, store: Identifier) throws {
+    guard rows.suppliers[node.supplier.label]?.state ?? .readmitted == .readmitted else {
+      throw Refusal(
+        description: "supplier \(node.supplier) was isolated: its nodes come back by 'quartet cluster readmit'")
+    }
+    try admit(node, store: store, as: .voter)
+  }
+
+  /// The same for a supplier that returns, whose nodes begin as learners.
+  public mutating func admit(_ node: NodeDescription, store: Identifier, as role: MemberRole) throws {
     guard !nodes.values.contains(where: { $0.store == store || $0.replaced.contains(store) }) else {
       throw Refusal(
         description: "the store of \(node.id) has been in this cluster: start the node with an empty data directory")
     }
     nodes[node.id] = try nodes[node.id]?.replacing(with: store, on: node) ?? NodeRow(node: node, store: store)
-    let replica = GroupRow.Replica(replica: next.replica, node: node.id, store: store, role: .voter)
+    let replica = GroupRow.Replica(replica: next.replica, node: node.id, store: store, role: role)
     next = try next.following()
     groups = try groups.mapValues { try $0.with(members: $0.members.filter { $0.node != node.id } + [replica]) }
   }
@@ -75,6 +91,25 @@ public struct Roster: Sendable {
     guard members.count > 1 else { throw Refusal(description: "\(id) is the last node of the cluster") }
     groups = try groups.mapValues { try $0.with(members: $0.members.filter { $0.node != id }) }
     nodes[id] = try row.with(state: .removed)
+  }
+
+  /// Takes a supplier's nodes out of every group. Unlike removed nodes, they take no part in that change.
+  public mutating func isolate(supplier label: String) throws {
+    for row in nodes.values where row.node.supplier.label == label {
+      if row.state == .member { try remove(row.node.id) }
+      nodes[row.node.id] = try row.with(state: .isolated)
+    }
+  }
+
+  /// Makes voters of a supplier's learners.
+  public mutating func promote(supplier label: String) throws {
+    groups = try groups.mapValues { group in
+      try group.with(
+        members: group.members.map { replica in
+          nodes[replica.node]?.node.supplier.label == label
+            ? .init(replica: replica.replica, node: replica.node, store: replica.store, role: .voter) : replica
+        })
+    }
   }
 
   /// Gives a member other addresses or labels.

@@ -49,6 +49,14 @@ struct RowReader {
     return parsed
   }
 
+  /// A date or a length of time. The limit is the year 2248, so that it also fits as nanoseconds.
+  mutating func milliseconds(_ name: String) throws(RowError) -> Int64 {
+    guard let number = try value(name).int64, (0..<1 << 43).contains(number) else {
+      throw .invalid(name, expected: "a number of milliseconds")
+    }
+    return number
+  }
+
   mutating func replica(_ name: String) throws(RowError) -> ReplicaID {
     guard let number = try value(name).uint64, (1...Self.replicaMax).contains(number) else {
       throw .invalid(name, expected: "a replica id from 1 to \(Self.replicaMax)")

@@ -37,16 +37,25 @@ extension Command {
   ///
   /// - Throws: ``QuartetBase/DecodeError/unknownVersion(_:)`` or `.invalid("command kind")` for what a newer program wrote:
   ///   the replica stops applying and says so. Limits that need a comparison of parts are left to ``validate()``.
-  public init(bytes: [UInt8]) throws(DecodeError) { self = try Self.reading(bytes).command }
+  public init(bytes: [UInt8]) throws(DecodeError) {
+    var reader = ByteReader(bytes)
+    try self.init(from: &reader)
+    try reader.finish()
+  }
 
-  /// Reads the canonical form and tells which of its bytes are the body's, for ``EvaluationContext/encodedBody``.
-  public static func reading(_ bytes: [UInt8]) throws(DecodeError) -> (command: Command, body: ArraySlice<UInt8>) {
+  /// Reads the payload of an entry: the canonical form, and the writer if the leader has appended one. `body` is for
+  /// ``EvaluationContext/encodedBody``.
+  public static func reading(
+    _ bytes: [UInt8]
+  ) throws(DecodeError) -> (command: Command, body: ArraySlice<UInt8>, writer: ProvenWriter) {
     var reader = ByteReader(bytes)
     let envelope = try Envelope(versionedFrom: &reader)
     let start = reader.offset
     let body = try CommandBody(from: &reader)
+    let end = reader.offset
+    let writer = reader.remaining > 0 ? try ProvenWriter(from: &reader) : ProvenWriter()
     try reader.finish()
-    return (Command(envelope: envelope, body: body), bytes[start...])
+    return (Command(envelope: envelope, body: body), bytes[start..<end], writer)
   }
 
   /// Reads the canonical form; see ``init(bytes:)``.

@@ -140,7 +140,7 @@ extension KeyRange {
 }
 
 extension Command {
-  /// Every key that the command may read or change: what authorisation asks about.
+  /// Every key that the command may read or change.
   public var touched: [KeyRange] {
     guard case .transaction(let transaction) = body else { return [] }
     return transaction.compares.map { KeyRange(only: $0.key) }

@@ -88,7 +88,11 @@ private struct Evaluator<View: StateView> {
   private mutating func expireSessions() throws(StorageError) {
     var expired = try view.expiredSessions(before: context.logTime, limit: expiredPerCommandMax)
     if envelope.session != 0, !expired.contains(envelope.session), let head = try view.session(envelope.session) {
-      if head.expires < context.logTime { expired.append(envelope.session) } else { session = head }
+      if head.expires < context.logTime {
+        expired.append(envelope.session)
+      } else if head.owner.isEmpty || head.owner == context.stamp?.writer.sender {
+        session = head
+      }
     }
     for id in expired {
       effects.append(.removeSession(id: id))
@@ -152,17 +156,20 @@ private struct Evaluator<View: StateView> {
     case .transaction(let transaction):
       var run = TransactionRun(context: context, view: view)
       let result = try run.run(transaction)
+      if let stamp = context.stamp, !run.effects.isEmpty { effects.append(.stamp(stamp)) }
       effects.append(contentsOf: run.effects)
       return result
     case .compact(let revision):
       guard revision < context.revision else { return .refused(.futureRevision(context.newestReadable)) }
       guard revision > context.header.compacted else { return .refused(.compacted(context.header.compacted)) }
+      if let stamp = context.stamp { effects.append(.stamp(stamp)) }
       effects.append(.compact(revision))
       return .compacted
     case .openSession(let timeToLive):
       guard sessionCount < UInt64(Limits.sessionsMax) else { return .refused(.tooManySessions) }
-      let head = SessionHead(
+      var head = SessionHead(
         timeToLive: max(timeToLive, .zero), lastActive: context.logTime, lowestUnacknowledged: 1, highest: 0)
+      head.owner = context.stamp?.writer.sender ?? ""
       effects.append(.putSession(id: context.revision.rawValue, head))
       return .session(context.revision.rawValue)
     case .closeSession:

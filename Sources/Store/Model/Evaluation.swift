@@ -8,6 +8,8 @@ public struct EvaluationContext: Hashable, Sendable {
   /// The canonical bytes of the command's body where they are at hand, which they are in the entry: so that their checksum
   /// does not need them written again.
   public var encodedBody: ArraySlice<UInt8>?
+  /// It is nil below feature level 2.
+  public var stamp: Stamp?
   public init(revision: Revision, logTime: LogTime, header: StateHeader) {
     self.revision = revision
     self.logTime = logTime

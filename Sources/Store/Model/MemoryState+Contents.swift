@@ -52,6 +52,8 @@ extension MemoryState {
     private(set) var requests = SortedMap<Identifier, Remembered>()
     private(set) var requestDeadlines = Deadlines<Identifier>()
     private(set) var sessionDeadlines = Deadlines<UInt64>()
+    /// Oldest first.
+    public internal(set) var compactions: [Compaction] = []
 
     init(header: StateHeader) { self.header = header }
 
@@ -92,22 +94,24 @@ extension MemoryState {
     // MARK: Changing
 
     mutating func apply(_ effects: [StateEffect], revision: Revision) {
-      for effect in effects { apply(effect, revision) }
+      var stamp: Stamp?
+      for effect in effects { apply(effect, revision, &stamp) }
       header.absorb(effects, revision: revision)
     }
 
-    private mutating func apply(_ effect: StateEffect, _ revision: Revision) {
+    private mutating func apply(_ effect: StateEffect, _ revision: Revision, _ stamp: inout Stamp?) {
       switch effect {
+      case .stamp(let new): stamp = new
       case .put(let ordinal, let key, let value, let createRevision, let version, let replaced):
         precondition(live(key)?.head == replaced, "a put at \(revision) replaces another row than the live one")
         append(
           StateRow(
             revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision,
-            version: version))
+            version: version, stamp: stamp))
       case .delete(let ordinal, let key, let replaced):
         precondition(live(key)?.head == replaced, "a deletion at \(revision) of another row than the live one")
         append(
-          StateRow(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0))
+          StateRow(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0, stamp: stamp))
       case .putSession(let id, let head):
         putSession(id, head)
       case .removeSession(let id):
@@ -122,6 +126,7 @@ extension MemoryState {
         if let remembered = requests.remove(request) { requestDeadlines.remove(request, remembered.keepUntil) }
       case .compact(let target):
         compact(target)
+        if let stamp { compactions.append(Compaction(revision: revision, target: target, stamp: stamp)) }
       }
     }
 

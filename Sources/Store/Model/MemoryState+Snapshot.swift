@@ -1,7 +1,7 @@
 public import QuartetBase
 
-// A snapshot's bytes: u16 format version, header, rows in revision order, sessions with their results, requests. Equal
-// states have equal bytes.
+// A snapshot's bytes: u16 format version, header, rows in revision order, sessions with their results, requests,
+// compactions. Equal states have equal bytes.
 
 extension MemoryState {
   /// The whole state as bytes.
@@ -41,6 +41,8 @@ extension MemoryState.Contents {
       writer.identifier(request)
       remembered.write(to: &writer)
     }
+    writer.u64(UInt64(compactions.count))
+    for compaction in compactions { compaction.write(to: &writer) }
     return writer.bytes
   }
 
@@ -53,6 +55,7 @@ extension MemoryState.Contents {
     try readRows(&reader)
     try readSessions(&reader)
     try readRequests(&reader)
+    for _ in 0..<(try reader.u64("compactions")) { compactions.append(try Compaction(from: &reader)) }
     try reader.finish()
     try checkSums()
   }

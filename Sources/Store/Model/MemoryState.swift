@@ -28,11 +28,12 @@ public final class MemoryState: StateView {
   ///
   /// - Returns: what was stored and is told. The header then has `index` applied, and the chain head after it.
   public func execute(
-    _ command: Command, index: UInt64, term: UInt64, logTime: LogTime, entryHash: Digest
+    _ command: Command, index: UInt64, term: UInt64, logTime: LogTime, entryHash: Digest, stamp: Stamp? = nil
   ) throws(StorageError) -> Evaluation {
     precondition(index > header.applied, "entry \(index) after \(header.applied)")
     let revision = Revision(index + header.base)
-    let context = EvaluationContext(revision: revision, logTime: logTime, header: header)
+    var context = EvaluationContext(revision: revision, logTime: logTime, header: header)
+    context.stamp = stamp
     let evaluation = try evaluate(command, in: context, view: self)
     apply(evaluation.effects, revision: revision)
     contents.header.applied = index

@@ -51,13 +51,17 @@ extension Remembered {
 }
 
 extension SessionHead {
+  /// This version adds the owner.
+  private static let ownedVersion: UInt16 = 2
+
   /// Writes the canonical form.
   public func write(to writer: inout ByteWriter) {
-    writer.u16(stateFormatVersion)
+    writer.u16(owner.isEmpty ? stateFormatVersion : Self.ownedVersion)
     writer.i64(timeToLive.nanoseconds)
     writer.i64(lastActive.nanoseconds)
     writer.u64(lowestUnacknowledged)
     writer.u64(highest)
+    if !owner.isEmpty { writer.text(owner) }
   }
 
   /// The canonical form.
@@ -76,11 +80,15 @@ extension SessionHead {
 
   /// Reads the canonical form.
   public init(from reader: inout ByteReader) throws(DecodeError) {
-    try reader.stateVersion("session version")
+    let version = try reader.u16("session version")
+    guard version == stateFormatVersion || version == Self.ownedVersion else { throw .unknownVersion(version) }
     timeToLive = try reader.interval("session's time to live")
     lastActive = try reader.logTime("session's last activity")
     lowestUnacknowledged = try reader.u64("session's lowest unacknowledged")
     highest = try reader.u64("session's highest")
+    guard version == Self.ownedVersion else { return }
+    owner = try reader.text("session's owner", limit: Principal.bytesMax)
+    guard !owner.isEmpty else { throw .invalid(field: "session's owner") }
   }
 }
 

@@ -104,6 +104,8 @@ public struct SessionHead: Hashable, Sendable {
   public var lowestUnacknowledged: UInt64
   /// The highest sequence ever applied; above it nothing needs to be looked up.
   public var highest: UInt64
+  /// Who alone may use it, because its id can be guessed. It is empty without TLS, and below feature level 2.
+  public var owner = ""
   public init(timeToLive: Interval, lastActive: LogTime, lowestUnacknowledged: UInt64, highest: UInt64) {
     self.timeToLive = timeToLive
     self.lastActive = lastActive
@@ -146,4 +148,6 @@ public enum StateEffect: Hashable, Sendable {
   case remember(request: Identifier, Remembered)
   case forget(request: Identifier)
   case compact(Revision)
+  /// The rows and the compaction that follow in this entry carry it.
+  case stamp(Stamp)
 }

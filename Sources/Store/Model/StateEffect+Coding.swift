@@ -11,6 +11,7 @@ extension StateEffect {
     case remember = 7
     case forget = 8
     case compact = 9
+    case stamp = 10
   }
 
   /// The canonical form over which the chain is computed; values by digest. Never read back.
@@ -56,6 +57,9 @@ extension StateEffect {
     case .compact(let revision):
       writer.u8(Kind.compact.rawValue)
       writer.u64(revision.rawValue)
+    case .stamp:
+      // Its content is the entry's, whose hash is in the chain.
+      writer.u8(Kind.stamp.rawValue)
     }
   }
 }

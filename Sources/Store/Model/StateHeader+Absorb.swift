@@ -34,7 +34,7 @@ extension StateHeader {
     case .compact(let target):
       precondition(target > compacted, "compaction to \(target) after \(compacted)")
       compacted = target
-    case .rememberInSession, .forgetInSession:
+    case .rememberInSession, .forgetInSession, .stamp:
       break
     }
   }

@@ -12,10 +12,14 @@ public struct StateRow: Hashable, Sendable {
   public var createRevision: Revision
   /// How many times the key was put since it was created; 0 for a deletion.
   public var version: UInt64
+  /// It is nil if the row was written below feature level 2.
+  public var stamp: Stamp?
 
   public init(
-    revision: Revision, ordinal: UInt32, key: Key, value: Value?, createRevision: Revision, version: UInt64
+    revision: Revision, ordinal: UInt32, key: Key, value: Value?, createRevision: Revision, version: UInt64,
+    stamp: Stamp? = nil
   ) {
+    self.stamp = stamp
     self.revision = revision
     self.ordinal = ordinal
     self.key = key
@@ -46,6 +50,8 @@ extension StateRow {
     writer.u64(revision.rawValue)
     writer.u32(ordinal)
     key.write(to: &writer)
+    writer.bool(stamp != nil)
+    stamp?.write(to: &writer)
     writer.bool(value != nil)
     guard let value else { return }
     value.write(to: &writer)
@@ -58,8 +64,9 @@ extension StateRow {
     let revision = try reader.revision("row's revision")
     let ordinal = try reader.u32("row's ordinal")
     let key = try Key(from: &reader, "row's key")
+    let stamp = try reader.bool("row has a stamp") ? try Stamp(from: &reader) : nil
     guard try reader.bool("row is a put") else {
-      self.init(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0)
+      self.init(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0, stamp: stamp)
       return
     }
     let value = try Value(from: &reader)
@@ -67,6 +74,7 @@ extension StateRow {
     let version = try reader.u64("row's version")
     guard createRevision <= revision, version >= 1 else { throw .invalid(field: "row's version") }
     self.init(
-      revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision, version: version)
+      revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision, version: version,
+      stamp: stamp)
   }
 }

@@ -33,7 +33,7 @@ public struct EntryHeader: Hashable, Sendable {
   public init(
     formatVersion: UInt16 = Versions.entryFormat, epoch: UInt32, group: GroupID, term: Term, index: LogIndex,
     kind: EntryKind, logTime: LogTime, wallTime: WallTime, previousHash: Digest,
-    featureLevel: UInt16 = Versions.featureLevel, evaluationVersion: UInt16 = Versions.evaluation
+    featureLevel: UInt16 = 1, evaluationVersion: UInt16 = Versions.evaluation
   ) {
     self.formatVersion = formatVersion
     self.epoch = epoch

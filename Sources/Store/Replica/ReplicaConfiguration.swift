@@ -29,7 +29,6 @@ public struct ReplicaConfiguration: Sendable {
   public var preferences: LeaderPreferences
   /// The rest between two slices of the background reading of states; nil: none is done.
   public var scrubPause: Interval?
-  public var authorisation: Authorisation
   /// What groups keep, send and take on.
   public var capacity = Capacity()
   /// Proposals without an answer, and reads, in one group.
@@ -51,7 +50,7 @@ public struct ReplicaConfiguration: Sendable {
     readWaitMax: Interval = .seconds(1), freshnessInterval: Interval = .milliseconds(500),
     snapshotPatience: Interval = .seconds(30), lowSpaceBytes: UInt64 = 0, scrubPause: Interval? = .seconds(1),
     preferences: LeaderPreferences = LeaderPreferences(),
-    authorisation: Authorisation = .allowAll, nodes: [ClusterMap.Node]
+    nodes: [ClusterMap.Node]
   ) {
     self.node = node
     self.nation = nation
@@ -64,7 +63,6 @@ public struct ReplicaConfiguration: Sendable {
     self.lowSpaceBytes = lowSpaceBytes
     self.preferences = preferences
     self.scrubPause = scrubPause
-    self.authorisation = authorisation
     self.nodes = nodes
   }
 }
@@ -88,23 +86,4 @@ public struct LeaderPreferences: Hashable, Sendable {
   }
 
   private static let systemKeyspace = "system"
-}
-
-/// The one place where a request is allowed or not: asked on every proposal and read.
-public struct Authorisation: Sendable {
-  public enum Operation: Hashable, Sendable {
-    case read, write, administer
-  }
-  private let decide: @Sendable (_ principal: String, _ operation: Operation, _ range: KeyRange) -> Bool
-
-  public init(_ decide: @escaping @Sendable (_ principal: String, _ operation: Operation, _ range: KeyRange) -> Bool) {
-    self.decide = decide
-  }
-
-  public static let allowAll = Authorisation { _, _, _ in true }
-
-  /// Whether `principal` may do `operation` on every key of `range`.
-  public func authorise(_ principal: String, _ operation: Operation, _ range: KeyRange) -> Bool {
-    decide(principal, operation, range)
-  }
 }

@@ -1,6 +1,7 @@
 public import QuartetBase
 public import QuartetModel
 public import QuartetRaft
+public import QuartetRights
 public import QuartetWire
 
 /// A client's request on one of its connections: where the answer goes.
@@ -39,7 +40,8 @@ public enum ReplicaEvent: Sendable {
   case linkClosed(LinkID)
   /// A frame on a link that was greeted or welcomed.
   case received(LinkID, PeerFrame)
-  case client(ClientToken, ClientRequest.Body)
+  /// Without a caller everything is allowed: the node has no TLS, or asks itself.
+  case client(ClientToken, ClientRequest.Body, Caller? = nil)
   /// Nobody waits for answers on this connection any more. Commands go on; their answers are dropped.
   case clientGone(connection: UInt64)
   /// The operations submitted under this number are durable.
@@ -130,6 +132,7 @@ public struct ReadJob: Hashable, Sendable {
   public enum Work: Hashable, Sendable {
     case query(ReadRequest.Query)
     case digest(DigestQuery)
+    indirect case changes(ChangeQuery)
   }
 }
 
@@ -145,6 +148,7 @@ public struct ReadDone: Hashable, Sendable {
   public enum Result: Hashable, Sendable {
     case value(ReadResult.Value, Revision)
     case digest(DigestResult)
+    indirect case changes(ChangePage, Revision)
     case failed(ReadError)
   }
 }
@@ -163,7 +167,7 @@ public enum ReplicaEffect: Sendable {
   case read(ReadJob)
   case load(GroupID, LogLoad)
   case reply(ClientToken, ClientReply)
-  /// The peers to dial, or the certificates to refuse, have changed.
+  /// The peers to dial, the certificates to refuse, or the rights have changed.
   indirect case control(ControlView)
   /// This blank node is to become a member: store both, then make its replicas anew.
   indirect case join(Genesis, ControlCopy)
@@ -200,4 +204,9 @@ public enum ReplicaNote: Hashable, Sendable {
   case putBack
   /// The node has a history of the group that lacks this replica's last change of voters.
   case rivalHeard(GroupID, NodeID)
+  /// A caller lacks a right. The text names the caller.
+  case callerRefused(String)
+  case supplierCut(SupplierCut)
+  /// A cut has ended without being asked to: its time was over, or else a keyspace lost its majority.
+  case cutEnded(SupplierCut, keyspaceWithoutMajority: String?)
 }

@@ -1,21 +1,52 @@
+import QuartetAdministration
 public import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 public import QuartetWire
 
 extension Replicas {
   mutating func client(
-    _ token: ClientToken, _ body: ClientRequest.Body, at now: Moment, into effects: inout [ReplicaEffect]
+    _ token: ClientToken, _ body: ClientRequest.Body, _ caller: Caller?, at now: Moment,
+    into effects: inout [ReplicaEffect]
   ) {
+    func allows(_ act: AccessRules.Act, in keyspace: String) -> Bool {
+      guard let refusal = refusal(of: act, in: keyspace, by: caller, into: &effects) else { return true }
+      reply(keyspace, token, refusal, into: &effects)
+      return false
+    }
     switch body {
-    case .propose(let keyspace, let command): propose(token, keyspace, command, at: now, into: &effects)
-    case .read(let keyspace, let request): read(token, keyspace, request, at: now, into: &effects)
+    case .propose(let keyspace, let command): propose(token, keyspace, command, caller, at: now, into: &effects)
+    case .read(let keyspace, let request):
+      guard allows(.read(request.query), in: keyspace) else { return }
+      read(token, keyspace, request, by: caller, at: now, into: &effects)
+    case .changes(let keyspace, let query, let consistency):
+      // Rights and freshness are those of a read of the range.
+      let request = ReadRequest(consistency: consistency, query: .range(RangeQuery(range: query.range)))
+      guard allows(.read(request.query), in: keyspace) else { return }
+      read(token, keyspace, request, by: caller, changes: query, at: now, into: &effects)
     case .cluster: answer("", token, .cluster(clusterMap), into: &effects)
-    case .digest(let keyspace, let query): digest(token, keyspace, query, into: &effects)
-    case .transfer(let keyspace, let target): transfer(token, keyspace, target, at: now, into: &effects)
+    case .digest(let keyspace, let query):
+      guard allows(.read(.range(RangeQuery(range: query.range))), in: keyspace) else { return }
+      digest(token, keyspace, query, into: &effects)
+    case .transfer(let keyspace, let target):
+      if allows(.transferLeadership, in: keyspace) { transfer(token, keyspace, target, at: now, into: &effects) }
+    case .cut(let order):
+      if allows(.steer("cut a supplier off"), in: "") { cut(order, token, at: now, into: &effects) }
     case .hello, .status, .identity, .genesis:
       preconditionFailure("hello, status, identity and genesis are the node's own, not its replicas'")
     }
+  }
+
+  /// Returns nil if the caller may do it.
+  func refusal(
+    of act: AccessRules.Act, in keyspace: String, by caller: Caller?, into effects: inout [ReplicaEffect]
+  ) -> Failure? {
+    guard let caller, let failure = control.access.refusal(of: act, in: keyspace, by: caller) else { return nil }
+    // A mistyped keyspace is no lack of rights, and a name that a client made up does not belong in the log.
+    guard keyspace.isEmpty || slot(keyspace: keyspace) != nil else { return unknownKeyspace(keyspace) }
+    effects.append(.note(.callerRefused(failure.message)))
+    return failure
   }
 
   mutating func clientGone(_ connection: UInt64) {
@@ -135,7 +166,7 @@ extension Replicas {
       answer(slot, client, revision: groups[slot].revision, .digest(digest), into: &effects)
       if let damage = digest.damage { foundDamage(slot, damage, at: now, into: &effects) }
     case .failed(let error): reply(slot, client, failure(error), into: &effects)
-    case .value: preconditionFailure("a digest job gave a value")
+    case .value, .changes: preconditionFailure("a digest job gave a value")
     }
   }
 

@@ -47,7 +47,7 @@ extension Replicas {
     facts.rows.revision = control.copy.revision
     facts.rows.rows = control.copy.rows.filter { row in
       switch ControlKey(row.key) {
-      case .node, .goals: true
+      case .node, .goals, .level, .supplier, .drill: true
       default: false
       }
     }

@@ -24,6 +24,7 @@ public struct Replicas: Sendable {
   var isLedgerDue = false
   var links = LinkTable()
   var control: ControlState
+  var cuts = SupplierCuts()
   var peerClocks = PeerClocks()
   var clock = ClusterClock()
   /// When leadership was last given up because of this node's clock.
@@ -153,7 +154,7 @@ public struct Replicas: Sendable {
     case .reached(let link, let address): if let node = links.node(of: link) { control.reached[node] = address }
     case .linkClosed(let link): links.close(link)
     case .received(let link, let frame): received(link, frame, at: now, into: &effects)
-    case .client(let token, let body): client(token, body, at: now, into: &effects)
+    case .client(let token, let body, let caller): client(token, body, caller, at: now, into: &effects)
     case .clientGone(let connection): clientGone(connection)
     case .logDone(let sequence): logDone(sequence, at: now, into: &effects)
     case .stateDone(let done): stateDone(done, at: now, into: &effects)
@@ -279,7 +280,7 @@ public struct Replicas: Sendable {
 
   /// The node to which a frame for `replica` goes; nil while another store answers under that node's name.
   func destination(_ slot: Int, _ replica: ReplicaID) -> NodeID? {
-    guard let place = groups[slot].addresses.place(of: replica) else { return nil }
+    guard let place = groups[slot].addresses.place(of: replica), !cuts.silences(place.node) else { return nil }
     return links.leadElsewhere(place.node, than: place.store) ? nil : place.node
   }
 
@@ -366,6 +367,7 @@ public struct Replicas: Sendable {
       tendLineage(slot, at: now, into: &effects)
       if isStopping { handOver(slot, at: now, into: &effects) }
     }
+    tendCuts(at: now, into: &effects)
     tendControl(at: now, into: &effects)
     leadByRightClock(at: now, into: &effects)
     isLedgerDue = true

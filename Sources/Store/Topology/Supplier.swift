@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// The organisation that runs a node: the failure domain that this store exists for.
 ///
 /// 1 to 63 characters of `A-Z`, `a-z`, `0-9`, `-`, `_` and `.`, compared as bytes. Two names that differ by case alone
@@ -10,6 +12,9 @@ public struct Supplier: Hashable, Comparable, Sendable, CustomStringConvertible 
     guard isLabelText(name) else { return nil }
     self.name = name
   }
+
+  /// The name as certificates and principals have it.
+  public var label: String { Principal.label(ofSupplier: name) }
 
   public static func < (left: Self, right: Self) -> Bool { left.name.utf8.lexicographicallyPrecedes(right.name.utf8) }
   public var description: String { name }

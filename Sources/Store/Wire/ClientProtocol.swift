@@ -31,6 +31,16 @@ public struct ClientRequest: Hashable, Sendable {
     case digest(keyspace: String, DigestQuery)
     /// Hand over leadership of the keyspace's group; `to` empty: to the best.
     case transfer(keyspace: String, to: String)
+    indirect case changes(keyspace: String, ChangeQuery, ReadConsistency)
+    case cut(SupplierCut)
+
+    /// The lowest protocol version that knows it. An older node would call it invalid.
+    public var versionNeeded: UInt16 {
+      switch self {
+      case .hello, .propose, .read, .cluster, .status, .identity, .genesis, .digest, .transfer: 1
+      case .changes, .cut: 3
+      }
+    }
   }
 }
 
@@ -87,9 +97,15 @@ public struct ReadRequest: Hashable, Sendable {
 public struct HistoryItem: Hashable, Sendable {
   public var item: KeyValue
   public var isDeletion: Bool
+  /// When it was written and by whom. It is nil if that was below feature level 2, or the node is of an older release.
+  public var stamp: Stamp?
   public init(item: KeyValue, isDeletion: Bool) {
     self.item = item
     self.isDeletion = isDeletion
+  }
+  package init(_ row: StateRow) {
+    self.init(item: row.item(), isDeletion: row.value == nil)
+    stamp = row.stamp
   }
 }
 
@@ -181,6 +197,9 @@ public struct ClientReply: Hashable, Sendable {
     case done
     indirect case digest(DigestResult)
     case failed(Failure)
+    indirect case changes(ChangePage, Staleness?)
+    /// The supplier is cut off. `keys` are the hashes of the keys and authorities that it has shown to this node.
+    case cut(supplier: String, keys: [Digest])
   }
 }
 

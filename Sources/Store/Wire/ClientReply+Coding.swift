@@ -3,7 +3,7 @@ import QuartetModel
 
 /// | bytes | what |
 /// |---|---|
-/// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed |
+/// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed, 10 changes, 11 cut |
 /// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, or 3 for a status with facts |
 /// | 8 | number of the request |
 /// | … | header: keyspace, revision (8), node, nation, cluster (16), term (8) |
@@ -56,6 +56,13 @@ extension ClientReply: WireForm {
     case .done: break
     case .digest(let result): result.write(to: &writer)
     case .failed(let failure): failure.write(to: &writer)
+    case .changes(let page, let staleness):
+      page.write(to: &writer)
+      writer.staleness(staleness)
+    case .cut(let supplier, let keys):
+      writer.text(supplier)
+      writer.count(keys.count)
+      for key in keys { writer.digest(key) }
     }
   }
 
@@ -89,6 +96,8 @@ extension ClientReply.Body {
     case .done: 7
     case .digest: 8
     case .failed: 9
+    case .changes: 10
+    case .cut: 11
     }
   }
 
@@ -112,6 +121,14 @@ extension ClientReply.Body {
     case 7: self = .done
     case 8: self = .digest(try DigestResult(from: &reader))
     case 9: self = .failed(try Failure(from: &reader))
+    case 10: self = .changes(try ChangePage(from: &reader), try reader.staleness())
+    case 11:
+      let supplier = try reader.text("cut's supplier", limit: Principal.bytesMax)
+      var keys: [Digest] = []
+      for _ in 0..<(try reader.count("cut's keys", limit: Bounds.nodesMax, each: 32)) {
+        keys.append(try reader.digest("cut's key"))
+      }
+      self = .cut(supplier: supplier, keys: keys)
     default: throw .invalid(field: "reply kind")
     }
   }

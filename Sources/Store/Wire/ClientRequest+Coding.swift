@@ -3,11 +3,12 @@ import QuartetModel
 
 /// | bytes | what |
 /// |---|---|
-/// | 1 | 1 hello, 2 propose, 3 read, 4 cluster, 5 status, 6 identity, 7 genesis, 8 digest, 9 transfer |
+/// | 1 | 1 hello, 2 propose, 3 read, 4 cluster, 5 status, 6 identity, 7 genesis, 8 digest, 9 transfer, 10 changes, 11 cut |
 /// | 2 | version, ``version`` |
 /// | 8 | number |
 /// | … | hello: versions (2, 2), name. propose: keyspace, command (blob). read: keyspace, the read |
 /// | … | genesis: the record (blob). digest: keyspace, the query. transfer: keyspace, node |
+/// | … | changes: keyspace, the query, consistency. cut: the cut |
 ///
 /// The form of hello never changes.
 extension ClientRequest: WireForm {
@@ -34,6 +35,11 @@ extension ClientRequest: WireForm {
     case .transfer(let keyspace, let node):
       writer.text(keyspace)
       writer.text(node)
+    case .changes(let keyspace, let query, let consistency):
+      writer.text(keyspace)
+      query.write(to: &writer)
+      consistency.write(to: &writer)
+    case .cut(let cut): cut.write(to: &writer)
     }
   }
 
@@ -67,6 +73,8 @@ extension ClientRequest.Body {
     case .genesis: 7
     case .digest: 8
     case .transfer: 9
+    case .changes: 10
+    case .cut: 11
     }
   }
 
@@ -89,6 +97,10 @@ extension ClientRequest.Body {
     case 9:
       let keyspace = try reader.name("keyspace")
       self = .transfer(keyspace: keyspace, to: try reader.name("transfer's target"))
+    case 10:
+      let keyspace = try reader.name("keyspace")
+      self = .changes(keyspace: keyspace, try ChangeQuery(from: &reader), try ReadConsistency(from: &reader))
+    case 11: self = .cut(try SupplierCut(from: &reader))
     default: throw .invalid(field: "request kind")
     }
   }

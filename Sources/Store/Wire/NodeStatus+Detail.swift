@@ -47,9 +47,9 @@ extension NodeStatus {
 extension ClientReply {
   /// The same for a client of protocol 1, which knows fewer fields.
   public var forProtocol1: ClientReply {
-    var reply = self
+    var reply = forProtocol2
     reply.header.time = nil
-    switch body {
+    switch reply.body {
     case .status(var status) where status.detail != nil:
       status.detail = nil
       reply.body = .status(status)

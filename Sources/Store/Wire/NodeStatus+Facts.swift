@@ -6,7 +6,11 @@ extension NodeStatus {
     package var isDiskFull = false
     /// The node is blank, and a member of an existing cluster has refused it.
     package var isRefusedByCluster = false
-    /// The control rows about nodes and goals, as the node knows them.
+    /// The node has TLS, and no grant limits what a certificate may do.
+    package var lacksGrants = false
+    /// The requests that were refused for lack of rights since the start.
+    package var refusals: UInt64 = 0
+    /// The control rows about nodes, goals, the level, suppliers and drills, as the node knows them.
     package var rows = ControlCopy()
     package var replicas: [ReplicaFacts] = []
     package var tlsFailures: [TLSFailure] = []
@@ -54,17 +58,25 @@ extension NodeStatus {
 }
 
 extension ClientReply {
-  /// The same reply for a client of protocol 2, which knows no facts.
+  /// The same reply for a client of protocol 2, which knows no facts and no stamps.
   package var forProtocol2: ClientReply {
-    guard case .status(var status) = body else { return self }
     var reply = self
-    status.detail?.facts = nil
-    reply.body = .status(status)
+    switch body {
+    case .status(var status):
+      status.detail?.facts = nil
+      reply.body = .status(status)
+    case .read(var result):
+      guard case .history(let items, let more) = result.value else { break }
+      result.value = .history(items.map { HistoryItem(item: $0.item, isDeletion: $0.isDeletion) }, more: more)
+      reply.body = .read(result)
+    default: break
+    }
     return reply
   }
 }
 
-/// Disk full (1), refused by a cluster (1), control rows, replicas (a list), failures of TLS (a list).
+/// Disk full (1), refused by a cluster (1), control rows, replicas (a list), failures of TLS (a list), lacks
+/// grants (1), refusals (8).
 extension NodeStatus.Facts: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.bool(isDiskFull)
@@ -72,6 +84,8 @@ extension NodeStatus.Facts: WirePart {
     rows.write(to: &writer)
     writer.list(replicas)
     writer.list(tlsFailures)
+    writer.bool(lacksGrants)
+    writer.u64(refusals)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -80,6 +94,8 @@ extension NodeStatus.Facts: WirePart {
     rows = try ControlCopy(from: &reader)
     replicas = try reader.list("facts' replicas", limit: Bounds.groupsMax, each: 18)
     tlsFailures = try reader.list("facts' failures of TLS", limit: Bounds.nodesMax, each: 5)
+    lacksGrants = try reader.bool("facts' lack of grants")
+    refusals = try reader.counter("facts' refusals")
   }
 }
 

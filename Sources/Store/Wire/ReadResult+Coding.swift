@@ -1,8 +1,8 @@
 import QuartetBase
 import QuartetModel
 
-/// 1 range (its result), 2 history (list, more (1)), 3 outcome; then 0 for no staleness, 1 for one that
-/// says how old the answer is at most, 2 at least; and its age (8).
+/// 1 range (its result), 2 history (list, more (1)), 3 outcome, 4 a history whose list is
+/// followed by the stamp of each row (optional); then the staleness.
 extension ReadResult: WirePart {
   func write(to writer: inout ByteWriter) {
     switch value {
@@ -10,30 +10,53 @@ extension ReadResult: WirePart {
       writer.u8(1)
       result.write(to: &writer)
     case .history(let items, let more):
-      writer.u8(2)
+      let hasStamps = items.contains { $0.stamp != nil }
+      writer.u8(hasStamps ? 4 : 2)
       writer.list(items)
+      for item in items where hasStamps {
+        writer.bool(item.stamp != nil)
+        item.stamp?.write(to: &writer)
+      }
       writer.bool(more)
     case .outcome(let outcome):
       writer.u8(3)
       outcome.write(to: &writer)
     }
-    writer.u8(staleness.map { $0.isLeast ? 2 : 1 } ?? 0)
-    if let staleness { writer.interval(staleness.age) }
+    writer.staleness(staleness)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
-    switch try reader.u8("read result") {
+    let kind = try reader.u8("read result")
+    switch kind {
     case 1: value = .range(try RangeResult(from: &reader))
-    case 2:
-      let items: [HistoryItem] = try reader.list(
+    case 2, 4:
+      var items: [HistoryItem] = try reader.list(
         "history", limit: Limits.rangeKeysMax, each: KeyValue.byteCountMin + 1)
+      for place in items.indices where kind == 4 {
+        if try reader.bool("row has a stamp") { items[place].stamp = try Stamp(from: &reader) }
+      }
+      guard kind == 2 || items.contains(where: { $0.stamp != nil }) else { throw .invalid(field: "read result") }
       value = .history(items, more: try reader.bool("more"))
     case 3: value = .outcome(try RequestOutcome(from: &reader))
     default: throw .invalid(field: "read result")
     }
-    let kind = try reader.u8("staleness")
+    staleness = try reader.staleness()
+  }
+}
+
+extension ByteWriter {
+  /// 0 for none, 1 if the answer is so old at most, 2 at least; then the age (8).
+  mutating func staleness(_ value: Staleness?) {
+    u8(value.map { $0.isLeast ? 2 : 1 } ?? 0)
+    if let value { interval(value.age) }
+  }
+}
+
+extension ByteReader {
+  mutating func staleness() throws(DecodeError) -> Staleness? {
+    let kind = try u8("staleness")
     guard kind <= 2 else { throw .invalid(field: "staleness") }
-    staleness = kind == 0 ? nil : Staleness(age: try reader.interval("age"), isLeast: kind == 2)
+    return kind == 0 ? nil : Staleness(age: try interval("age"), isLeast: kind == 2)
   }
 }
 

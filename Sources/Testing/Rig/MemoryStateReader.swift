@@ -80,7 +80,7 @@ final class MemoryStateReader: StateReader {
     let limit = limit > 0 ? min(limit, Limits.rangeKeysMax) : Limits.rangeKeysMax
     let rows = state.history(key, before: before)
     var page = AnswerPage()
-    let items = rows.prefix(limit).map { HistoryItem(item: $0.item(), isDeletion: $0.value == nil) }
+    let items = rows.prefix(limit).map { HistoryItem($0) }
       .prefix { page.takes($0.item) }
     return .history(Array(items), more: rows.count > items.count)
   }
@@ -94,6 +94,18 @@ final class MemoryStateReader: StateReader {
     }
     try checkSeals(of: found.lazy.map(\.key))
     return found
+  }
+
+  func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision) {
+    let state = file.committed
+    var gathering = try ChangeGathering(query, state.header)
+    for row in state.changes(after: query.after, limit: .max) {
+      guard gathering.take(row.revision, row.ordinal, row.key, row: { row }) else { break }
+    }
+    var page = gathering.page
+    page.compactions = state.contents.compactions.filter { $0.revision > query.after && $0.revision <= page.through }
+    try checkSeals(of: page.rows.lazy.map(\.key))
+    return (page, state.header.revision)
   }
 
   func digest(_ query: DigestQuery) throws(ReadError) -> DigestResult {

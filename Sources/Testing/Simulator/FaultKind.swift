@@ -56,6 +56,8 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   // In profile `members`:
   /// A node that gets a blank disk or is removed, also while another change is under way; a replaced disk that runs again.
   case memberReplaced, memberRemoved, changeChanged, oldDiskStarted
+  /// A supplier is isolated while its nodes run on; its blank nodes learn, and then vote.
+  case supplierIsolated, supplierReadmitted
 
   /// Whether worlds of a profile have such a fault.
   public func occurs(in profile: SimulationProfile) -> Bool {
@@ -67,7 +69,8 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
     case .rottenRow, .divergedReplica: profile != .disk && profile != .members
     case .restoredMachine: profile != .disk
     case .restoredRivals: profile == .core || profile == .members
-    case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted: profile == .members
+    case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted, .supplierIsolated, .supplierReadmitted:
+      profile == .members
     case .wipedNode, .doubledNode, .rivalChanges, .changeAtElection: profile != .members
     default: true
     }

@@ -18,6 +18,8 @@ struct Administrator {
   var oldDisk: (node: Int, disk: any NodeDisk)?
   /// The rows of the last look. They seldom change.
   var seen: (items: [KeyValue], rows: ControlRows)?
+  /// The isolation that is yet to be recorded.
+  var isolation: SupplierRow?
   /// What the logs of a node hold when it has just joined.
   let founded: [NodeLogs.Log]
 }
@@ -46,6 +48,7 @@ extension World {
     }
     if random.oneIn(3) { huntsChanges = true }
     let node = random.below(everyone.count)
+    if random.oneIn(3), isolate(supplierOf: node) { return true }
     if random.oneIn(3) { dismiss(node) } else { renew(node) }
     return true
   }
@@ -58,12 +61,12 @@ extension World {
   }
 
   /// Nodes that vote in every configuration that may be in force or may follow. They must outnumber the lost ones.
-  private func steady(without node: Int) -> Int {
-    survival.sound.count { $0 != node && administrator?.wanted[$0] != nil && survival.votesEverywhere($0) }
+  func steady(without nodes: [Int]) -> Int {
+    survival.sound.count { !nodes.contains($0) && administrator?.wanted[$0] != nil && survival.votesEverywhere($0) }
   }
 
   private func dismiss(_ node: Int) {
-    guard administrator?.wanted[node] != nil, steady(without: node) > max(1, survival.lost.count) else { return }
+    guard administrator?.wanted[node] != nil, steady(without: [node]) > max(1, survival.lost.count) else { return }
     note("\(nodes[node].id) is to be removed")
     count(.memberRemoved)
     if !unfinishedChange.isEmpty { count(.changeChanged) }
@@ -71,7 +74,7 @@ extension World {
   }
 
   private func renew(_ node: Int) {
-    guard let before = administrator, steady(without: node) > survival.lost.union([node]).count else { return }
+    guard let before = administrator, steady(without: [node]) > survival.lost.union([node]).count else { return }
     note("\(nodes[node].id) loses its disk, and is to join with a blank one")
     count(.memberReplaced)
     if !unfinishedChange.isEmpty { count(.changeChanged) }
@@ -125,19 +128,28 @@ extension World {
     let founded = Dictionary(uniqueKeysWithValues: genesis.groups.map { ($0.keyspace, $0.configuration) })
     var roster = try Roster(rows, founded: founded) { (MachineClient.address($0), "", "") }
     let before = roster.nodes
+    var suppliers = try recordIsolation(in: &roster, rows)
     for node in everyone {
-      guard let row = before[nodes[node].id], let store = wanted[node], store != row.store else { continue }
-      try roster.admit(row.node, store: store)
+      guard let row = roster.nodes[nodes[node].id], let store = wanted[node], store != row.store else { continue }
+      let label = row.node.supplier.label
+      guard var supplier = suppliers[label] ?? rows.suppliers[label], supplier.state != .readmitted else {
+        try roster.admit(row.node, store: store, as: .voter)
+        continue
+      }
+      try roster.admit(row.node, store: store, as: .learner)
+      supplier.state = .returning
+      suppliers[label] = supplier
     }
-    for node in everyone where wanted[node] == nil && before[nodes[node].id]?.state == .member {
+    for node in everyone where wanted[node] == nil && roster.nodes[nodes[node].id]?.state == .member {
       try roster.remove(nodes[node].id)
     }
-    guard roster.nodes != before else { return }
+    if suppliers.isEmpty, roster.nodes == before { suppliers = try recordPromotions(in: &roster, rows) }
+    guard roster.nodes != before || !suppliers.isEmpty else { return }
     let losses = before.values.flatMap {
       [NamedLoss.node($0.node.id), .supplier($0.node.supplier), .nation($0.node.nation)]
     }
-    let command = Command(
-      envelope: Envelope(), body: .transaction(rows.transaction(try roster.changes(accepting: losses))))
+    let changes = try roster.changes(accepting: losses) + suppliers.values.map { .supplier($0) }
+    let command = Command(envelope: Envelope(), body: .transaction(rows.transaction(changes)))
     let token = ClientToken(connection: World.noConnection, number: eventCount)
     arrive(leader, .client(token, .propose(keyspace: ControlKey.keyspace, command: command.bytes)))
   }

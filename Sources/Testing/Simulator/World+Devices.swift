@@ -251,16 +251,7 @@ extension World {
     guard let reader = nodes[node].readers[job.group] else {
       return .failed(.storage(.corrupt(what: "there is no state file to read")))
     }
-    do throws(ReadError) {
-      switch job.work {
-      case .query(let query):
-        let (value, revision) = try reader.answer(query)
-        return .value(value, revision)
-      case .digest(let query): return .digest(try reader.digest(query))
-      }
-    } catch {
-      return .failed(error)
-    }
+    return reader.result(of: job.work) {}
   }
 
   func load(_ node: Int, _ incarnation: Int, _ group: GroupID, _ load: LogLoad) {

@@ -27,7 +27,7 @@ extension World {
     case .membersProposed: break
     case .rivalHeard: meet(.rivalHeard)
     case .putBack: meet(.standstillNoticed)
-    case .refusedBy, .rebuilding, .snapshotSent, .allReplicasHandedOver: break
+    case .refusedBy, .rebuilding, .snapshotSent, .allReplicasHandedOver, .callerRefused, .supplierCut, .cutEnded: break
     }
   }
 

@@ -40,7 +40,7 @@ final class ModelState: StateView {
     case .forgetInSession(let id, let below): results[id] = results[id]?.filter { $0.key >= below }
     case .remember(let request, let remembered): requests[request] = remembered
     case .forget(let request): requests[request] = nil
-    case .compact: break
+    case .compact, .stamp: break
     }
   }
 

@@ -5,21 +5,25 @@ import QuartetNetwork
 /// A root with an authority for each of the suppliers a, b, c and health. It also issues what `quartet cert` refuses.
 struct LabCertificates: Sendable {
   let directory: String
+  private let root: Issuer
   private var authorities: [String: Issuer] = [:]
 
   init(in directory: String) throws {
     self.directory = directory
     try LabFiles.run("mkdir", "-p", directory)
-    let root = try Issuer(rootOf: "lab.test", Validity(days: 400))
+    root = try Issuer(rootOf: "lab.test", Validity(days: 400))
     try LabFiles.write(root.certificate.pem, to: "\(directory)/root.pem")
-    for supplier in ["a", "b", "c", "health"] {
-      let key = try PrivateKey()
-      let certificate = try root.authority(
-        of: "\(supplier).lab.test", .key(key), Validity(days: 300), ofAdministrators: supplier == "health")
-      authorities[supplier] = Issuer(certificate, key: key)
-      try LabFiles.write(certificate.pem, to: files(supplier).certificate)
-    }
+    for supplier in ["a", "b", "c", "health"] { try makeAuthority(of: supplier) }
     try issue("health", "person/operator")
+  }
+
+  /// With a new key.
+  mutating func makeAuthority(of supplier: String) throws {
+    let key = try PrivateKey()
+    let certificate = try root.authority(
+      of: "\(supplier).lab.test", .key(key), Validity(days: 300), ofAdministrators: supplier == "health")
+    authorities[supplier] = Issuer(certificate, key: key)
+    try LabFiles.write(certificate.pem, to: files(supplier).certificate)
   }
 
   func files(_ name: String) -> TLSFiles { TLSFiles(certificate: "\(directory)/\(name).pem") }

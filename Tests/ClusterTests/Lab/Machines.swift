@@ -46,10 +46,13 @@ struct Machines: Sendable {
 
   var names: [String] { nodes.map(\.id.name) }
 
-  func start() async throws {
+  func start(isMoved: Bool = false) async throws {
     for name in names { try await manual("Start a node", node: name) }
     try await manual("Found the cluster")
+    if isMoved { try await manual("Finish an upgrade") }
+    try await manual("Grant roles")
     try await manual("Make index keys")
+    try await shell("quartet role set probe 'write:*:probe' && quartet grant a/service/calls probe")
   }
 
   @discardableResult
@@ -72,8 +75,9 @@ struct Machines: Sendable {
 
   /// Runs the commands under a heading of the manual, for `node` if it is given.
   @discardableResult
-  func manual(_ heading: String, node: String? = nil) async throws -> String {
-    let sections = LabFiles.text(of: Lab.package + "/cluster/MACHINES.md").split(separator: "\n## ")
+  func manual(_ heading: String, of page: String = "MACHINES", node: String? = nil) async throws -> String {
+    let text = LabFiles.text(of: Lab.package + "/cluster/\(page).md")
+    let sections = text.replacing("\n### ", with: "\n## ").split(separator: "\n## ")
     guard let block = sections.first(where: { $0.hasPrefix(heading + "\n") })?.split(separator: "```").dropFirst().first
     else { throw LabFailure("the manual has no commands under '\(heading)'") }
     let lines = block.split(separator: "\n").dropFirst().map { line in
@@ -104,7 +108,7 @@ struct Machines: Sendable {
         throw LabFailure("cannot enter the network of \(machine): errno \(errno)")
       }
       var options = QuartetClient.Options(name: "desk on \(machine)", preferredNode: machine)
-      options.tls = TLSFiles(certificate: "\(directory)/pki/a/dispatch/service.pem")
+      options.tls = TLSFiles(certificate: "\(directory)/pki/a/calls/service.pem")
       return try QuartetClient(nodes: nodes.map(\.clientAddress), options: options)
     }
   }

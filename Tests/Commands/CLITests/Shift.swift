@@ -2,15 +2,20 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 import QuartetClient
+import QuartetRights
 import QuartetTesting
 import Testing
 
 @testable import QuartetCLI
+@testable import QuartetGateway
 
 /// Runs encounter commands over keyspaces in memory: everything but the connection to a cluster.
 struct Shift {
   let store: EncounterStore<MemoryKeyspace>
   let nations: [MemoryKeyspace]
+  /// The only role of the commands' caller, and who is told of each refusal.
+  var role: String?
+  var refusals: (@Sendable (String) -> Void)?
 
   init(_ nations: [MemoryKeyspace] = Nation.allCases.map { MemoryKeyspace("\($0)") }) {
     self.nations = nations
@@ -58,7 +63,13 @@ struct Shift {
     let invocation = Invocation(command: command, console: recorder.console, engine: .withoutNode)
     let group = try #require(DeskGroup.all.first { $0.name == command.path.first })
     let work = try #require(group.commands.first { $0.name == command.path.last }).work
-    return try await work(try EncounterDesk(invocation) { nations[Int($0.rawValue) - 1] })
+    guard let role else { return try await work(try EncounterDesk(invocation) { nations[Int($0.rawValue) - 1] }) }
+    let caller = Caller(try #require(Principal("a/service/desk")))
+    let rules = AccessRules(grants: ["a/service/desk": [role]])
+    let desk = try EncounterDesk(invocation) {
+      CallersKeyspace(store: nations[Int($0.rawValue) - 1], caller: caller, rules: rules) { refusals?($0) }
+    }
+    return try await work(desk)
   }
 }
 

@@ -6,24 +6,26 @@ import Testing
 @testable import QuartetNode
 
 @Suite struct RevocationWaitTests {
-  @Test("The wait ends when all that was read is enforced, or when its time is over")
+  @Test("The node asks until a read tells a revision, or its time is over")
   func ends() {
-    let hash = Digest(of: [1])
-    let row = KeyValue(key: Key("c/revoked/\(hash)"), value: nil, createRevision: .zero, modRevision: .zero, version: 1)
-    let read = ClientReply.Body.read(
-      ReadResult(value: .range(RangeResult(items: [row], more: false, count: 1)), staleness: nil))
-    let failed = ClientReply.Body.failed(Failure(code: .unavailable, outcome: .notApplied, message: ""))
+    func reply(_ body: ClientReply.Body) -> ClientReply {
+      let header = ReplyHeader(keyspace: "system", revision: Revision(7), node: "", nation: "", cluster: .zero, term: 1)
+      return ClientReply(number: 0, header: header, body: body)
+    }
+    let read = ReadResult(value: .range(RangeResult(items: [], more: false, count: 0)), staleness: nil)
     var wait = RevocationWait()
     let start = Moment.zero + .seconds(100)
     #expect(!wait.isOverdue(at: start))
-    var now = start
-    for (answer, enforced, isOver) in [(failed, [hash], false), (read, [], false), (read, [hash], true)] {
-      #expect(wait.question(at: now) != nil)
-      #expect(wait.question(at: now) == nil)
-      #expect(wait.answered(answer, enforced: Set(enforced), at: now) == isOver)
-      now = now + .seconds(1)
-    }
-    #expect(!wait.isOverdue(at: now))
+    #expect(wait.question(at: start) != nil)
+    #expect(wait.question(at: start) == nil)
+    wait.answered(reply(.failed(Failure(code: .unavailable, outcome: .notApplied, message: ""))), at: start)
+    #expect(wait.revision == nil)
+    let later = start + .seconds(1)
+    #expect(wait.question(at: later) != nil)
+    wait.answered(reply(.read(read)), at: later)
+    #expect(wait.revision == Revision(7))
+    #expect(wait.question(at: later + .seconds(1)) == nil)
+    #expect(!wait.isOverdue(at: later))
     #expect(wait.isOverdue(at: start + RevocationWait.patience))
   }
 }

@@ -87,7 +87,7 @@ extension Evaluation {
     effects.contains { effect in
       switch effect {
       case .put, .delete, .compact: true
-      case .putSession, .removeSession, .rememberInSession, .forgetInSession, .remember, .forget: false
+      case .putSession, .removeSession, .rememberInSession, .forgetInSession, .remember, .forget, .stamp: false
       }
     }
   }
@@ -98,7 +98,7 @@ extension Evaluation {
       switch effect {
       case .put(let ordinal, _, _, _, _, _): ordinal
       case .delete(let ordinal, _, _): ordinal
-      case .putSession, .removeSession, .rememberInSession, .forgetInSession, .remember, .forget, .compact: nil
+      case .putSession, .removeSession, .rememberInSession, .forgetInSession, .remember, .forget, .compact, .stamp: nil
       }
     }
   }

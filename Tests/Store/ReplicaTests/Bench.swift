@@ -217,12 +217,7 @@ final class Bench {
     do throws(ReadError) {
       let reader: any StateReader
       do throws(StorageError) { reader = try worker.makeReader(job.group) } catch { throw .storage(error) }
-      switch job.work {
-      case .query(let query):
-        let (value, revision) = try reader.answer(query)
-        result = .value(value, revision)
-      case .digest(let query): result = .digest(try reader.digest(query))
-      }
+      result = reader.result(of: job.work) {}
     } catch { result = .failed(error) }
     return ReadDone(id: job.id, group: job.group, result: result)
   }

@@ -6,6 +6,12 @@ import QuartetWire
 extension Golden {
   static let requests: [Sample] = [
     request("hello", .hello(ClientHello(versions: 1...2, name: "dispatch desk"))),
+    request(
+      "changes",
+      .changes(
+        keyspace: "wales", ChangeQuery(range: KeyRange(prefix: "q/"), after: Revision(40), through: Revision(99)),
+        .linearizable)),
+    request("cut", .cut(SupplierCut(supplier: "b", purpose: .drill))),
     request("propose", .propose(keyspace: "wales", command: [1, 2, 3])),
     request(
       "read-range",
@@ -59,7 +65,22 @@ extension Golden {
   private static let bare = KeyValue(
     key: Key("en/2"), value: nil, createRevision: Revision(40), modRevision: Revision(45), version: 0)
 
+  private static let stamp = Stamp(
+    time: WallTime(milliseconds: 1_767_225_600_000), writer: ProvenWriter(name: "b/token/web", via: "a/node/wales-1"))
+  private static let deletion = StateRow(
+    revision: Revision(41), ordinal: 2, key: "q/1", value: nil, createRevision: .zero, version: 0, stamp: stamp)
+
+  private static var changes: ChangePage {
+    var page = ChangePage(through: Revision(44), compacted: Revision(9))
+    page.rows = [deletion]
+    page.compactions = [Compaction(revision: Revision(43), target: Revision(9), stamp: stamp)]
+    return page
+  }
+
   static let replies: [Sample] = [
+    reply("changes", .changes(changes, nil)),
+    reply("cut", .cut(supplier: "b", keys: [digest])),
+    reply("read-history-stamped", .read(ReadResult(value: .history([HistoryItem(deletion)], more: false), staleness: nil))),
     reply("hello", .hello(version: 1)),
     reply("applied", .applied(result: [4, 5, 6], logTime: LogTime(nanoseconds: 5_000_000_000))),
     reply(

@@ -36,7 +36,12 @@ extension Maker {
 
   mutating func request() -> ClientRequest {
     let body: ClientRequest.Body
-    switch random.below(11) {
+    switch random.below(13) {
+    case 11:
+      var query = ChangeQuery(range: range(), after: revision(), through: revision())
+      (query.skip, query.limit, query.keysOnly, query.takesCompacted) = (u32(), below(99), flag(), flag())
+      body = .changes(keyspace: text(), query, read().consistency)
+    case 12: body = .cut(SupplierCut(supplier: text(), purpose: SupplierCut.Purpose.allCases[below(3)]))
     case 0: body = .hello(ClientHello(versions: versions(), name: text()))
     case 1: body = .propose(keyspace: text(), command: bytes())
     case 2: body = .cluster
@@ -71,7 +76,10 @@ extension Maker {
     switch random.below(4) {
     case 0:
       value = .range(RangeResult(items: list { $0.row() }, more: flag(), count: below(1 << 40)))
-    case 1: value = .history(list { $0.historyItem() }, more: flag())
+    case 1:
+      var items = list { $0.historyItem() }
+      for place in items.indices where flag() { items[place].stamp = stamp() }
+      value = .history(items, more: flag())
     case 2:
       value = .outcome(
         .applied(revision: revision(), succeeded: flag(), logTime: logTime(), result: bytes()))
@@ -82,7 +90,9 @@ extension Maker {
 
   mutating func reply() -> ClientReply {
     let body: ClientReply.Body
-    switch random.below(10) {
+    switch random.below(12) {
+    case 10: body = .changes(changePage(), readResult().staleness)
+    case 11: body = .cut(supplier: text(), keys: list { $0.digest() })
     case 0: body = .hello(version: u16())
     case 1: body = .applied(result: bytes(), logTime: logTime())
     case 2: body = .cluster(clusterMap())
@@ -98,6 +108,23 @@ extension Maker {
     default: body = .read(readResult())
     }
     return ClientReply(number: random.next(), header: replyHeader(), body: body)
+  }
+
+  mutating func stamp() -> Stamp {
+    Stamp(time: WallTime(milliseconds: Int64(u32())), writer: ProvenWriter(name: text(), via: text()))
+  }
+
+  mutating func changePage() -> ChangePage {
+    var page = ChangePage(through: revision(), compacted: revision())
+    page.rows = list {
+      let (revision, isPut) = ($0.revision(), $0.flag())
+      return StateRow(
+        revision: revision, ordinal: $0.u32(), key: $0.key(), value: isPut ? Value($0.bytes()) : nil,
+        createRevision: isPut ? revision : .zero, version: isPut ? 1 : 0, stamp: $0.flag() ? $0.stamp() : nil)
+    }
+    page.compactions = list { Compaction(revision: $0.revision(), target: $0.revision(), stamp: $0.stamp()) }
+    (page.skip, page.more) = (u32(), flag())
+    return page
   }
 
   mutating func replyHeader() -> ReplyHeader {

@@ -5,22 +5,25 @@ import QuartetWire
 
 /// Refuses a revocation that could not be taken back: that needs a person who is accepted, and a majority of nodes.
 package struct RevocationCheck {
-  package let hash: Digest
+  /// What is to be refused.
+  let added: Revocations
   /// nil of an authority, and of a key that was given by its hash.
-  package let kind: TLSName.Kind?
+  let kind: Principal.Kind?
   package let caller: TLSCredentials
 
-  package init(hash: Digest, kind: TLSName.Kind?, caller: TLSCredentials) {
-    self.hash = hash
+  package init(_ added: Revocations, kind: Principal.Kind?, caller: TLSCredentials) {
+    self.added = added
     self.kind = kind
     self.caller = caller
   }
 
   package func sparesCaller() throws(OperatingError) {
-    if caller.context.roots.certificates.contains(where: { $0.keyHash == hash }) {
+    if caller.context.roots.certificates.contains(where: { added.keys.contains($0.keyHash) }) {
       throw OperatingError(.notApplied, "root", "a root cannot be revoked: take it out of the nodes' root files")
     }
-    if caller.context.chain.contains(where: { $0.keyHash == hash }) {
+    if caller.context.chain.contains(where: { added.keys.contains($0.keyHash) })
+      || added.names[caller.name.principal.description] != nil
+    {
       throw OperatingError(
         .notApplied, "ownCertificate",
         "this would lock you out: it is your own certificate or its authority. Use a certificate that stays valid")
@@ -28,7 +31,7 @@ package struct RevocationCheck {
   }
 
   /// The nodes that show this key or a certificate below it.
-  package func nodesTakenOut(of cluster: ClusterFile, revoked: Set<Digest>, _ client: QuartetClient) async throws
+  package func nodesTakenOut(of cluster: ClusterFile, revoked: Revocations, _ client: QuartetClient) async throws
     -> [String]
   {
     let isOfClient = kind == .service || kind == .person
@@ -37,7 +40,7 @@ package struct RevocationCheck {
     var out: Set<String> = []
     var staying: [String: Address] = [:]
     for (address, node) in nodes where node.revocation(among: revoked) == nil {
-      if node.revocation(among: [hash]) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
+      if node.revocation(among: added) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
     }
     // A node that does not answer here may still be part of a majority, and may have this key.
     if out.isEmpty, isOfClient { return [] }
@@ -54,7 +57,7 @@ package struct RevocationCheck {
     return out.sorted()
   }
 
-  private static func lostMajority(among staying: [NodeStatus]) -> String? {
+  static func lostMajority(among staying: [NodeStatus]) -> String? {
     let groups = staying.flatMap(\.groups)
     guard !groups.isEmpty else { return "no node that answers would be left" }
     for group in groups {

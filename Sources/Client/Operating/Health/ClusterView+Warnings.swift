@@ -7,7 +7,7 @@ extension ClusterView {
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles)
-      + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" }
+      + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" } + accessWarnings
   }
 
   private var dissentWarnings: [String] {

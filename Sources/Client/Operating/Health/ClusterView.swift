@@ -31,7 +31,7 @@ package struct ClusterView: Sendable {
   package let revoked: [String: NodeStatus.TLSFailure.Cause]
   /// The status with the newest control rows, of a node that is not revoked.
   let bestInformed: NodeStatus?
-  /// Its rows about nodes and goals. Nodes of protocol 2 tell none.
+  /// Its rows about nodes, goals and suppliers. Nodes of protocol 2 tell none.
   package let rows: ControlRows
   /// The nodes that follow a leader and have a change of members that these rows lack.
   var dissenters: [String]

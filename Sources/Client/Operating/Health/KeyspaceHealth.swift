@@ -99,6 +99,15 @@ package struct KeyspaceHealth {
     return follower.match > 0 && follower.lag <= Self.lagMax && follower.state != "snapshot"
   }
 
+  /// Whether a node that does not vote yet has what the leader has, but for what is on its way.
+  func hasCaughtUp(learner name: String) -> Bool {
+    guard let leader, let replica = replica(name), replica.facts.serves, replica.group.receiving == 0,
+      let follower = leader.group.followers.first(where: { $0.node == name })
+    else { return false }
+    return follower.match > 0 && follower.state != "snapshot"
+      && replica.group.applied + Self.lagMax >= leader.group.commit
+  }
+
   /// Leaves out nodes until all the others are linked. A link to the leader is no help once the leader is lost.
   private func fullyLinked(_ names: Set<String>) -> Set<String> {
     let broken = names.map { name in (count: names.count { !areLinked(name, $0) }, name: name) }

@@ -12,16 +12,16 @@ package struct ChangeVerdict {
   private let outlook: ChangeOutlook
 
   package init(_ change: MembershipChange) throws {
-    members = change.roster.members.map(\.node)
+    members = change.roster.voters.map(\.node)
     let moved = change.roster.members.filter { row in
       let old = change.before.nodes[row.node.id]?.node
       return old?.peerAddress != row.node.peerAddress || old?.clientAddress != row.node.clientAddress
     }
     outlook = ChangeOutlook(
-      view: change.record.view, members: change.roster.members, arriving: Set((change.admitted + moved).map(\.store)))
+      view: change.record.view, members: change.roster.voters, arriving: Set((change.admitted + moved).map(\.store)))
     if let problem = ClusterDescription(nodes: members).problems.first { throw OperatingError.refused(problem) }
     for keyspace in change.record.view.keyspaces { try forecast(keyspace, change) }
-    let before = Electorate(voters: change.before.members.map { Voter($0.node) })
+    let before = Electorate(voters: change.before.voters.map { Voter($0.node) })
     for goal in change.goals {
       // What was accepted once must not stand in the way of replacing a node.
       let known = change.record.rows.goals.contains(goal) ? before.shortfalls(of: goal) : []

@@ -8,6 +8,7 @@ import QuartetWire
 /// Waits until every keyspace has the members that were recorded, and says meanwhile what they wait for.
 struct ChangeWatch {
   let members: [NodeRow]
+  let voters: [NodeRow]
   /// Of the write that recorded them.
   let revision: Revision
 
@@ -26,7 +27,7 @@ struct ChangeWatch {
 
   private func waits(_ view: ClusterView) -> [String] {
     guard !view.keyspaces.isEmpty else { return ["no node answers"] }
-    let wanted = Set(members.map(\.node.id.name))
+    let wanted = Set(voters.map(\.node.id.name))
     let lines = view.byKeyspace { keyspace in
       guard let leader = keyspace.leader else { return "there is no leader" }
       if !keyspace.change.isEmpty { return keyspace.change }
@@ -36,7 +37,7 @@ struct ChangeWatch {
     guard lines.isEmpty else { return lines }
     // A new voter hears of its vote a moment after the leader.
     return view.nodes.filter { node in
-      members.contains { $0.store == node.status?.store } && view.isHeard(node.name)
+      voters.contains { $0.store == node.status?.store } && view.isHeard(node.name)
         && node.status?.groups.allSatisfy { $0.voters.contains(node.file.name) } == false
     }.map { "\($0.file.name) has yet to hear that it votes" }
   }

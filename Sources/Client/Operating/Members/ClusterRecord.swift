@@ -6,27 +6,21 @@ package import QuartetWire
 
 /// What a command reads before it writes control rows.
 package struct ClusterRecord {
-  package let rows: ControlRows
+  private let editor: ControlEditor
+  package var rows: ControlRows { editor.rows }
   package let genesis: Genesis
   package let view: ClusterView
 
   package init(_ client: QuartetClient, _ file: ClusterFile) async throws {
-    let read: Reply<RangeResult>
     do {
-      read = try await client.keyspace(ControlKey.keyspace).range(RangeQuery(range: ControlKey.range))
-    } catch {
+      editor = try await ControlEditor(client)
+    } catch let error as QuartetError {
       // The last refusal may be that of a blank node, which says nothing of the cause.
       guard error.isTemporary else { throw error }
       let view = await ClusterView.ask(client, file)
       guard view.isAnswered, !view.writesPossible else { throw error }
       throw OperatingError(
         .unavailable, error.code.name, "nothing was changed: this needs a working majority. \(view.summary)")
-    }
-    guard !read.value.more else {
-      throw OperatingError.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
-    }
-    do { rows = try ControlRows(read.value.items) } catch {
-      throw OperatingError.refused("\(error); correct it with 'quartet kv put --keyspace system'")
     }
     // The file may name only some of the founders.
     var file = file
@@ -40,11 +34,21 @@ package struct ClusterRecord {
       view = await ClusterView.ask(client, file)
     }
     self.view = view
-    guard let member = view.nodes.first(where: { $0.status?.cluster == read.origin.cluster }) else {
+    let cluster = editor.cluster
+    guard let member = view.nodes.first(where: { $0.status?.cluster == cluster }) else {
       throw OperatingError(.unavailable, "unavailable", "no node tells its status; try again")
     }
     genesis = try Genesis(decoding: try await client.identity(at: member.file.client).genesis)
   }
+
+  /// For a command that has asked the nodes itself.
+  init(_ editor: ControlEditor, _ genesis: Genesis, _ view: ClusterView) {
+    self.editor = editor
+    self.genesis = genesis
+    self.view = view
+  }
+
+  package var level: UInt16 { rows.level ?? genesis.featureLevel }
 
   private static func isUnsettled(_ view: ClusterView) -> Bool {
     view.keyspaces.contains { keyspace in
@@ -59,18 +63,12 @@ package struct ClusterRecord {
   var outdated: [String] { view.nodes.filter { $0.status != nil && $0.status?.detail == nil }.map(\.file.name) }
 
   /// Writes `changes` unless the rows have changed since they were read.
-  package func write(_ changes: [ControlRows.Change], _ client: QuartetClient) async throws -> Revision {
+  package func write(_ changes: [ControlRows.Change], as caller: Principal? = nil) async throws -> Revision {
     guard outdated.isEmpty else {
       throw OperatingError.refused(
         "upgrade \(WriteProblem.list(outdated)) first: the program there is too old for this")
     }
-    let written = try await client.keyspace(ControlKey.keyspace).transaction(
-      rows.transaction(changes), options: .control)
-    guard written.value.succeeded else {
-      throw OperatingError(
-        .notApplied, "conflict", "another change was recorded meanwhile; look at 'quartet cluster status' and repeat")
-    }
-    return written.revision
+    return try await editor.write(changes, as: caller)
   }
 }
 

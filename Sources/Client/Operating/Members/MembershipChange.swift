@@ -3,6 +3,7 @@ package import QuartetBase
 package import QuartetClient
 import QuartetJSON
 import QuartetNetwork
+import QuartetRaft
 package import QuartetTopology
 import QuartetWire
 
@@ -24,14 +25,14 @@ package struct MembershipChange {
       var change = try MembershipChange(client, try await ClusterRecord(client, file))
       try await edit(&change)
       try change.refuseNamesForOlderNodes()
-      try await Newcomer.refuseRevoked(change.admitted.map(\.node), Set(change.record.rows.revoked.keys), credentials)
+      try await Newcomer.refuseRevoked(change.admitted.map(\.node), change.record.rows.revocations, credentials)
       return (change, try ChangeVerdict(change))
     } catch {
       throw refusal(error)
     }
   }
 
-  private static func refusal(_ error: any Error) -> any Error {
+  static func refusal(_ error: any Error) -> any Error {
     error is Roster.Refusal || error is RowError || error is GroupGoal.Fault
       ? OperatingError.refused("\(error)") : error
   }
@@ -61,7 +62,7 @@ package struct MembershipChange {
   // MARK: Plans
 
   package mutating func replace(_ old: NodeID, by address: String?) async throws {
-    if roster.nodes[old]?.state == .removed, let address { return try await add(at: address) }
+    if roster.nodes[old]?.state ?? .member != .member, let address { return try await add(at: address) }
     let row = try roster.member(old)
     let listed = record.view.nodes.first { $0.file.name == old.name }?.file.client ?? row.node.clientAddress
     let new = try await Newcomer(at: address ?? listed, client)
@@ -96,7 +97,7 @@ package struct MembershipChange {
   }
 
   package mutating func remove(_ node: NodeID) throws {
-    if roster.nodes[node]?.state != .removed { try roster.remove(node) }
+    if roster.nodes[node]?.state ?? .member == .member { try roster.remove(node) }
   }
 
   package mutating func apply(_ file: TopologyFile) async throws {
@@ -121,14 +122,15 @@ package struct MembershipChange {
     goals = file.goals ?? goals
   }
 
-  private mutating func admit(_ new: Newcomer, as node: NodeDescription) throws {
+  /// - Parameter isReturning: the node is of a supplier that is readmitted, and begins as a learner.
+  mutating func admit(_ new: Newcomer, as node: NodeDescription, isReturning: Bool = false) throws {
     guard new.matches(node) else {
       throw OperatingError.refused(
         "at \(node.clientAddress) answers \(Self.text(new.node)), not \(Self.text(node)): correct the file or its settings"
       )
     }
     let voters = record.view.keyspaces.compactMap(\.leader?.group).flatMap { $0.voters + $0.outgoing }
-    if roster.nodes[node.id]?.state == .removed, voters.contains(node.id.name) {
+    if roster.nodes[node.id]?.state ?? .member != .member, voters.contains(node.id.name) {
       throw OperatingError.refused(
         "\(node.id) is being removed and still votes: keep it running until that has ended, or use another name")
     }
@@ -144,7 +146,10 @@ package struct MembershipChange {
     guard new.isBlank else {
       throw OperatingError.refused("\(node.id) holds data of a cluster: start it with an empty data directory")
     }
-    try roster.admit(node, store: new.store)
+    guard new.level >= record.level else {
+      throw OperatingError.refused("the program of \(node.id) is too old for feature level \(record.level): upgrade it")
+    }
+    try isReturning ? roster.admit(node, store: new.store, as: .learner) : roster.admit(node, store: new.store)
   }
 
   /// Whether a store still takes part. One that only answers this command, such as a revoked one, does not.
@@ -198,7 +203,7 @@ package struct MembershipChange {
     do {
       var changes = steps.isEmpty && losses.isEmpty ? [] : try roster.changes(accepting: losses)
       if goals != record.rows.goals { changes.append(.goals(goals)) }
-      return changes.isEmpty ? .zero : try await record.write(changes, client)
+      return changes.isEmpty ? .zero : try await record.write(changes)
     } catch {
       throw Self.refusal(error)
     }
@@ -206,6 +211,7 @@ package struct MembershipChange {
 
   /// Waits until the nodes have carried out what was written at `revision`. `say` gets lines about the progress.
   package func watch(_ revision: Revision, say: (String) -> Void) async throws {
-    try await ChangeWatch(members: roster.members, revision: revision).run(client, record.view, say: say)
+    try await ChangeWatch(members: roster.members, voters: roster.voters, revision: revision).run(
+      client, record.view, say: say)
   }
 }

@@ -11,6 +11,8 @@ struct Newcomer {
   let store: Identifier
   let isBlank: Bool
   let serves: Bool
+  /// The highest feature level of its program.
+  let level: UInt16
 
   init(at text: String, _ client: QuartetClient) async throws {
     guard let address = try? Address(parsing: text) else {
@@ -38,6 +40,7 @@ struct Newcomer {
       id: id, nation: nation, supplier: supplier, clientAddress: text, peerAddress: reachable(own?.peer),
       httpAddress: reachable(own?.http))
     store = status.store
+    level = detail.featureLevel
     isBlank = status.cluster.isZero
     serves = status.notServing.isEmpty
   }
@@ -62,9 +65,9 @@ struct Newcomer {
 
   /// Throws if one of the nodes shows a revoked certificate: the change would wait for it for ever.
   static func refuseRevoked(
-    _ nodes: [NodeDescription], _ revoked: Set<Digest>, _ credentials: () throws -> TLSCredentials?
+    _ nodes: [NodeDescription], _ revoked: Revocations, _ credentials: () throws -> TLSCredentials?
   ) async throws {
-    guard !nodes.isEmpty, !revoked.isEmpty, let caller = try credentials() else { return }
+    guard !nodes.isEmpty, revoked != Revocations(), let caller = try credentials() else { return }
     let addresses = nodes.compactMap { try? Address(parsing: $0.clientAddress) }
     for case .node(let node) in try await TLSProbe.ask(addresses, as: caller, within: .seconds(5)) {
       guard let error = node.revocationError(among: revoked) else { continue }

@@ -1,3 +1,4 @@
+import Glibc
 import QuartetAdministration
 import QuartetBase
 import QuartetClient
@@ -12,33 +13,44 @@ enum RevokeCommands {
     "revoke", "Have every node refuse a certificate, or a supplier's whole authority",
     discussion: """
       Nodes close its connections and accept no new ones. This holds for every certificate of the same key, so its \
-      holder needs one made with --new-key. You need a person's certificate. If the file is lost, take the hash from \
-      a node's log, which names each person and service that connects to its client port.
+      holder needs one made with --new-key. You need a person's certificate.
+
+      Without the file, give the name that 'quartet audit' and the log print. Every certificate of that name is then \
+      refused, until --accept names one with a new key.
 
       It refuses to revoke your own certificate or authority, and to leave a keyspace without a majority of nodes \
       that answer. Give those nodes new certificates first.
       """,
     arguments: [
-      ArgumentSpec("CERTIFICATE", "A file, of which the first certificate is meant; or the SHA-256 of its key.")
+      ArgumentSpec(
+        "CERTIFICATE",
+        "A file, of which the first certificate is meant; a name such as b/service/booking; or the SHA-256 of a key.")
     ],
     options: [
       OptionSpec("--reason", "TEXT", "Why. It is stored with your name and the time."),
+      OptionSpec("--accept", "FILE", "With a name: its new certificate, which is accepted."),
       OptionSpec("--undo", nil, "Accept it again."), CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet cert revoke pki/a/booking/service.pem --reason 'a laptop was lost'", "One certificate."),
+      .init("quartet cert revoke b/service/booking --reason 'its key was stolen'", "By name."),
       .init("quartet cert revoke pki/b/authority.pem --reason ransomware", "All nodes, services and persons of b."),
     ],
     action: .asynchronous { try await change($0) })
 
   static let revoked = CommandSpec(
     "revoked", "List the keys that are revoked",
-    discussion: "A revocation names a key. The same name is accepted again with a new key.",
+    discussion: "If a key is revoked, its name is accepted again with a new key. Revoked names are listed too.",
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
     examples: [.init("quartet cert revoked", "With who revoked it, when and why.")],
     action: .asynchronous { try await list($0) })
 
   private static func change(_ invocation: Invocation) async throws -> ExitCode {
+    if access(invocation.required(0), F_OK) != 0, let name = Principal(Invocation.principalText(invocation.required(0)))
+    {
+      return try await NameRevocation.run(name, invocation)
+    }
+    guard !invocation.has("--accept") else { throw CommandFailure.usage("--accept goes with a name, not with a file") }
     let (hash, certificate) = try target(invocation.required(0))
     let key = ControlKey.revoked(hash).key
     let name = certificate?.uris.first ?? "key \(hash.short)"
@@ -48,18 +60,19 @@ enum RevokeCommands {
         return report(hash, "\(name) \(isChanged ? "is accepted again" : "was not revoked")", isChanged, [], invocation)
       }
     }
-    guard let reason = invocation.text("--reason")?.trimmed, (1...500).contains(reason.utf8.count) else {
-      throw CommandFailure.usage("--reason TEXT is needed: why it is revoked, in at most 500 bytes")
-    }
+    let reason = try invocation.reason("why it is revoked")
     guard let files = try invocation.tlsFiles(for: try invocation.findCluster()) else {
       throw CommandFailure.usage("you need a person's certificate to revoke one; see 'quartet help tls'")
     }
-    let check = RevocationCheck(hash: hash, kind: certificate?.name?.kind, caller: try TLSCredentials(files))
+    let check = RevocationCheck(
+      Revocations(keys: [hash]), kind: certificate?.name?.principal.kind, caller: try TLSCredentials(files))
     try check.sparesCaller()
     return try await invocation.withClient { client, cluster in
-      let before = Set(try await rows(client).map(\.hash))
-      guard !before.contains(hash) else { return report(hash, "\(name) was revoked before", false, [], invocation) }
-      let out = try await check.nodesTakenOut(of: cluster, revoked: before, client)
+      let before = try await ControlEditor(client).rows
+      guard before.revoked[hash] == nil else {
+        return report(hash, "\(name) was revoked before", false, [], invocation)
+      }
+      let out = try await check.nodesTakenOut(of: cluster, revoked: before.revocations, client)
       let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
       _ = try await client.keyspace(ControlKey.keyspace).put(key, row.bytes, options: .control)
       return report(hash, "\(name) is revoked", true, out, invocation)
@@ -90,27 +103,16 @@ enum RevokeCommands {
     return .ok
   }
 
-  private static func rows(_ client: QuartetClient) async throws -> [(hash: Digest, row: RevokedRow)] {
-    var found: [(hash: Digest, row: RevokedRow)] = []
-    for try await page in client.keyspace(ControlKey.keyspace).pages(RangeQuery(range: ControlKey.range)) {
-      for item in page.value.items {
-        guard case .revoked(let hash)? = ControlKey(item.key) else { continue }
-        found.append((hash, RevokedRow(from: item.value?.bytes ?? [])))
-      }
-    }
-    return found.sorted { $0.row.at < $1.row.at }
-  }
-
   private static func list(_ invocation: Invocation) async throws -> ExitCode {
-    let (found, accepted) = try await invocation.withClient { client, cluster in
-      let found = try await rows(client)
-      guard !found.isEmpty, let files = try invocation.tlsFiles(for: try invocation.findCluster()) else {
-        return (found, [TLSIdentity]())
-      }
+    let (rows, accepted) = try await invocation.withClient { client, cluster in
+      let rows = try await ControlEditor(client).rows
+      guard !rows.revoked.isEmpty, let caller = try invocation.credentials() else { return (rows, [TLSIdentity]()) }
       // The list is worth having also if the nodes cannot be asked.
-      let nodes = try? await TLSProbe.nodes(of: cluster, client, as: try TLSCredentials(files), within: .seconds(1))
-      return (found, (nodes ?? []).map(\.identity).filter { $0.revocation(among: Set(found.map(\.hash))) == nil })
+      let nodes = try? await TLSProbe.nodes(of: cluster, client, as: caller, within: .seconds(1))
+      return (rows, (nodes ?? []).map(\.identity).filter { $0.revocation(among: rows.revocations) == nil })
     }
+    let found = rows.revoked.sorted { $0.value.at < $1.value.at }
+    let names = rows.revokedNames.values.sorted { $0.at < $1.at }
     func successors(_ row: RevokedRow) -> [String] {
       Set(accepted.map(\.name).filter { [$0.uri, $0.authorityURI].contains(row.name) }.map(\.name)).sorted()
     }
@@ -121,10 +123,13 @@ enum RevokeCommands {
           "reason": .string(row.reason), "nodes_with_new_key": .array(successors(row).map { .string($0) }),
         ]
       }
-      invocation.console.json(["revoked": .array(list)])
+      invocation.console.json(["revoked": .array(list), "names": .array(names.map(NameRevocation.json))])
       return .ok
     }
-    if found.isEmpty { invocation.console.line("Nothing is revoked.") }
+    let suppliers = rows.suppliers.values.map(\.name).sorted()
+    if found.isEmpty, names.isEmpty, suppliers.isEmpty { invocation.console.line("Nothing is revoked.") }
+    for name in suppliers { invocation.console.line("all that supplier \(name) had when it was isolated") }
+    for line in names.flatMap(NameRevocation.lines) { invocation.console.line(line) }
     for (hash, row) in found {
       let back = successors(row).joined(separator: ", ")
       invocation.console.line(back.isEmpty ? row.name : "a former key of \(row.name)")
@@ -134,7 +139,7 @@ enum RevokeCommands {
       if !back.isEmpty { invocation.console.line("  since then   a new key is accepted, in use at \(back)") }
     }
     if !found.isEmpty {
-      invocation.console.line("Only these keys are refused. A name is accepted again with a new key.")
+      invocation.console.line("Where a key is revoked, its name is accepted again with a new key.")
     }
     return .ok
   }

@@ -8,7 +8,7 @@ import QuartetWire
 extension ClusterView {
   /// For people.
   var text: String {
-    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + [""]
+    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + supplierLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Members are being changed:"] + changes.map { "  \($0)" } + [""] }
@@ -96,10 +96,24 @@ extension ClusterView {
       "margin": .string(marginLine),
       "writes_possible": .bool(writesPossible),
       "goals": .array(rows.goals.map { ["goal": .string($0.word), "met": .bool(meets($0))] }),
+      "suppliers": suppliersJSON,
       "warnings": .array(warnings.map { .string($0) }),
       "nodes": .array(nodes.map { json($0) }),
       "keyspaces": .array(keyspaces.map { json($0) }),
     ]
+  }
+
+  private var suppliersJSON: JSONValue {
+    .array(
+      suppliers.map { name, isolation, drill in
+        [
+          "name": .string(name), "state": .string(isolation?.state.rawValue ?? "member"),
+          "isolated_at": isolation.map { .string(UTCText.time($0.at)) } ?? .null,
+          "reason": isolation.map { .string($0.reason) } ?? .null,
+          "loss_proven_at": drill.map { .string(UTCText.time($0.at)) } ?? .null,
+          "pause_ms": drill.map { .integer($0.pause.milliseconds) } ?? .null,
+        ]
+      })
   }
 
   private func json(_ node: NodeAnswer) -> JSONValue {
@@ -128,6 +142,7 @@ extension ClusterView {
       JSONMember("sqlite_version", .string(status.sqliteVersion)),
       JSONMember("sqlite_wal_reset_fix", .bool(status.hasWALResetFix)),
       JSONMember("warnings", .array((status.detail?.warnings ?? []).map { .string($0) })),
+      JSONMember("requests_refused", .integer(status.facts.refusals)),
       JSONMember("leads", .array(leads(node.file.name).map { .string($0) })),
       JSONMember(
         "peers",

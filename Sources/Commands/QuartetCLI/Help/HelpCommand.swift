@@ -100,7 +100,11 @@ enum HelpCommand {
     "previous", "row" are null where there is none.
 
       cluster status    {"summary", "cluster", "margin", "writes_possible", "goals": […], "warnings": […],
-                        "nodes": […], "keyspaces": […]}
+                        "suppliers": […], "nodes": […], "keyspaces": […]}
+      cluster isolate   {"state", "steps": […], "margin", "took_ms", "pause_ms"}; readmit and drill have
+                        those of them that apply.
+      audit             {"changes": [{"keyspace", "revision", "time", "writer", "via", "keys": […],
+                        "compacted_through"}], "warnings": […]}
       cluster verify    {"verified", "keyspaces": [{"name", "revision", "rows", "nodes": [{"name", "verdict", …}]}]}
       cluster init      {"cluster", "epoch", "nodes": […], "keyspaces": […]}
       cluster transfer  {"keyspace", "leader", "term"}

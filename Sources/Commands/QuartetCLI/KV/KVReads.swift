@@ -193,12 +193,13 @@ struct KVReads {
             JSONMember("more", .bool(more)), JSONMember("rows", .array(items.map { output.json($0) })),
           ]))
     } else {
-      var table = TextTable([">REVISION", ">VERSION", ">CREATED AT", ">BYTES", "VALUE"])
+      var table = TextTable([">REVISION", ">VERSION", ">CREATED AT", ">BYTES", "TIME", "WRITER", "VALUE"])
       for item in items {
         let value = item.item.value
         table.add([
           "\(item.item.modRevision)", "\(item.item.version)", "\(item.item.createRevision)",
-          value.map { "\($0.bytes.count)" } ?? "", item.isDeletion ? "(deleted)" : Self.glimpse(value, output),
+          value.map { "\($0.bytes.count)" } ?? "", item.stamp?.timeText ?? "-", item.stamp?.writerText ?? "-",
+          item.isDeletion ? "(deleted)" : Self.glimpse(value, output),
         ])
       }
       console.write(table.text)

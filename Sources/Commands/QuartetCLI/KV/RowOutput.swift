@@ -29,6 +29,7 @@ struct RowOutput {
   func json(_ item: HistoryItem) -> JSONValue {
     var value = json(item.item)
     value.setMember("deleted", to: .bool(item.isDeletion))
+    for member in Stamp.members(item.stamp) { value.setMember(member.name, to: member.value) }
     return value
   }
 

@@ -2,11 +2,14 @@ import Glibc
 import QuartetOperating
 import QuartetTopology
 
-/// The question that `apply` asks on a terminal. An outdated topology file would otherwise remove nodes for good.
+/// The question that a command asks on a terminal before it does what cannot be undone.
 struct Confirmation {
   /// What the person must agree to, a line each.
   let risks: [String]
 
+  init(_ risk: String) { risks = [risk] }
+
+  /// For `apply`. An outdated topology file would otherwise remove nodes for good.
   init(removed: [String], goalsBefore: [SurvivalGoal], goalsAfter: [SurvivalGoal]) {
     let lowered = goalsBefore.filter { old in
       !goalsAfter.contains { $0.dimension == old.dimension && ($0.thenOneNodeMore || !old.thenOneNodeMore) }

@@ -12,10 +12,7 @@ extension MembershipChange {
     _ invocation: Invocation, asksFirst: Bool = false, edit: (inout MembershipChange) async throws -> Void
   ) async throws -> ExitCode {
     try await invocation.withClient { client, file in
-      func credentials() throws -> TLSCredentials? {
-        try invocation.tlsFiles(for: try invocation.findCluster()).map { try TLSCredentials($0) }
-      }
-      let (change, verdict) = try await plan(client, file, credentials: credentials, edit: edit)
+      let (change, verdict) = try await plan(client, file, credentials: invocation.credentials, edit: edit)
       return try await change.carryOut(verdict, invocation, file, asksFirst: asksFirst)
     }
   }
@@ -58,7 +55,7 @@ extension MembershipChange {
   }
 
   private func closingLines(_ file: ClusterFile, lost: [String]) -> [String] {
-    let working = roster.members.map(\.node.id.name).filter { !lost.contains($0) }
+    let working = roster.voters.map(\.node.id.name).filter { !lost.contains($0) }
     var done = "Done: \(WriteProblem.list(working)) \(working.count == 1 ? "votes" : "vote") in every keyspace."
     if !lost.isEmpty {
       done += " \(WriteProblem.list(lost)) \(lost.count == 1 ? "is" : "are") still to be replaced or brought back."

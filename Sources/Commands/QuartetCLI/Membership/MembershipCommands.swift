@@ -7,11 +7,13 @@ import QuartetTopology
 enum MembershipCommands {
   static let specs = [replace, add, remove, apply, UpgradeCommand.spec, SettingsCommand.spec]
 
+  static let lossOption = OptionSpec(
+    "--accept-loss-of", "LIST",
+    "What the cluster may become unable to lose, with commas between: 'supplier B, nation wales, node wales-1'.")
+
   private static let options = [
     OptionSpec("--plan", nil, "Show what would change, and change nothing."),
-    OptionSpec(
-      "--accept-loss-of", "LIST",
-      "What the cluster may become unable to lose, with commas between: 'supplier B, nation wales, node wales-1'."),
+    lossOption,
     OptionSpec("--no-wait", nil, "End as soon as the change is recorded."),
     CommandTree.timeoutOption, CommandTree.clusterOption,
   ]

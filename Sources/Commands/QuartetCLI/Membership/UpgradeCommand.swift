@@ -21,9 +21,9 @@ enum UpgradeCommand {
     action: .asynchronous { invocation in
       try await invocation.withClient { client, file in
         let record = try await ClusterRecord(client, file)
-        let before = record.rows.level ?? record.genesis.featureLevel
+        let before = record.level
         let level = invocation.has("--finish") ? max(before, try FeatureLevel.common(to: record.view.nodes)) : before
-        if level > before { _ = try await record.write([.level(level)], client) }
+        if level > before { _ = try await record.write([.level(level)]) }
         show(record.view, level, isRaised: level > before, invocation)
         return .ok
       }

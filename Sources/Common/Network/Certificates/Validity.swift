@@ -20,6 +20,9 @@ package struct Validity: Hashable, Sendable {
     until = WallTime(milliseconds: now + Int64(days) * Self.dayMilliseconds)
   }
 
+  /// When it was issued, if it begins a day before that, as ours do.
+  package var made: WallTime { WallTime(milliseconds: from.milliseconds + Self.dayMilliseconds) }
+
   /// Why it is not valid at `now`, to follow the certificate's title.
   package func problem(at now: WallTime) -> String? {
     if now.milliseconds < from.milliseconds { return "is not valid before \(UTCText.time(from))" }

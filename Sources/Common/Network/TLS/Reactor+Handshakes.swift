@@ -113,7 +113,8 @@ extension Reactor {
   }
 
   private func closeIfRevoked(_ connection: Connection) {
-    guard let link = connection.tls, let error = link.identity?.revocationError(among: link.options.credentials.revoked)
+    guard let link = connection.tls,
+      let error = link.identity?.revocationError(among: link.options.credentials.revocations)
     else { return }
     cutOff(connection, error)
   }

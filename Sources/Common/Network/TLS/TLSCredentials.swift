@@ -11,7 +11,7 @@ public final class TLSCredentials: Sendable {
   private struct State {
     var context: TLSContext
     var contents: Contents?
-    var revoked: Set<Digest> = []
+    var revocations = Revocations()
     var watchers: [Watcher] = []
   }
 
@@ -74,7 +74,7 @@ public final class TLSCredentials: Sendable {
       throw TLSError("'\(files.certificate)' names \(loaded.name.uri), not \(name.uri)")
     }
     let chain = try loaded.context.roots.verify(loaded.context.chain)
-    if let reason = try? TrustedRoots.identity(of: chain).revocation(among: revoked) { throw TLSError(reason) }
+    if let reason = try? TrustedRoots.identity(of: chain).revocation(among: revocations) { throw TLSError(reason) }
     state.withLock {
       $0.context = loaded.context
       $0.contents = contents
@@ -82,13 +82,19 @@ public final class TLSCredentials: Sendable {
     return true
   }
 
-  /// Hashes of the keys that are refused. After a change each reactor closes their connections in its next turn.
+  /// Hashes of the keys that are refused.
   public var revoked: Set<Digest> {
-    get { state.withLock { $0.revoked } }
+    get { revocations.keys }
+    set { revocations.keys = newValue }
+  }
+
+  /// All that is refused. After a change each reactor closes those connections in its next turn.
+  package var revocations: Revocations {
+    get { state.withLock { $0.revocations } }
     set {
       state.withLock { state in
-        guard state.revoked != newValue else { return }
-        state.revoked = newValue
+        guard state.revocations != newValue else { return }
+        state.revocations = newValue
         for watcher in state.watchers { watcher.mailbox?.put(.revoked) }
       }
     }

@@ -20,17 +20,23 @@ public struct TLSIdentity: Hashable, Sendable {
     self.isAdministrator = isAdministrator
   }
 
-  /// Why it is refused when these keys are revoked; nil if it is not.
-  package func revocation(among revoked: Set<Digest>) -> String? {
-    if revoked.contains(keyHash) { return "the certificate of \(name) is revoked" }
-    return revoked.isDisjoint(with: authorityHashes) ? nil : "the authority of \(name) is revoked"
+  /// Why it is refused; nil if it is not.
+  package func revocation(among revocations: Revocations) -> String? {
+    revocationError(among: revocations)?.description
   }
 
   /// The same as an error that tells what is revoked.
-  package func revocationError(among revoked: Set<Digest>) -> TLSError? {
-    guard let reason = revocation(among: revoked) else { return nil }
-    var error = TLSError(reason, isRefusal: true)
-    error.revokedPart = revoked.isDisjoint(with: authorityHashes) ? .key : .authority
+  package func revocationError(among revocations: Revocations) -> TLSError? {
+    let isOfAuthority =
+      !revocations.keys.isDisjoint(with: authorityHashes)
+      || revocations.names[name.supplier]?.isDisjoint(with: authorityHashes) == true
+    guard
+      isOfAuthority || revocations.keys.contains(keyHash)
+        || revocations.names[name.principal.description]?.contains(keyHash) == false
+    else { return nil }
+    let part = isOfAuthority && !revocations.keys.contains(keyHash) ? "authority" : "certificate"
+    var error = TLSError("the \(part) of \(name) is revoked", isRefusal: true)
+    error.revokedPart = isOfAuthority ? .authority : .key
     return error
   }
 }

@@ -49,8 +49,11 @@ public struct TLSName: Hashable, Sendable, CustomStringConvertible {
   public var description: String { "\(kind) \(name) (\(nation.map { "\($0), " } ?? "")supplier \(supplier))" }
 
   /// How a supplier's name stands in a host: in lower case, with `--` for a dot.
-  public static func label(ofSupplier supplier: String) -> String {
-    supplier.lowercased().split(separator: ".", omittingEmptySubsequences: false).joined(separator: "--")
+  public static func label(ofSupplier supplier: String) -> String { Principal.label(ofSupplier: supplier) }
+
+  /// The name in grants and in the record of writers.
+  public var principal: Principal {
+    Principal(supplier: supplier, kind: kind == .node ? .node : kind == .person ? .person : .service, name: name)
   }
 
   /// Why this is not the name of that node; nil if it is.

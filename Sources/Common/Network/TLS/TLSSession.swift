@@ -166,7 +166,7 @@ final class TLSSession {
           code: X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
           reason: "the certificate of \(name) is of another cluster, \(name.cluster)")
       }
-      if let error = other.revocationError(among: options.credentials.revoked) {
+      if let error = other.revocationError(among: options.credentials.revocations) {
         refusal = error
         throw .init(code: X509_V_ERR_CERT_REVOKED, reason: error.description)
       }

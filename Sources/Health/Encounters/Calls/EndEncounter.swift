@@ -193,9 +193,11 @@ extension MarkEnteredInError: FollowedUp {
           await withdraw(CancelAppointment(id, reason: reason), "\(R4.Appointment.type)/\(id)")
         }
       } catch {
-        warnings.append(
-          EncounterWarning(
-            .notWithdrawn, "'\(nation)' does not answer, so orders may still stand there: repeat the request"))
+        let text =
+          error.code == .unauthorised
+          ? "orders may still stand in '\(nation)': repeat the request with a role that may cancel them"
+          : "'\(nation)' does not answer, so orders may still stand there: repeat the request"
+        warnings.append(EncounterWarning(.notWithdrawn, text))
       }
     }
   }

@@ -8,6 +8,32 @@ extension EncounterStore {
   public func everything(
     of encounter: ResourceID, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [StoredJSON] {
+    try await everything(of: encounter, without: [], timeout: timeout)
+  }
+
+  /// The types among an encounter's resources that the caller's roles may not read.
+  package func withheldTypes(of encounter: ResourceID, timeout: Interval) async throws(EncounterError) -> [String] {
+    let clock = Deadline(timeout)
+    var withheld: Set<String> = []
+    for nation in Nation.allCases {
+      var samples: [String: Key] = [:]
+      try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
+        guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), let type = row.key.part(fromEnd: 1)
+        else { return }
+        samples[type] = Keys.head(type, id)
+      }
+      for (type, key) in samples {
+        do throws(QuartetError) { _ = try await store(of: nation).get(key, options: clock.reading) } catch {
+          if error.code == .unauthorised { withheld.insert(type) }
+        }
+      }
+    }
+    return withheld.sorted()
+  }
+
+  package func everything(
+    of encounter: ResourceID, without types: [String], timeout: Interval
+  ) async throws(EncounterError) -> [StoredJSON] {
     let clock = Deadline(timeout)
     let encounter = try await locate(R4.Encounter.type, encounter, timeout: clock.rest)
     let head = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
@@ -27,7 +53,7 @@ extension EncounterStore {
       try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
         guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), let type = row.key.part(fromEnd: 1)
         else { return }
-        parts.append((type, id))
+        if !types.contains(type) { parts.append((type, id)) }
       }
       guard !parts.isEmpty else { continue }
       let bodies = try await reading { () async throws(QuartetError) in

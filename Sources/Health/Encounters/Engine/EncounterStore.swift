@@ -81,6 +81,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         do {
           demand = performance.received(try await answers(to: questions, asOf: revision, within: left))
         } catch {
+          if error.code == .unauthorised { throw performance.unauthorised(error.message) }
           demand = performance.readFailed(error.message, isDeadline: error.code == .deadlineExceeded)
         }
       case .commit(let nation, let transaction):
@@ -89,6 +90,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
           times.learn(reply.origin, of: nation)
           demand = performance.committed(reply.value, at: reply.revision)
         } catch {
+          if error.code == .unauthorised, error.outcome == .notApplied { throw performance.unauthorised(error.message) }
           demand = performance.commitFailed(
             error.outcome, error.message, isDeadline: error.code == .deadlineExceeded)
         }
@@ -168,6 +170,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         let reply = try await store.get(part.keys, options: ReadOptions(timeout: patience))
         return reply.value.map { .row($0, at: reply.revision) }
       } catch {
+        guard error.code != .unauthorised else { throw error }
         return try await staleAnswers(to: part, after: error, within: patience)
       }
     }

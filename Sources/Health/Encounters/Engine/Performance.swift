@@ -139,6 +139,11 @@ struct Performance<Work: EncounterOperation>: Sendable {
       outcome: mayBeApplied ? .unknown : .notApplied)
   }
 
+  /// The caller lacks a right. An earlier try may have been applied all the same.
+  func unauthorised(_ message: String) -> EncounterError {
+    EncounterError(.unauthorised, message, outcome: mayBeApplied ? .unknown : .notApplied)
+  }
+
   // MARK: Deciding
 
   private mutating func decide() -> Demand {

@@ -142,7 +142,7 @@ extension EncounterStore {
       case .success(let value): answers.heard.append((result.nation, value))
       case .failure(let error):
         var silence = EncounterError(reading: error)
-        silence.message = "'\(result.nation)' does not answer: \(silence.message)"
+        if silence.code != .unauthorised { silence.message = "'\(result.nation)' does not answer: \(silence.message)" }
         answers.silent.append((result.nation, silence))
       }
     }
@@ -193,7 +193,8 @@ extension EncounterStore {
 
 extension EncounterError {
   fileprivate init(reading error: QuartetError) {
-    self.init(error.code == .deadlineExceeded ? .deadline : .unavailable, error.message)
+    let code: Code = error.code == .unauthorised ? .unauthorised : error.code == .deadlineExceeded ? .deadline : .unavailable
+    self.init(code, error.message)
   }
 }
 

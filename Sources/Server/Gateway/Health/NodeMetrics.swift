@@ -43,6 +43,9 @@ extension PrometheusText {
     single(
       "remembered_requests_limit", .gauge, "Requests that the memory of a keyspace holds at most.",
       UInt64(Limits.rememberedRequestsMax))
+    single(
+      "requests_refused_total", .counter, "Requests that were refused for lack of rights; the log names the callers.",
+      detail.facts?.refusals ?? 0)
     single("node_warnings", .gauge, "Warnings in the node's status; 'quartet cluster status' shows them.", detail.warnings.count)
   }
 

@@ -2,6 +2,7 @@ import QuartetAdministration
 import QuartetBase
 import QuartetNetwork
 import QuartetReplica
+import QuartetRights
 import QuartetTopology
 import QuartetWire
 
@@ -34,8 +35,7 @@ extension NodeLoop {
     case .admission(_, let copy):
       // A node that hears the leader of `system` needs no control rows from a node that it does not know as a member.
       // Nor does it let a peer lift a revocation: the peer may have its rows from the revoked node.
-      let keepsRevocations = Set(copy.rows.map(\.key)).isSuperset(
-        of: replicas.controlView.revoked.keys.map { ControlKey.revoked($0).key })
+      let keepsRevocations = Set(copy.rows.map(\.key)).isSuperset(of: replicas.controlView.revokingRows)
       if keepsRevocations, replicas.controlView.peers.contains(where: { $0.node.name == name.name }) { return true }
       return !replicas.groupStatus(at: now).contains {
         $0.keyspace == ControlKey.keyspace && !$0.leader.isEmpty
@@ -50,7 +50,7 @@ extension NodeLoop {
   func expectCertificates() {
     guard let tls = context.tls else { return }
     certificatesAsOf = replicas.controlRevision
-    tls.credentials.revoked = Set(replicas.controlView.revoked.keys)
+    tls.follow(replicas.controlView)
     var standings: [String: PeerCertificates.Standing] = [:]
     for peer in replicas.controlView.peers { standings[peer.node.name] = replicas.placement(of: peer.node) }
     context.peerCertificates.expect(standings)
@@ -58,26 +58,29 @@ extension NodeLoop {
 
   // MARK: Clients
 
-  /// A lost certificate is revoked by the hash of its key, and the log may be the only place that still has it.
-  func logHolder(of connection: ConnectionID) {
-    guard let holder = reactor.identity(of: connection), holder.name.kind != .node else { return }
-    let role = holder.isAdministrator ? "an administrator" : "a client"
-    context.log.info("\(role) connects: \(holder.name), key SHA-256 \(holder.keyHash)")
+  /// Returns nil in plaintext.
+  func caller(on connection: ConnectionID) -> Caller? {
+    guard let holder = reactor.identity(of: connection) else { return nil }
+    if holder.name.kind != .node {
+      // The log may be the only place that still has the hash of a lost certificate's key.
+      let role = holder.isAdministrator ? "an administrator" : "a client"
+      context.log.info("\(role) connects: \(holder.name), key SHA-256 \(holder.keyHash)")
+    }
+    return Caller(holder.name.principal, hasAdministratorsCertificate: holder.isAdministrator)
   }
 
-  func refusal(of request: ClientRequest.Body, from connection: ConnectionID) -> (code: FailureCode, message: String)? {
-    guard context.tls != nil else { return nil }
+  /// What the node refuses before its replicas see a request. They check the rights to all others.
+  func refusal(of request: ClientRequest.Body, by caller: Caller?) -> (code: FailureCode, message: String)? {
+    guard let tls = context.tls else { return nil }
+    guard let caller else { return (.unauthorised, "the connection has no certificate") }
     if revocationWait != nil, record.genesis != nil, RevocationWait.holdsBack(request) {
       return (.unavailable, "this node does not know yet which certificates are revoked")
     }
-    guard let act = ClientRights.reservedAct(request) else { return nil }
-    let identity = reactor.identity(of: connection)
-    guard identity?.isAdministrator != true else { return nil }
-    let message =
-      "only a person's certificate from an authority made with --administrators may \(act), and not over HTTP; "
-      + "this came from \(identity?.name.description ?? "nobody")"
-    context.log.warning("a request is refused: \(message)")
-    return (.unauthorised, message)
+    guard case .genesis = request,
+      let refusal = replicas.controlView.access.refusal(of: .steer("found a cluster"), in: "", by: caller)
+    else { return nil }
+    tls.noteRefusal(refusal.message)
+    return (refusal.code, refusal.message)
   }
 
   // MARK: Each turn
@@ -86,16 +89,12 @@ extension NodeLoop {
     guard context.tls != nil, record.genesis != nil else { return }
     // A member's supplier can change while the view stays the same.
     if certificatesAsOf != replicas.controlRevision { expectCertificates() }
+    if let revision = revocationWait?.revision, replicas.followsControl(through: revision) { endRevocationWait() }
     if revocationWait?.isOverdue(at: now) == true {
       context.log.warning("cannot read the newest revocations from 'system'; it goes by those that it knows")
       endRevocationWait()
     }
     if let question = revocationWait?.question(at: now) { events.append(.client(RevocationWait.token, question)) }
-  }
-
-  func revocationsRead(_ answer: ClientReply.Body) {
-    let enforced = context.tls?.credentials.revoked ?? []
-    if revocationWait?.answered(answer, enforced: enforced, at: reactor.now) == true { endRevocationWait() }
   }
 
   private func endRevocationWait() {

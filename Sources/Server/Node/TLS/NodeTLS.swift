@@ -1,12 +1,15 @@
 import QuartetBase
 import QuartetGateway
 import QuartetNetwork
+import QuartetReplica
+import QuartetRights
 import QuartetTopology
 import Synchronization
 
 /// A node's own certificate: its check at the start, its renewal, and what an administrator is told of it.
 final class NodeTLS: Sendable {
   let credentials: TLSCredentials
+  private let principal: Principal
   private let log: NodeLog
   private let state: Mutex<State>
 
@@ -16,6 +19,8 @@ final class NodeTLS: Sendable {
     /// Why the files on disk are not in force.
     var fault: String?
     var knowsRevocations = false
+    var rules = AccessRules()
+    var refusals: UInt64 = 0
   }
 
   private struct Part {
@@ -32,6 +37,7 @@ final class NodeTLS: Sendable {
     {
       throw TLSError("'\(files.certificate)' does not fit the settings: \(reason)")
     }
+    principal = credentials.name.principal
     state = Mutex(State(chain: try Self.chain(of: credentials.context)))
   }
 
@@ -69,11 +75,26 @@ final class NodeTLS: Sendable {
 
   func noteRevocationsKnown() { state.withLock { $0.knowsRevocations = true } }
 
+  /// Gives handshakes and the gateway what the control rows say.
+  func follow(_ view: ControlView) {
+    credentials.revocations = view.revocations
+    state.withLock { $0.rules = view.access }
+  }
+
+  /// The requests that were refused for lack of rights, on the client port and over HTTP.
+  var refusals: UInt64 { state.withLock { $0.refusals } }
+
+  func noteRefusal(_ reason: String) {
+    state.withLock { $0.refusals += 1 }
+    log.warning("a request is refused: \(reason)")
+  }
+
   var gatewayState: Gateway.TLSState {
     state.withLock { state in
       var result = Gateway.TLSState(
         expires: WallTime(milliseconds: state.chain.lazy.map(\.validity.until.milliseconds).min() ?? 0),
         knowsRevocations: state.knowsRevocations)
+      (result.rules, result.node) = (state.rules, principal)
       let now = Clock.wall()
       result.dateProblem =
         state.chain.compactMap { part in part.validity.problem(at: now).map { "\(part.title) \($0)" } }.first

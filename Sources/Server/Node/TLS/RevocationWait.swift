@@ -4,8 +4,8 @@ import QuartetModel
 import QuartetReplica
 import QuartetWire
 
-/// Keys may have been revoked while a node was down. So after a start it serves no data until a linearizable read of
-/// the revocations shows none that it does not enforce.
+/// Keys and grants may have been revoked while a node was down. So after a start it serves no data until it follows the
+/// control rows of a revision that a linearizable read has given.
 struct RevocationWait {
   /// No client's connection has this number.
   static let token = ClientToken(connection: .max, number: 0)
@@ -15,23 +15,20 @@ struct RevocationWait {
 
   private var begun: Moment?
   private var nextQuestion = Moment.zero
+  /// The revision of `system` that the node must follow; nil until a read has told it.
+  private(set) var revision: Revision?
 
   /// The read to make now, if one is due. The wait counts from the first.
   mutating func question(at now: Moment) -> ClientRequest.Body? {
     guard now >= nextQuestion else { return nil }
     begun = begun ?? now
     nextQuestion = .never
-    let query = RangeQuery(range: ControlKey.range, keysOnly: true)
+    let query = RangeQuery(range: KeyRange(only: ControlKey.level.key), keysOnly: true)
     return .read(keyspace: ControlKey.keyspace, ReadRequest(consistency: .linearizable, query: .range(query)))
   }
 
-  /// Returns whether the wait is over.
-  mutating func answered(_ answer: ClientReply.Body, enforced: Set<Digest>, at now: Moment) -> Bool {
-    nextQuestion = now + Self.pause
-    guard case .read(let result) = answer, case .range(let found) = result.value else { return false }
-    return found.items.allSatisfy { row in
-      if case .revoked(let hash)? = ControlKey(row.key) { enforced.contains(hash) } else { true }
-    }
+  mutating func answered(_ reply: ClientReply, at now: Moment) {
+    if case .read = reply.body { revision = reply.header.revision } else { nextQuestion = now + Self.pause }
   }
 
   func isOverdue(at now: Moment) -> Bool { begun.map { now - $0 >= Self.patience } ?? false }
@@ -39,8 +36,9 @@ struct RevocationWait {
   /// Status and routing are answered meanwhile, so that an administrator sees the node.
   static func holdsBack(_ request: ClientRequest.Body) -> Bool {
     switch request {
-    case .propose, .read, .digest, .transfer: true
-    case .hello, .cluster, .status, .identity, .genesis: false
+    case .propose, .read, .changes, .digest, .transfer: true
+    // A cut must not wait for `system`, which the supplier may hold up.
+    case .hello, .cluster, .status, .identity, .genesis, .cut: false
     }
   }
 }

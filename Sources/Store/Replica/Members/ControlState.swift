@@ -2,6 +2,7 @@ import QuartetAdministration
 import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 import QuartetWire
 
 /// What a node knows of the control rows.
@@ -15,6 +16,9 @@ struct ControlState: Sendable {
   private(set) var copy = ControlCopy()
   private(set) var rows = ControlRows()
   private(set) var adopted: Moment
+  /// What `rows` allow. It stands apart, because `rows` is slow to copy and every request asks.
+  private(set) var access = AccessRules()
+  private(set) var revokingRows: Set<Key> = []
   /// The stores that any rows since the start have called removed or replaced.
   private(set) var departed: Set<Identifier> = []
 
@@ -53,6 +57,8 @@ struct ControlState: Sendable {
     let before = rows
     rows = try ControlRows(new.rows)
     departed.formUnion(rows.departed)
+    access = rows.access
+    revokingRows = Set(new.rows.map(\.key).filter { ControlKey($0)?.isRevocation == true })
     // Where a replaced store answered says nothing of its successor.
     reached = reached.filter { node, _ in rows.nodes[node]?.replaced ?? [] == before.nodes[node]?.replaced ?? [] }
     copy = new
@@ -86,29 +92,6 @@ struct ControlState: Sendable {
 
   /// Whether a command is about control rows alone.
   func isControl(_ command: Command) -> Bool { command.touched.allSatisfy { ControlKey($0.start) != nil } }
-
-  /// Refuses a write by hand that would destroy the record of the members.
-  func refusal(of command: Command) -> Failure? {
-    guard !copy.rows.isEmpty, case .transaction(let transaction) = command.body else { return nil }
-    for operation in transaction.success + transaction.failure {
-      switch operation {
-      case .delete(let range, _):
-        guard copy.rows.contains(where: { range.contains($0.key) && ControlKey($0.key)?.isPermanent == true }) else {
-          continue
-        }
-      case .put(let key, let value, _):
-        guard ControlKey(key) != nil, (try? ControlRows([ControlCopy.Row(key: key, value: value.bytes)])) == nil else {
-          continue
-        }
-      case .range: continue
-      }
-      return Failure(
-        code: .invalidArgument, outcome: .notApplied,
-        message: "this would delete or damage rows under 'c/' that say who belongs to the cluster; "
-          + "change them with 'quartet cluster'")
-    }
-    return nil
-  }
 }
 
 extension ControlRows {

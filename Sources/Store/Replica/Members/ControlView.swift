@@ -1,5 +1,5 @@
-public import QuartetAdministration
 public import QuartetBase
+public import QuartetRights
 
 /// What the control rows mean for a node's connections.
 public struct ControlView: Hashable, Sendable {
@@ -12,8 +12,10 @@ public struct ControlView: Hashable, Sendable {
 
   /// By name.
   public var peers: [Peer] = []
-  /// Certificates and authorities to refuse, by the SHA-256 of their public keys.
-  public var revoked: [Digest: RevokedRow] = [:]
+  public var revocations = Revocations()
+  /// The keys of the control rows that `revocations` come from.
+  public var revokingRows: Set<Key> = []
+  public var access = AccessRules()
   /// Another store has this node's name now.
   public var isReplaced = false
 

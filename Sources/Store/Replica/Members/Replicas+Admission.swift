@@ -44,7 +44,7 @@ extension Replicas {
   /// Whether this node was removed and the members have finished with it. Old copies of removed nodes may be a majority
   /// of the configuration that they know, so they must not take the members' refusals for silence.
   func isShutOut(_ refusal: PeerRefusal, by peer: NodeID) -> Bool {
-    refusal == .notAMember && control.rows.nodes[configuration.node]?.state == .removed
+    refusal == .notAMember && control.rows.nodes[configuration.node]?.state ?? .member != .member
       && !links.links.contains { $0.isOutbound && isRecordedMember($0.node) } && isRecordedMember(peer)
   }
 
@@ -53,7 +53,7 @@ extension Replicas {
   /// The rows for a refused peer that was a member once, so that it learns what became of it.
   func removalNotice(for hello: PeerHello) -> PeerFrame? {
     guard let genesis, hello.versions.upperBound >= 2, let row = control.rows.nodes[hello.node],
-      row.replaced.contains(hello.store) || (row.store == hello.store && row.state == .removed)
+      row.replaced.contains(hello.store) || (row.store == hello.store && row.state != .member)
     else { return nil }
     return .admission(genesis, control.copy)
   }
@@ -86,7 +86,8 @@ extension Replicas {
     for node in configuration.nodes { if let id = NodeID(node.name) { addresses[id] = [node.peer] } }
     for (id, row) in control.rows.nodes {
       let isWanted =
-        row.state == .member || isStillNeeded(row) || links.links.contains { $0.node == id && !$0.isOutbound }
+        row.state == .member || isStillNeeded(row)
+        || (row.state == .removed && links.links.contains { $0.node == id && !$0.isOutbound })
       addresses[id] =
         isWanted ? [row.node.peerAddress] + (addresses[id] ?? []).filter { $0 != row.node.peerAddress } : nil
     }

@@ -11,6 +11,12 @@ extension Replicas {
   /// The revision of `system` as of which this node knows the control rows.
   public var controlRevision: Revision { control.copy.revision }
 
+  /// Whether the rows in force are those of this revision of `system`, or newer.
+  public func followsControl(through revision: Revision) -> Bool {
+    guard let own = control.own, own.revision >= revision else { return false }
+    return own.rows == control.copy.rows || control.copy.revision > own.revision
+  }
+
   /// What an administrator has to mend in the control rows.
   public var controlWarnings: [String] {
     ((control.problem.isEmpty ? [] : [control.problem]) + control.contradictions).map {
@@ -92,11 +98,15 @@ extension Replicas {
 
   /// Does at once what the rows in force demand.
   mutating func followControl(at now: Moment, into effects: inout [ReplicaEffect]) {
-    for link in links.links where control.rows.nodes[link.node].map({ $0.store != link.hello.store }) ?? false {
+    for link in links.links {
+      guard let row = control.rows.nodes[link.node], row.store != link.hello.store || row.state == .isolated else {
+        continue
+      }
       links.close(link.link)
       effects.append(.closeLink(link.link))
     }
     followRejections()
+    cuts.follow(control.rows.suppliers)
     control.contradictions = []
     let level = control.rows.level ?? 1
     if level > configuration.featureLevel {
@@ -117,9 +127,13 @@ extension Replicas {
     renewView(into: &effects)
   }
 
-  private mutating func renewView(into effects: inout [ReplicaEffect]) {
+  mutating func renewView(into effects: inout [ReplicaEffect]) {
     let isReplaced = control.rows.nodes[configuration.node]?.replaced.contains(store) ?? false
-    let view = ControlView(peers: isReplaced ? [] : peersToDial, revoked: control.rows.revoked, isReplaced: isReplaced)
+    var revocations = control.rows.revocations
+    for supplier in cuts.isolated { revocations.names[supplier] = [] }
+    let view = ControlView(
+      peers: isReplaced ? [] : peersToDial, revocations: revocations, revokingRows: control.revokingRows,
+      access: control.access, isReplaced: isReplaced)
     guard view != control.view else { return }
     control.view = view
     effects.append(.control(view))

@@ -242,6 +242,7 @@ extension Replicas {
 
   mutating func received(_ link: LinkID, _ frame: PeerFrame, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard !isForsworn, let peer = links.node(of: link), let store = links.store(of: link) else { return }
+    guard !cuts.silences(peer) else { return }
     switch frame {
     case .hello, .welcome, .timedWelcome, .refused:
       effects.append(.closeLink(link))

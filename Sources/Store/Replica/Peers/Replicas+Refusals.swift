@@ -30,7 +30,7 @@ extension Replicas {
     guard refusal == .notAMember || refusal.isOfOtherStore, let own = control.rows.nodes[configuration.node] else {
       return false
     }
-    return own.replaced.contains(store) || (own.store == store && own.state == .removed)
+    return own.replaced.contains(store) || (own.store == store && own.state != .member)
   }
 
   private var rejectingMembers: [NodeID] {

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 import QuartetWire
 
 /// Reads of one group from arrival to answer.
@@ -12,6 +13,9 @@ struct ReadTable {
     var client: ClientToken
     var request: ReadRequest
     var arrived: Moment
+    var caller: Caller?
+    /// If it is set, it is answered in place of the request's query.
+    var changes: ChangeQuery?
     /// What the answer will be as fresh as: the moment at which the question was sent whose answer it rests on.
     var basis: Moment = .zero
     /// What vouches for `basis`.

@@ -1,12 +1,13 @@
 import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 import QuartetWire
 
 extension Replicas {
   mutating func read(
-    _ token: ClientToken, _ keyspace: String, _ request: ReadRequest, at now: Moment,
-    into effects: inout [ReplicaEffect]
+    _ token: ClientToken, _ keyspace: String, _ request: ReadRequest, by caller: Caller?, changes: ChangeQuery? = nil,
+    at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = serving(token, keyspace, into: &effects) else { return }
     guard groups[slot].reads.count < configuration.readsWaiting else {
@@ -18,6 +19,7 @@ extension Replicas {
       return
     }
     var pending = ReadTable.Pending(client: token, request: request, arrived: now)
+    (pending.caller, pending.changes) = (caller, changes)
     if case .stale(let maxAge, let notBefore) = request.consistency, knowsAges(slot), let basis = basis(slot, at: now),
       now - basis <= maxAge, groups[slot].revision >= notBefore
     {
@@ -54,9 +56,6 @@ extension Replicas {
     guard range.start.bytes.count <= Limits.keyBytesMax + 1, (range.end?.bytes.count ?? 0) <= Limits.keyBytesMax + 1 else {
       return Failure(
         code: .tooLarge, outcome: .notApplied, message: "a key has at most \(Limits.keyBytesMax) bytes")
-    }
-    guard configuration.authorisation.authorise("", .read, range) else {
-      return Failure(code: .unauthorised, outcome: .notApplied, message: "not allowed to read these keys")
     }
     return nil
   }
@@ -137,7 +136,8 @@ extension Replicas {
     var read = read
     read.atLeast = read.isPinned ? .zero : groups[slot].revision
     groups[slot].reads.running.append((job, read))
-    effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: .query(read.request.query))))
+    let work: ReadJob.Work = read.changes.map { .changes($0) } ?? .query(read.request.query)
+    effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: work)))
   }
 
   mutating func readDone(_ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]) {
@@ -169,7 +169,14 @@ extension Replicas {
     case .failed(let error):
       reply(slot, read.client, failure(error), into: &effects)
     case .value(let value, let revision):
-      finish(slot, read, value, revision, at: now, into: &effects)
+      if case .outcome(let outcome) = value,
+        let refusal = refusal(of: .see(outcome), in: groups[slot].keyspace, by: read.caller, into: &effects)
+      {
+        return reply(slot, read.client, refusal, into: &effects)
+      }
+      finish(slot, read, revision, at: now, into: &effects) { .read(ReadResult(value: value, staleness: $0)) }
+    case .changes(let page, let revision):
+      finish(slot, read, revision, at: now, into: &effects) { .changes(page, $0) }
     case .digest:
       preconditionFailure("job \(done.id) was a query")
     }
@@ -177,8 +184,8 @@ extension Replicas {
 
   /// The last look before the answer leaves: a process that was paused since the read began must not vouch for it.
   private mutating func finish(
-    _ slot: Int, _ read: ReadTable.Pending, _ value: ReadResult.Value, _ revision: Revision, at now: Moment,
-    into effects: inout [ReplicaEffect]
+    _ slot: Int, _ read: ReadTable.Pending, _ revision: Revision, at now: Moment, into effects: inout [ReplicaEffect],
+    body: (Staleness?) -> ClientReply.Body
   ) {
     guard whyNotServing(slot) == nil else {
       refuse(slot, read.client, into: &effects)
@@ -198,7 +205,7 @@ extension Replicas {
         askAgain(slot, read, isOverdue, at: now, into: &effects)
         return
       }
-      answer(slot, read.client, revision: revision, .read(ReadResult(value: value, staleness: nil)), into: &effects)
+      answer(slot, read.client, revision: revision, body(nil), into: &effects)
     case .stale(let maxAge, let notBefore):
       let staleness = staleness(of: read, at: now)
       // An answer as of an earlier revision carries that one; what must not be before is the state that gave it.
@@ -207,7 +214,7 @@ extension Replicas {
         askAgain(slot, read, isOverdue, at: now, into: &effects)
         return
       }
-      answer(slot, read.client, revision: revision, .read(ReadResult(value: value, staleness: staleness)), into: &effects)
+      answer(slot, read.client, revision: revision, body(staleness), into: &effects)
     }
   }
 

@@ -16,7 +16,7 @@ public final class UnreadableState: StateStore {
     header = StateHeader(
       applied: mark.index.rawValue, appliedTerm: mark.term.rawValue, base: record.base, logTime: mark.logTime,
       compacted: .zero, chainHead: .zero, setHash: .zero, liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0,
-      featureLevel: Versions.featureLevel, configuration: record.snapshot.configuration.bytes,
+      featureLevel: 1, configuration: record.snapshot.configuration.bytes,
       configurationIndex: record.snapshot.configurationIndex.rawValue, entryHash: mark.hash)
   }
 

@@ -81,6 +81,8 @@ public protocol StateReader: AnyObject {
   /// The kept changes after `revision`, in order: whole revisions, until `limit` changes are passed or there are no more.
   /// Of what was compacted some may be there still.
   func changes(after revision: Revision, limit: Int) throws(ReadError) -> [StateRow]
+  /// One page of the changes that a client asks for, and the revision of the state that it is from.
+  func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision)
 }
 
 extension StateReader {
@@ -90,6 +92,26 @@ extension StateReader {
 
   /// For readers that answer queries alone.
   public func changes(after revision: Revision, limit: Int) throws(ReadError) -> [StateRow] { throw .storage(.missing) }
+  public func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision) {
+    throw .storage(.missing)
+  }
+
+  /// Does the work of a ``ReadJob``.
+  public func result(of work: ReadJob.Work, between: () -> Void) -> ReadDone.Result {
+    do throws(ReadError) {
+      switch work {
+      case .query(let query):
+        let (value, revision) = try answer(query, between: between)
+        return .value(value, revision)
+      case .digest(let query): return .digest(try digest(query))
+      case .changes(let query):
+        let (page, revision) = try changes(query)
+        return .changes(page, revision)
+      }
+    } catch {
+      return .failed(error)
+    }
+  }
 }
 
 extension NodeStore {

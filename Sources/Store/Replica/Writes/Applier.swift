@@ -46,6 +46,7 @@ public enum Applier {
       header.appliedTerm = entry.term.rawValue
       header.logTime = max(header.logTime, entry.header.logTime)
       header.entryHash = entry.hash
+      header.featureLevel = max(header.featureLevel, entry.header.featureLevel)
       let evaluation = try evaluated(entry, revision: revision, store)
       if let evaluation {
         do throws(StorageError) { try store.apply(evaluation.effects, revision: revision) } catch { throw .storage(error) }
@@ -76,10 +77,11 @@ public enum Applier {
         header.configurationIndex = entry.index.rawValue
         return nil
       case .command:
-        let (command, body): (Command, ArraySlice<UInt8>)
-        do { (command, body) = try Command.reading(entry.payload) } catch { throw .unknownCommand(entry.index) }
+        let (command, body, writer): (Command, ArraySlice<UInt8>, ProvenWriter)
+        do { (command, body, writer) = try Command.reading(entry.payload) } catch { throw .unknownCommand(entry.index) }
         var context = EvaluationContext(revision: revision, logTime: header.logTime, header: header)
         context.encodedBody = body
+        if header.featureLevel >= 2 { context.stamp = Stamp(time: entry.header.wallTime, writer: writer) }
         do throws(StorageError) { return try evaluate(command, in: context, view: store) } catch { throw .storage(error) }
       }
     }

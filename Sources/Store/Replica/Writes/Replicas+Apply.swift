@@ -6,7 +6,8 @@ import QuartetWire
 extension Replicas {
   /// Gives the state thread everything that gathered while it was busy, or while nobody waited for it.
   mutating func applyMore(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    let (rest, countMax) = (configuration.followerRest, configuration.followerRestEntries)
+    // A revocation, or a grant that is taken back, must count at once.
+    let (rest, countMax) = (slot == control.slot ? .zero : configuration.followerRest, configuration.followerRestEntries)
     switch groups[slot].takeApplicable(restingFor: rest, countMax: countMax, at: now) {
     case .nothing: break
     case .load(let load): effects.append(.load(groups[slot].group, load))

@@ -1,11 +1,13 @@
 import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 import QuartetWire
 
 extension Replicas {
   mutating func propose(
-    _ token: ClientToken, _ keyspace: String, _ bytes: [UInt8], at now: Moment, into effects: inout [ReplicaEffect]
+    _ token: ClientToken, _ keyspace: String, _ bytes: [UInt8], _ caller: Caller?, at now: Moment,
+    into effects: inout [ReplicaEffect]
   ) {
     guard let slot = serving(token, keyspace, into: &effects) else { return }
     // First of all: what a deposed leader still waits for is no reason to keep a client that must go elsewhere. One that
@@ -37,9 +39,17 @@ extension Replicas {
         into: &effects)
       return
     }
-    if let refusal = inadmissible(bytes, slot) {
+    var caller = caller
+    if let refusal = inadmissible(bytes, slot, &caller, into: &effects) {
       reply(slot, token, refusal, into: &effects)
       return
+    }
+    var bytes = bytes
+    if let caller, groups[slot].raft.featureLevel >= 2 {
+      var payload = ByteWriter(reserving: bytes.count + 96)
+      payload.raw(bytes)
+      caller.writer.write(to: &payload)
+      bytes = payload.bytes
     }
     groups[slot].queuedProposals.append(
       Proposal(payload: bytes, wallTime: clusterTime(slot), token: UInt64(groups[slot].queuedTokens.count)))
@@ -53,7 +63,10 @@ extension Replicas {
   }
 
   /// Why a command must not enter the log; nil when it may.
-  private func inadmissible(_ bytes: [UInt8], _ slot: Int) -> Failure? {
+  /// - Parameter caller: becomes the one for whom a node passes the command on.
+  private func inadmissible(
+    _ bytes: [UInt8], _ slot: Int, _ caller: inout Caller?, into effects: inout [ReplicaEffect]
+  ) -> Failure? {
     guard bytes.count <= Limits.commandBytesMax else {
       return Failure(
         code: .tooLarge, outcome: .notApplied,
@@ -70,13 +83,13 @@ extension Replicas {
     } catch {
       return Failure(code: error.isTooLarge ? .tooLarge : .invalidArgument, outcome: .notApplied, message: "\(error)")
     }
-    for range in command.touched {
-      guard configuration.authorisation.authorise(command.envelope.actor.principal, .write, range) else {
-        return Failure(code: .unauthorised, outcome: .notApplied, message: "not allowed to write these keys")
-      }
+    caller = caller?.acting(for: command.envelope.actor)
+    if let refusal = refusal(of: .write(command.body), in: groups[slot].keyspace, by: caller, into: &effects) {
+      return refusal
     }
     if slot == control.slot {
-      if let refusal = control.refusal(of: command) { return refusal }
+      let check = ControlWriteCheck(copy: control.copy, rows: control.rows, level: groups[slot].raft.featureLevel)
+      if let refusal = check.refusal(of: command, by: caller) { return refusal }
       // Nodes that are low on space must be replaceable by larger ones.
       if control.isControl(command), lackOfRoom(slot)?.isTotal == false { return nil }
     }
@@ -92,22 +105,8 @@ extension Replicas {
 
   /// The slot of a keyspace that can be served here; else the caller is told why not.
   mutating func serving(_ token: ClientToken, _ keyspace: String, into effects: inout [ReplicaEffect]) -> Int? {
-    guard genesis != nil else {
-      reply(
-        keyspace, token,
-        Failure(code: .notServing, outcome: .notApplied, message: blankText),
-        into: &effects)
-      return nil
-    }
     guard let slot = slot(keyspace: keyspace) else {
-      let known = clusterMap.keyspaces.map(\.name)
-      let failure =
-        known.contains(keyspace)
-        ? Failure(code: .notServing, outcome: .notApplied, message: "this node has no replica of '\(keyspace)'")
-        : Failure(
-          code: .unknownKeyspace, outcome: .notApplied,
-          message: "no such keyspace; there are \(known.joined(separator: ", "))")
-      reply(keyspace, token, failure, into: &effects)
+      reply(keyspace, token, unknownKeyspace(keyspace), into: &effects)
       return nil
     }
     guard whyNotServing(slot) == nil else {
@@ -115,6 +114,16 @@ extension Replicas {
       return nil
     }
     return slot
+  }
+
+  func unknownKeyspace(_ keyspace: String) -> Failure {
+    guard genesis != nil else { return Failure(code: .notServing, outcome: .notApplied, message: blankText) }
+    let known = clusterMap.keyspaces.map(\.name)
+    return known.contains(keyspace)
+      ? Failure(code: .notServing, outcome: .notApplied, message: "this node has no replica of '\(keyspace)'")
+      : Failure(
+        code: .unknownKeyspace, outcome: .notApplied,
+        message: "no such keyspace; there are \(known.joined(separator: ", "))")
   }
 
   func failure(_ slot: Int, _ refusal: Refusal) -> Failure {

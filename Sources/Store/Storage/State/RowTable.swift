@@ -5,6 +5,7 @@ internal import QuartetSQLite
 /// The table of changes, through one connection: what its writer, its readers and its verifier share.
 final class RowTable {
   let connection: Connection
+  let stamps: StampTable
   private let headOf: Statement
   private let rowOf: Statement
   private let newestOf: Statement
@@ -35,6 +36,7 @@ final class RowTable {
   /// - Parameter isWritable: also prepares what changes rows.
   init(_ connection: Connection, isWritable: Bool) throws(SQLiteError) {
     self.connection = connection
+    stamps = try StampTable(connection)
     let newest = "FROM rows INDEXED BY rows_by_key WHERE key = ?1 AND id <= ?2 ORDER BY id DESC LIMIT 1"
     headOf = try connection.prepare("SELECT id, created, version, size, digest \(newest)")
     rowOf = try connection.prepare("SELECT \(Self.columns) \(newest)")
@@ -85,7 +87,7 @@ final class RowTable {
 
   private static func digest(_ statement: Statement, _ column: Int32) throws(SQLiteError) -> Digest {
     try statement.withBlob(column) { (bytes) throws(SQLiteError) -> Digest in
-      guard bytes.count == 32 else { throw .damaged }
+      guard bytes.count == 32 || bytes.count == 32 + StampTable.Packed.byteCount else { throw .damaged }
       func word(_ index: Int) -> UInt64 {
         UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self))
       }
@@ -99,30 +101,37 @@ final class RowTable {
     try rowOf.bind(2, bound.rawValue)
     defer { rowOf.reset() }
     guard try rowOf.step() else { return nil }
-    let row = try Self.row(rowOf)
+    let row = try self.row(rowOf)
     guard row.key == key else { throw .damaged }
     return row
   }
 
   /// From ``columns``.
   /// - Throws: damaged when the row's bytes are not those that were written.
-  private static func row(_ statement: Statement) throws(SQLiteError) -> StateRow {
+  private func row(_ statement: Statement) throws(SQLiteError) -> StateRow {
     let id = RowID(rawValue: statement.int64(0))
     let bytes = statement.bytes(8)
     guard Int64(bytes.count) == statement.int64(3) else { throw .damaged }
     var value: Value?
     if !id.isDeletion {
       let form = UInt64(bitPattern: statement.int64(4))
-      value = Value(form: form, digest: try digest(statement, 5), bytes: bytes)
+      value = Value(form: form, digest: try Self.digest(statement, 5), bytes: bytes)
       guard value?.form == form else { throw .damaged }
-    } else if !bytes.isEmpty || statement.byteCount(5) != 0 || statement.int64(4) != 0 {
+    } else if !bytes.isEmpty || statement.int64(4) != 0 {
       throw .damaged
     }
-    let row = StateRow(
+    // The stamp stands behind the digest, which a deletion lacks.
+    let packed = try statement.withBlob(5) { (column) throws(SQLiteError) -> StampTable.Packed? in
+      let rest = UnsafeRawBufferPointer(rebasing: column.dropFirst(id.isDeletion ? 0 : 32))
+      guard rest.isEmpty || rest.count == StampTable.Packed.byteCount else { throw .damaged }
+      return rest.isEmpty ? nil : StampTable.Packed(rest)
+    }
+    var row = StateRow(
       revision: id.revision, ordinal: id.ordinal, key: Key(statement.bytes(7)), value: value,
       createRevision: Revision(UInt64(bitPattern: statement.int64(1))),
       version: UInt64(bitPattern: statement.int64(2)))
-    guard statement.int64(6) == row.seal.rawValue else { throw .damaged }
+    guard statement.int64(6) == row.seal(with: packed).rawValue else { throw .damaged }
+    if let packed { row.stamp = try stamps.unpack(packed) }
     return row
   }
 
@@ -139,7 +148,7 @@ final class RowTable {
     try rowAt.bind(1, id.rawValue)
     defer { rowAt.reset() }
     guard try rowAt.step() else { throw .damaged }
-    return try Self.row(rowAt)
+    return try self.row(rowAt)
   }
 
   /// The same without its value; the row must be a put.
@@ -207,7 +216,7 @@ final class RowTable {
       let id = RowID(rawValue: rowsFrom.int64(0))
       let key = Key(rowsFrom.bytes(7))
       let row: StateRow?
-      do throws(SQLiteError) { row = rowsFrom.int64(9) == 1 ? try Self.row(rowsFrom) : nil } catch {
+      do throws(SQLiteError) { row = rowsFrom.int64(9) == 1 ? try self.row(rowsFrom) : nil } catch {
         guard error == .damaged else { throw error }
         row = nil
       }
@@ -225,19 +234,27 @@ final class RowTable {
 
   // MARK: changes
 
-  func insert(_ row: StateRow) throws(SQLiteError) {
+  func insert(_ row: StateRow, _ stamp: StampTable.Packed?) throws(SQLiteError) {
     guard let insertion else { preconditionFailure("a row for a table opened for reading") }
     try insertion.bind(1, row.id.rawValue)
     try insertion.bind(2, Int64(bitPattern: row.createRevision.rawValue))
     try insertion.bind(3, Int64(bitPattern: row.version))
     try insertion.bind(4, Int64(row.value?.bytes.count ?? 0))
     try insertion.bind(5, Int64(bitPattern: row.value?.form ?? 0))
-    if let digest = row.value?.digest {
-      try digest.withBytes { (bytes) throws(SQLiteError) in try insertion.bind(6, copyOf: bytes) }
-    } else {
+    if row.value == nil, stamp == nil {
       try insertion.bind(6, [])
+    } else {
+      try withUnsafeTemporaryAllocation(byteCount: 48, alignment: 8) { column in
+        var count = row.value == nil ? 0 : 32
+        row.value?.digest.withBytes { column.copyMemory(from: $0) }
+        stamp?.store(in: column, at: count)
+        if stamp != nil { count += StampTable.Packed.byteCount }
+        return Result { () throws(SQLiteError) in
+          try insertion.bind(6, copyOf: UnsafeRawBufferPointer(rebasing: column[..<count]))
+        }
+      }.get()
     }
-    try insertion.bind(7, row.seal.rawValue)
+    try insertion.bind(7, row.seal(with: stamp).rawValue)
     try insertion.bind(8, row.key.bytes)
     try insertion.run(blob: row.value?.bytes ?? [], at: 9)
   }

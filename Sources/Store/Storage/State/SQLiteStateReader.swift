@@ -232,7 +232,7 @@ final class SQLiteStateReader: StateReader {
           more = true
           return false
         }
-        items.append(HistoryItem(item: row.item(), isDeletion: row.value == nil))
+        items.append(HistoryItem(row))
         return !isOldest
       }
       return (.history(items, more: more), header.revision)
@@ -253,6 +253,24 @@ final class SQLiteStateReader: StateReader {
       }
       return found
     }
+  }
+
+  func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision) {
+    try slice("changes") { (header) throws(SQLiteError) -> Result<(page: ChangePage, revision: Revision), ReadError> in
+      var gathering: ChangeGathering
+      do throws(ReadError) { gathering = try ChangeGathering(query, header) } catch { return .failure(error) }
+      let end = RowID(lastOf: gathering.page.through)
+      var position = RowID(lastOf: query.after)
+      walk: while case let some = try rows.changes(after: position, through: end, limit: 256), !some.isEmpty {
+        for (id, key) in some {
+          guard try gathering.take(id.revision, id.ordinal, key, row: { () throws(SQLiteError) in try rows.row(id) })
+          else { break walk }
+          position = id
+        }
+      }
+      gathering.page.compactions = try rows.stamps.compactions(after: query.after, through: gathering.page.through)
+      return .success((gathering.page, header.revision))
+    }.get()
   }
 
   // MARK: digests

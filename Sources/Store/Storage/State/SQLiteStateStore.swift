@@ -155,17 +155,23 @@ public final class SQLiteStateStore: StateStore {
   public func apply(_ effects: [StateEffect], revision: Revision) throws(StorageError) {
     precondition(isInTransaction, "effects outside a batch")
     try guarded("storing effects") { (tables) throws(SQLiteError) in
-      for effect in effects { try store(effect, revision, tables) }
+      var stamp: (whole: Stamp, packed: StampTable.Packed)?
+      for effect in effects { try store(effect, revision, &stamp, tables) }
     }
   }
 
-  private func store(_ effect: StateEffect, _ revision: Revision, _ tables: Tables) throws(SQLiteError) {
+  private func store(
+    _ effect: StateEffect, _ revision: Revision, _ stamp: inout (whole: Stamp, packed: StampTable.Packed)?,
+    _ tables: Tables
+  ) throws(SQLiteError) {
     switch effect {
+    case .stamp(let new):
+      stamp = (new, try tables.rows.stamps.pack(new))
     case .put(let ordinal, let key, let value, let createRevision, let version, _):
       try tables.rows.insert(
         StateRow(
           revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision,
-          version: version))
+          version: version), stamp?.packed)
       heads.set(
         key,
         RowHead(
@@ -173,7 +179,8 @@ public final class SQLiteStateStore: StateStore {
           valueDigest: value.digest, valueBytes: UInt32(value.bytes.count)))
     case .delete(let ordinal, let key, _):
       try tables.rows.insert(
-        StateRow(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0))
+        StateRow(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0),
+        stamp?.packed)
       heads.set(key, nil)
     case .putSession(let id, let head):
       tables.sessions.put(id, head)
@@ -187,9 +194,9 @@ public final class SQLiteStateStore: StateStore {
       try tables.requests.remember(request, remembered)
     case .forget(let request):
       try tables.requests.forget(request)
-    case .compact:
+    case .compact(let target):
       // The header says it; the rows go in `deleteCompacted()`.
-      break
+      if let stamp { try tables.rows.stamps.record(Compaction(revision: revision, target: target, stamp: stamp.whole)) }
     }
   }
 
@@ -199,6 +206,9 @@ public final class SQLiteStateStore: StateStore {
     try guarded("committing a batch") { (tables) throws(SQLiteError) in
       try tables.sessions.flush()
       try tables.meta.set(.header, header.bytes)
+      if header.featureLevel != self.header.featureLevel {
+        try tables.connection.execute("PRAGMA user_version = \(StateFile.formatVersion(of: header))")
+      }
       try tables.connection.commit()
     }
     tables.sessions.begin()
@@ -213,6 +223,7 @@ public final class SQLiteStateStore: StateStore {
     tables.connection.rollback()
     tables.sessions.rollback()
     tables.requests.rollback()
+    tables.rows.stamps.rollback()
     heads.forget()
   }
 

@@ -6,7 +6,7 @@ public import QuartetSQLite
 ///
 /// | table | holds |
 /// |---|---|
-/// | `meta` | the ``QuartetModel/StateHeader`` (1); how far the rows are swept after compaction (2) |
+/// | `meta` | the ``QuartetModel/StateHeader`` (1); how far the rows are swept after compaction (2); ``StampTable`` |
 /// | `rows` | every kept change, numbered by ``RowID``; an index on keys, which SQLite ends with the row's number |
 /// | `sessions`, `results` | sessions, and what they remember by sequence |
 /// | `requests` | remembered requests, with an index on when they end |
@@ -18,7 +18,11 @@ public enum StateFile {
   static let applicationID: Int64 = 0x5152_5453
   /// The schema below, on sealed pages. A file with another one is refused; in 1 pages had no seals, in 2 rows had others.
   static let formatVersion: Int64 = 3
+  /// The same schema at feature level 2. An older program would take stamps for damage, so it must refuse the file.
+  static let stampedVersion: Int64 = 4
   static let pageBytes: Int64 = 4_096
+
+  static func formatVersion(of header: StateHeader) -> Int64 { header.featureLevel < 2 ? formatVersion : stampedVersion }
 
   enum Meta: Int64 {
     case header = 1
@@ -58,7 +62,7 @@ public enum StateFile {
         PRAGMA synchronous = EXTRA;
         PRAGMA journal_mode = WAL;
         PRAGMA application_id = \(applicationID);
-        PRAGMA user_version = \(formatVersion);
+        PRAGMA user_version = \(formatVersion(of: header));
         """)
       try connection.transaction { () throws(SQLiteError) in
         try connection.execute(schema)
@@ -128,7 +132,9 @@ public enum StateFile {
     }
     guard application == applicationID else { throw .corrupt(what: "a state file's application id") }
     guard version >= 1 else { throw .corrupt(what: "a state file's version") }
-    guard version == formatVersion else { throw .unknownFormat(version: UInt32(clamping: version)) }
+    guard version == formatVersion || version == stampedVersion else {
+      throw .unknownFormat(version: UInt32(clamping: version))
+    }
     guard page == pageBytes else { throw .corrupt(what: "a state file's page size") }
     guard journal == "wal" else { throw .corrupt(what: "a state file's journal mode") }
     return connection

@@ -6,12 +6,16 @@ extension StateRow {
   var id: RowID { RowID(revision, ordinal: ordinal, isDeletion: value == nil) }
 
   /// Over every column but itself.
-  var seal: Seal {
+  func seal(with stamp: StampTable.Packed?) -> Seal {
     var checksum = Seal.Kind.row.checksum
     checksum.update(UInt64(bitPattern: id.rawValue))
     checksum.update(createRevision.rawValue)
     checksum.update(version)
     checksum.update(key.bytes)
+    if let stamp {
+      checksum.update(stamp.milliseconds)
+      checksum.update(UInt64(stamp.number))
+    }
     guard let value else { return Seal(checksum) }
     checksum.update(value.form)
     checksum.update(value.digest)

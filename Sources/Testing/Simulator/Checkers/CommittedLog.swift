@@ -110,9 +110,11 @@ final class CommittedLog {
     let logTime = max(state.header.logTime, entry.header.logTime)
     var committed = Committed(
       entry: entry, command: nil, result: nil, revision: revision, logTime: logTime, isExecuted: false)
-    guard entry.kind == .command, let command = try? Command(bytes: entry.payload),
+    state.header.featureLevel = max(state.header.featureLevel, entry.header.featureLevel)
+    guard entry.kind == .command, let (command, _, writer) = try? Command.reading(entry.payload),
       let evaluation = try? state.execute(
-        command, index: entry.index.rawValue, term: entry.term.rawValue, logTime: logTime, entryHash: entry.hash)
+        command, index: entry.index.rawValue, term: entry.term.rawValue, logTime: logTime, entryHash: entry.hash,
+        stamp: state.header.featureLevel < 2 ? nil : Stamp(time: entry.header.wallTime, writer: writer))
     else {
       var header = state.header
       header.applied = entry.index.rawValue

@@ -49,7 +49,7 @@ struct StateContents {
     var places: [Key: Int] = [:]
     for row in state.changes(after: .zero, limit: .max) where places[row.key] == nil {
       places[row.key] = histories.count
-      let items = state.history(row.key).map { HistoryItem(item: $0.item(), isDeletion: $0.value == nil) }
+      let items = state.history(row.key).map { HistoryItem($0) }
       histories.append((row.key, items))
     }
     for id in state.expiredSessions(before: end, limit: .max) {

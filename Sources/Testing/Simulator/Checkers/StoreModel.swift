@@ -161,3 +161,11 @@ struct StoreModel {
     return low
   }
 }
+
+extension ReadResult.Value {
+  /// Clients cannot know when their writes were stamped. ``SnapshotEqualsReplay`` compares stamps with the log.
+  var withoutStamps: ReadResult.Value {
+    guard case .history(let items, let more) = self else { return self }
+    return .history(items.map { HistoryItem(item: $0.item, isDeletion: $0.isDeletion) }, more: more)
+  }
+}

@@ -85,7 +85,7 @@ public enum Transactions {
     }
     for move in moves {
       guard case .read(let request) = move.call.body, case .read(let value, _) = move.call.answer,
-        let expected = model.answer(request.query, at: move.revision), expected != value
+        let expected = model.answer(request.query, at: move.revision), expected != value.withoutStamps
       else { continue }
       return "\(text(move)) does not show what the writes through it make"
     }

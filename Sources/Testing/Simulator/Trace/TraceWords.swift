@@ -178,6 +178,9 @@ struct TraceWords {
     case .membersProposed(let group, let next):
       "changes \(group) to " + next.members.map { "\($0.replica) \($0.role) on \($0.node)" }.joined(separator: ", ")
     case .rivalHeard(let group, let node): "hears that \(node) has another history of \(group)"
+    case .callerRefused(let reason): reason
+    case .supplierCut(let cut): "cuts \(cut.supplier) off: \(cut.purpose)"
+    case .cutEnded(let cut, _): "talks to \(cut.supplier) again"
     case .putBack: "finds that it was put back, and begins again"
     }
   }
@@ -219,6 +222,8 @@ struct TraceWords {
     case .genesis: "genesis"
     case .digest(let keyspace, _): "\(keyspace) digest?"
     case .transfer(let keyspace, let to): "\(keyspace) transfer to \(to.isEmpty ? "the best" : to)"
+    case .changes(let keyspace, let query, _): "\(keyspace) changes after \(query.after)?"
+    case .cut(let cut): "cut \(cut.supplier): \(cut.purpose)"
     }
   }
 
@@ -232,6 +237,8 @@ struct TraceWords {
     case .identity: "identity"
     case .done: "done"
     case .digest: "digest"
+    case .changes: "changes"
+    case .cut: "cut"
     case .failed(let failure):
       "\(failure.code), \(failure.outcome)\(failure.leader.isEmpty ? "" : ", ask \(failure.leader)")"
     }

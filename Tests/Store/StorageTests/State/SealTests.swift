@@ -12,8 +12,8 @@ import Testing
       version: 2)
     var deletion = row
     deletion.value = nil
-    #expect(row.seal.rawValue == -5_880_062_206_981_097_033)
-    #expect(deletion.seal.rawValue == -1_364_476_185_213_389)
+    #expect(row.seal(with: nil).rawValue == -5_880_062_206_981_097_033)
+    #expect(deletion.seal(with: nil).rawValue == -1_364_476_185_213_389)
     #expect(Seal(.meta, 1, content: [2, 3]).rawValue == -1_348_601_638_165_541_884)
   }
 
@@ -30,7 +30,11 @@ import Testing
     others[5].value?.keyID = 1
     others[6].createRevision = Revision(5)
     others[7].version = 3
-    #expect(Set(others.map(\.seal) + [row.seal]).count == others.count + 1)
+    let stamps: [StampTable.Packed?] = [
+      nil, .init(.zero, number: 0), .init(.zero, number: 1), .init(WallTime(milliseconds: 1), number: 0),
+    ]
+    let seals = others.map { $0.seal(with: nil) } + stamps.map(row.seal)
+    #expect(Set(seals).count == seals.count)
     #expect(Seal(.session, 1, content: [2]) != Seal(.meta, 1, content: [2]))
     #expect(Seal(.request, 1, 2, 3, content: []) != Seal(.request, 1, 3, 2, content: []))
   }

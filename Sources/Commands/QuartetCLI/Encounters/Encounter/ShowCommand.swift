@@ -37,9 +37,20 @@ extension EncounterDesk {
       let found = try await reading { () async throws(EncounterError) in
         try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: timeout)
       }
-      let parts = try await despiteSilence { try await $0.everything(of: id, timeout: timeout) }
+      var withheld: [String] = []
+      let parts = try await despiteSilence { store in
+        do {
+          return try await store.everything(of: id, timeout: timeout)
+        } catch let error as EncounterError where error.code == .unauthorised {
+          withheld = try await store.withheldTypes(of: id, timeout: timeout)
+          return try await store.everything(of: id, without: withheld, timeout: timeout)
+        }
+      }
       let alerts = try await alerts(of: parts.value, timeout)
-      if invocation.isJSON { printJSON(found, parts, alerts) } else { printPage(found, parts.value, alerts) }
+      if invocation.isJSON { printJSON(found, parts, alerts, withheld) } else { printPage(found, parts.value, alerts) }
+      if !withheld.isEmpty {
+        console.say("warning: it also has resources that your roles may not read: \(withheld.joined(separator: ", "))")
+      }
       return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {
       console.say(failure.message)
@@ -82,11 +93,14 @@ extension EncounterDesk {
     return .ok
   }
 
-  private func printJSON(_ found: Found<R4.Encounter>, _ parts: PartialAnswer<[StoredJSON]>, _ alerts: [PatientAlert]) {
+  private func printJSON(
+    _ found: Found<R4.Encounter>, _ parts: PartialAnswer<[StoredJSON]>, _ alerts: [PatientAlert], _ withheld: [String]
+  ) {
     console.json([
       "keyspace": .string(found.nation.description), "revision": .integer(found.revision.rawValue),
       "version": .integer(found.version), "hidden": .bool(found.isHidden), "encounter": found.resource.json,
       "resources": .array(parts.value.dropFirst().map(\.json)), "silent": parts.silent.json, "alerts": alerts.json,
+      "withheld": .array(withheld.map { .string($0) }),
     ])
   }
 

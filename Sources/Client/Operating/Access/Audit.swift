@@ -1,0 +1,106 @@
+package import QuartetBase
+package import QuartetClient
+package import QuartetModel
+import QuartetWire
+
+/// Finds what somebody has changed, from the stamps of the rows.
+package struct Audit {
+  /// What one revision did.
+  package struct Entry {
+    package let revision: Revision
+    package let stamp: Stamp
+    /// The values have no bytes.
+    package var rows: [StateRow] = []
+    package var compactedThrough: Revision?
+  }
+
+  /// What the entries of a keyspace may lack.
+  package struct Gaps {
+    /// Changes of the time in question may have been superseded and compacted, up to this revision.
+    package var compacted: Revision?
+    /// There are rows without a stamp up to this revision, and some may be of the time in question.
+    package var unstamped: Revision?
+  }
+
+  /// Stamps go back only when a wrong clock is set right. The search begins so much earlier for that.
+  private static let clockMargin = Interval.seconds(3_600)
+
+  /// A principal, or how the names begin of a supplier's principals. It is empty for everybody.
+  private let writer: String
+  private let since: WallTime
+  private let until: WallTime
+
+  /// - Parameter writer: a principal, a prefix such as `b/service/`, or a supplier.
+  package init(by writer: String?, since: WallTime?, until: WallTime?) {
+    self.writer = writer.map { $0.contains("/") ? $0 : Principal.label(ofSupplier: $0) + "/" } ?? ""
+    self.since = since ?? .zero
+    self.until = until ?? WallTime(milliseconds: .max)
+  }
+
+  /// Whether ``init(by:since:until:)`` can find anybody by it. A slip must not look like somebody who changed nothing.
+  package static func isWriter(_ text: String) -> Bool {
+    guard text.contains("/") else { return Principal.isPart(text) }
+    return (text.hasSuffix("/") ? [text + "any", text + "node/any"] : [text]).contains { Principal($0) != nil }
+  }
+
+  /// What a node has passed on counts as the node's too, because its stolen key could claim any name.
+  private func wants(_ stamp: Stamp) -> Bool {
+    guard stamp.time.milliseconds >= since.milliseconds, stamp.time.milliseconds <= until.milliseconds else {
+      return false
+    }
+    return [stamp.writer.name, stamp.writer.via].contains { name in
+      name == writer || writer.isEmpty || (writer.hasSuffix("/") && name.hasPrefix(writer))
+    }
+  }
+
+  /// Hands the entries of one keyspace to `found`, oldest first. It ends at the revision at which it began.
+  package func run(
+    _ keyspace: String, _ client: QuartetClient, progress: (Revision, _ of: Revision) -> Void, found: (Entry) -> Void
+  ) async throws -> Gaps {
+    var query = ChangeQuery(after: .zero)
+    (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)
+    query.through = try await client.changes(of: keyspace, query).revision
+    var gaps = Gaps()
+    let start = try await skipOlder(&query, keyspace, client, &gaps)
+    query.limit = 0
+    while query.after < query.through {
+      let page = try await client.changes(of: keyspace, query).value
+      var entries = page.compactions.filter { wants($0.stamp) }.map {
+        Entry(revision: $0.revision, stamp: $0.stamp, compactedThrough: $0.target)
+      }
+      for row in page.rows {
+        guard let stamp = row.stamp else {
+          gaps.unstamped = row.revision
+          continue
+        }
+        guard wants(stamp) else { continue }
+        if entries.last?.revision != row.revision { entries.append(Entry(revision: row.revision, stamp: stamp)) }
+        entries[entries.count - 1].rows.append(row)
+      }
+      entries.sorted { $0.revision < $1.revision }.forEach(found)
+      if page.compacted > max(start, query.after) { gaps.compacted = page.compacted }
+      query.after = page.through
+      progress(query.after, query.through)
+    }
+    return gaps
+  }
+
+  /// Moves `query.after` past the revisions that are too old, by bisection, and returns it.
+  private func skipOlder(
+    _ query: inout ChangeQuery, _ keyspace: String, _ client: QuartetClient, _ gaps: inout Gaps
+  ) async throws -> Revision {
+    var (low, high) = (UInt64(0), since == .zero ? 0 : query.through.rawValue)
+    while low < high {
+      query.after = Revision((low + high) / 2)
+      let next = try await client.changes(of: keyspace, query).value.rows.first
+      guard let next, next.stamp?.time.milliseconds ?? 0 < since.milliseconds - Self.clockMargin.milliseconds else {
+        high = query.after.rawValue
+        continue
+      }
+      low = next.revision.rawValue
+      gaps.unstamped = next.stamp == nil ? next.revision : nil
+    }
+    query.after = Revision(low)
+    return query.after
+  }
+}

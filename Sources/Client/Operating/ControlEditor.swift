@@ -1,0 +1,59 @@
+package import QuartetAdministration
+package import QuartetBase
+package import QuartetClient
+import QuartetModel
+import QuartetNetwork
+import QuartetRights
+import QuartetWire
+
+/// The control rows as one read found them, and the way to change them.
+package struct ControlEditor {
+  package let client: QuartetClient
+  package let rows: ControlRows
+  /// The cluster that answered.
+  let cluster: Identifier
+
+  package init(_ client: QuartetClient) async throws {
+    let read = try await client.keyspace(ControlKey.keyspace).range(RangeQuery(range: ControlKey.range))
+    guard !read.value.more else {
+      throw OperatingError.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
+    }
+    do { rows = try ControlRows(read.value.items) } catch {
+      throw OperatingError.refused("\(error); correct it with 'quartet kv put --keyspace system'")
+    }
+    self.client = client
+    cluster = read.origin.cluster
+  }
+
+  /// Writes `changes` unless the rows have changed since they were read.
+  ///
+  /// - Parameter caller: its own rights must be unchanged too. Otherwise two administrators could remove each other.
+  package func write(_ changes: [ControlRows.Change], as caller: Principal? = nil) async throws -> Revision {
+    let own: [ControlKey] =
+      caller.map { Caller($0).grantees.map { .grant($0) } + [.revokedName($0), .supplier($0.supplier)] } ?? []
+    let written = try await client.keyspace(ControlKey.keyspace).transaction(
+      rows.transaction(changes + own.map { .unchanged($0) }), options: .control)
+    guard written.value.succeeded else {
+      throw OperatingError(
+        .notApplied, Self.conflict, "another change was recorded meanwhile; look at 'quartet cluster status' and repeat"
+      )
+    }
+    return written.revision
+  }
+
+  static let conflict = "conflict"
+
+  /// Waits a second at most until the members follow the rows of `revision`, and returns those that do not.
+  package func nodesBehind(_ revision: Revision) async throws -> [String] {
+    var behind = try await client.cluster().nodes.map { ClusterFile.Node($0) }
+    let deadline = Clock.now() + .seconds(1)
+    while true {
+      behind = await ClusterView.answers(client, behind).filter {
+        $0.status?.detail?.controlRevision ?? .zero < revision
+      }
+      .map(\.file)
+      if behind.isEmpty || Clock.now() >= deadline { return behind.map(\.name) }
+      try await Task.sleep(nanoseconds: 30_000_000)
+    }
+  }
+}

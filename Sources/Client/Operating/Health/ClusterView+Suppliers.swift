@@ -1,0 +1,42 @@
+package import QuartetAdministration
+import QuartetBase
+import QuartetTopology
+import QuartetWire
+
+/// What status says about isolations and drills.
+extension ClusterView {
+  /// The suppliers that run nodes or were isolated, by name.
+  package var suppliers: [(name: String, isolation: SupplierRow?, drill: DrillRow?)] {
+    let names = Set(nodes.map(\.file.supplier) + rows.suppliers.values.map(\.name)).subtracting([""])
+    return names.sorted().map { name in
+      let label = Principal.label(ofSupplier: name)
+      return (name, rows.suppliers[label], rows.drills[label])
+    }
+  }
+
+  package var supplierLines: [String] {
+    var lines: [String] = []
+    var proofs: [String] = []
+    for (name, isolation, drill) in suppliers {
+      if let isolation, isolation.state != .readmitted {
+        let since =
+          "since \(UTCText.time(isolation.at)): \(isolation.reason.split(whereSeparator: \.isNewline).joined(separator: " "))"
+        lines.append(
+          isolation.state == .isolated
+            ? "Supplier \(name) is isolated \(since)"
+            : "Supplier \(name) returns, and its nodes do not vote yet: 'quartet cluster readmit supplier \(name)' ends that."
+        )
+      } else {
+        proofs.append(
+          "\(name) \(drill.map { "\(UTCText.time($0.at)) (pause \(Quantities.text($0.pause)))" } ?? "never")")
+      }
+    }
+    return keyspaces.isEmpty ? lines : lines + ["Loss last proven by a drill: \(proofs.joined(separator: ", "))"]
+  }
+
+  var accessWarnings: [String] {
+    let serving = nodes.compactMap(\.status).filter { !$0.cluster.isZero }
+    guard !serving.isEmpty, serving.allSatisfy(\.facts.lacksGrants) else { return [] }
+    return ["there is no grant, so every certificate may read, change and erase all data: see 'quartet grant --help'"]
+  }
+}

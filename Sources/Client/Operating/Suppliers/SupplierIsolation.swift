@@ -1,0 +1,211 @@
+import QuartetAdministration
+package import QuartetBase
+package import QuartetClient
+import QuartetNetwork
+import QuartetRaft
+import QuartetRights
+package import QuartetTopology
+import QuartetWire
+
+/// Shuts a supplier out. The supplier may lead `system` and withhold or lie, so the plan comes from the status of the
+/// other nodes alone, and they cut the supplier off before any row is read or written.
+package struct SupplierIsolation {
+  package let supplier: Supplier
+  /// The supplier's nodes that are members.
+  package let leaving: [String]
+  /// It refuses the supplier's certificates.
+  private let client: QuartetClient
+  private let caller: Principal?
+  /// The other members.
+  private let view: ClusterView
+  private let genesis: Genesis
+
+  /// Changes nothing.
+  /// - Parameter client: must refuse the supplier's certificates.
+  package init(_ name: String, _ client: QuartetClient, _ file: ClusterFile, caller: Principal?) async throws {
+    let label = Principal.label(ofSupplier: name)
+    guard caller?.supplier != label else {
+      throw OperatingError(
+        .notApplied, "ownCertificate", "this would lock you out: your certificate is of that supplier. Use another's")
+    }
+    let members: [ClusterFile.Node]
+    (view, members) = await Self.askOthers(than: label, client, file)
+    guard let answering = view.nodes.first(where: { $0.status?.cluster.isZero == false }) else {
+      let reason = view.nodes.first?.failure ?? "the cluster file names none"
+      throw OperatingError(.unavailable, "unavailable", "no node of another supplier answers: \(reason)")
+    }
+    let known = members.compactMap { Supplier($0.supplier) } + view.rows.nodes.values.map(\.node.supplier)
+    guard let supplier = known.first(where: { $0.label == label }) else { throw OperatingError.noSupplier(name, known) }
+    self.supplier = supplier
+    self.client = client
+    self.caller = caller
+    leaving = members.filter { Principal.label(ofSupplier: $0.supplier) == label }.map(\.name)
+    genesis = try Genesis(decoding: try await client.identity(at: answering.file.client).genesis)
+    let older = view.nodes.filter { $0.status != nil && $0.status?.detail?.facts == nil }.map(\.name)
+    guard older.isEmpty else {
+      throw OperatingError.refused(
+        "the program of \(WriteProblem.list(older)) is too old for this. Run 'quartet cert revoke' with the supplier's "
+          + "authority, and then 'quartet cluster remove' for each of its nodes")
+    }
+    if let loss = RevocationCheck.lostMajority(among: view.nodes.compactMap(\.status)) {
+      throw OperatingError(
+        .notApplied, "noMajority",
+        "nothing was changed: without supplier \(supplier), \(loss). First bring back the nodes that are down")
+    }
+  }
+
+  /// Returns the view of the other suppliers' members, and all members.
+  private static func askOthers(
+    than label: String, _ client: QuartetClient, _ file: ClusterFile
+  ) async -> (ClusterView, [ClusterFile.Node]) {
+    func isOther(_ node: ClusterFile.Node) -> Bool { Principal.label(ofSupplier: node.supplier) != label }
+    let first = await ClusterView.answers(client, file.nodes.filter(isOther))
+    let told = ClusterView(nodes: first).bestInformed ?? first.compactMap(\.status).first
+    let members = told?.detail.map { $0.members.map { ClusterFile.Node($0) } } ?? file.nodes
+    let kept = first.filter { node in members.contains { $0.name == node.name && isOther($0) } }
+    let more = members.filter { member in isOther(member) && !kept.contains { $0.name == member.name } }
+    return (ClusterView(nodes: kept + (await ClusterView.answers(client, more))), members)
+  }
+
+  // MARK: The plan
+
+  private var voters: [NodeDescription] {
+    view.nodes.compactMap { node in
+      guard view.keyspaces.contains(where: { $0.voters.contains(node.name) }), let id = NodeID(node.name),
+        let nation = Nation(node.file.nation), let supplier = Supplier(node.file.supplier)
+      else { return nil }
+      return node.row?.node ?? NodeDescription(id: id, nation: nation, supplier: supplier)
+    }
+  }
+
+  private var electorate: Electorate { Electorate(voters: voters.map { Voter($0) }) }
+
+  /// What may be lost afterwards.
+  package var margin: String {
+    let serving = view.nodes.filter { $0.status?.notServing.isEmpty == true }.compactMap { NodeID($0.name) }
+    return SurvivalMargin(of: electorate, healthy: Set(serving)).text
+  }
+
+  /// What changes, a line each.
+  package var steps: [String] {
+    let shares = Dictionary(grouping: voters, by: \.supplier).sorted { $0.key < $1.key }.map { "\($0) \($1.count)" }
+    var lines = caller == nil ? [] : ["refuse every certificate and token of supplier \(supplier), also its services'"]
+    if !leaving.isEmpty { lines.append("cut off and remove \(WriteProblem.list(leaving))") }
+    lines.append("keep \(voters.count) voters (\(shares.joined(separator: ", ")))")
+    if view.rows.level ?? genesis.featureLevel < 2 {
+      lines.append("raise the feature level to 2, which ends the upgrade")
+    }
+    return lines
+  }
+
+  package var brokenGoals: [SurvivalGoal] { view.rows.goals.filter { !electorate.shortfalls(of: $0).isEmpty } }
+
+  // MARK: Carrying it out
+
+  /// Returns the longest pause of writes.
+  /// - Parameter trusting: a client that still talks to the supplier's nodes, as services do.
+  package func run(reason: String, trusting: QuartetClient, say: (String) -> Void) async throws -> Interval {
+    try await PauseMeter.during(trusting, view.keyspaces.map(\.name)) { meter in
+      await askForLeadership(trusting)
+      let keys = try await cut()
+      say("the other nodes have cut supplier \(supplier) off")
+      let (change, revision) = try await record(reason, keys)
+      say("the isolation is recorded; the nodes finish it also if this command ends")
+      _ = try await ControlEditor(client).nodesBehind(revision)
+      if !leaving.isEmpty { try await change.watch(revision, say: say) }
+      _ = try await meter.keyspacesWithoutWrites(within: .seconds(2))
+      return meter.longest
+    }
+  }
+
+  /// A transfer is quicker than an election. Nothing depends on the answers.
+  private func askForLeadership(_ trusting: QuartetClient) async {
+    let deadline = Clock.now() + .milliseconds(300)
+    await withTaskGroup(of: Void.self) { group in
+      for keyspace in view.keyspaces where keyspace.leader == nil {
+        let fit = keyspace.replicas.filter { $0.facts.serves && keyspace.voters.contains($0.node) }
+        guard let target = (fit.first { $0.status.nation == keyspace.name } ?? fit.first)?.node else { continue }
+        group.addTask { [client, name = keyspace.name] in
+          guard (try? await trusting.transferLeadership(of: name, to: target, timeout: deadline - Clock.now())) != nil
+          else { return }
+          while let status = try? await client.status(of: target, timeout: deadline - Clock.now()),
+            !status.groups.contains(where: { $0.keyspace == name && $0.role == "leader" })
+          {
+            try? await Task.sleep(nanoseconds: 10_000_000)
+          }
+        }
+      }
+    }
+  }
+
+  /// Returns the keys that the supplier has shown to the nodes.
+  private func cut() async throws -> Set<Digest> {
+    let answers = await SupplierCut(supplier: supplier.label, purpose: .isolation).send(to: view.nodes, client)
+    // A node that has missed it follows the rows.
+    if let failure = answers.failures.first, answers.failures.count == answers.asked { throw failure }
+    return answers.keys
+  }
+
+  private func record(_ reason: String, _ keys: Set<Digest>) async throws -> (MembershipChange, Revision) {
+    var lastFailure = ""
+    for _ in 0..<5 {
+      do {
+        let record = ClusterRecord(try await ControlEditor(client), genesis, view)
+        var change = try MembershipChange(client, record)
+        try change.roster.isolate(supplier: supplier.label)
+        var changes = try change.roster.changes() + (record.level < 2 ? [.level(2)] : [])
+        let old = record.rows.suppliers[supplier.label]
+        let tokens = record.rows.tokens.filter { $0.value.principal.supplier == supplier.label }.keys
+        var row = SupplierRow(
+          name: supplier.name, by: caller?.description ?? "", at: Clock.wall(), reason: reason, former: [])
+        if let old, old.state == .isolated { row = old }
+        row.former = keys.union(tokens).union(old?.former ?? []).union(old?.accepted ?? [])
+        if row != old { changes.append(.supplier(row)) }
+        return (change, changes.isEmpty ? .zero : try await record.write(changes, as: caller))
+      } catch let error as QuartetError where error.isTemporary || error.outcome == .unknown {
+        lastFailure = error.message
+      } catch let error as OperatingError where error.code == ControlEditor.conflict {
+        lastFailure = error.message
+      } catch {
+        throw MembershipChange.refusal(error)
+      }
+    }
+    throw OperatingError(
+      .partly, "notRecorded",
+      "supplier \(supplier) is cut off for a minute, but the isolation may not be recorded: repeat the command "
+        + "(\(lastFailure))", outcome: .unknown)
+  }
+}
+
+extension SupplierCut {
+  /// Tells all nodes at once that have answered before.
+  func send(
+    to nodes: [NodeAnswer], _ client: QuartetClient
+  ) async -> (asked: Int, keys: Set<Digest>, failures: [QuartetError]) {
+    await withTaskGroup(of: Result<[Digest], QuartetError>.self) { group in
+      for node in nodes where node.status != nil {
+        group.addTask {
+          do throws(QuartetError) {
+            return .success(try await client.send(self, to: node.file.client, timeout: .seconds(1)))
+          } catch { return .failure(error) }
+        }
+      }
+      return await group.reduce(into: (asked: 0, keys: [], failures: [])) { answers, result in
+        answers.asked += 1
+        switch result {
+        case .success(let keys): answers.keys.formUnion(keys)
+        case .failure(let error): answers.failures.append(error)
+        }
+      }
+    }
+  }
+}
+
+extension OperatingError {
+  static func noSupplier(_ name: String, _ known: [Supplier]) -> OperatingError {
+    let names = Set(known).sorted().map(\.name).joined(separator: ", ")
+    return OperatingError(
+      .notApplied, "unknownSupplier",
+      "no node is run by a supplier '\(name)'; there are \(names). 'quartet cert revoke' shuts out any other authority")
+  }
+}

@@ -1,0 +1,180 @@
+package import QuartetAdministration
+import QuartetBase
+package import QuartetClient
+package import QuartetNetwork
+import QuartetTopology
+import QuartetWire
+
+/// Takes an isolated supplier back: with a new authority, new keys and blank disks. Its nodes learn first, are compared
+/// with the others, and vote only then. A repeat goes on where the last one stopped.
+package struct SupplierReadmission {
+  package private(set) var row: SupplierRow
+  /// What the cluster can bear when the nodes vote.
+  package let verdict: ChangeVerdict
+  private let label: String
+  private let file: ClusterFile
+  private let learning: MembershipChange
+
+  /// Changes nothing.
+  /// - Parameter addresses: the client addresses of the blank nodes; nil for those that the supplier's nodes had.
+  package init(
+    _ name: String, authority: Certificate?, addresses: [String]?, _ client: QuartetClient, _ file: ClusterFile,
+    caller: TLSCredentials?
+  ) async throws {
+    let label = Principal.label(ofSupplier: name)
+    let record = try await ClusterRecord(client, file)
+    guard var row = record.rows.suppliers[label] else {
+      throw OperatingError.refused("supplier \(name) was never isolated: 'quartet cluster add' adds its nodes")
+    }
+    if let caller, let authority {
+      try Self.check(authority, row, record.rows.revocations, caller)
+      row.accepted.insert(authority.keyHash)
+    }
+    guard caller == nil || !row.accepted.isEmpty else {
+      throw OperatingError.usage("--authority FILE is needed: make it with 'quartet cert authority \(label) --new-key'")
+    }
+    do {
+      var change = try MembershipChange(client, record)
+      let former = record.rows.nodes.values.filter { $0.node.supplier.label == label && $0.state == .isolated }
+      let wanted = addresses ?? (row.state == .isolated ? former.map(\.node.clientAddress).sorted() : [])
+      var revocations = record.rows.revocations
+      revocations.names[label] = row.accepted
+      for address in wanted {
+        let new = try await Newcomer(at: address, client)
+        guard new.node.supplier.label == label else {
+          throw OperatingError.refused(
+            "\(new.node.id) at \(address) is run by \(new.node.supplier), not by \(row.name)")
+        }
+        try await Self.checkCertificate(at: address, revocations, caller)
+        let old = change.roster.nodes[new.node.id]
+        if old?.state == .member, old?.store == new.store { continue }
+        try change.admit(new, as: new.described(labels: old?.node.labels ?? []), isReturning: true)
+      }
+      learning = change
+      try change.roster.promote(supplier: label)
+      verdict = try ChangeVerdict(change)
+    } catch {
+      throw MembershipChange.refusal(error)
+    }
+    self.row = row
+    self.label = label
+    self.file = file
+  }
+
+  private static func check(
+    _ authority: Certificate, _ row: SupplierRow, _ revocations: Revocations, _ caller: TLSCredentials
+  ) throws {
+    let host = "\(Principal.label(ofSupplier: row.name)).\(caller.name.cluster)"
+    guard authority.isAuthority, authority.permittedHosts == [host] else {
+      throw OperatingError.badData("--authority holds \(authority.title), not the authority of supplier \(row.name)")
+    }
+    try caller.context.roots.verify([authority])
+    // If no node had met the supplier, only the date tells an old authority from a new one.
+    let isOld = row.former.isEmpty && authority.validity.made.milliseconds < row.at.milliseconds / 1_000 * 1_000
+    guard !isOld, !revocations.keys.contains(authority.keyHash) else {
+      throw OperatingError(
+        .notApplied, "oldAuthority",
+        "this authority is from before the isolation, so its key may be stolen: make one with --new-key")
+    }
+  }
+
+  private static func checkCertificate(at text: String, _ revocations: Revocations, _ caller: TLSCredentials?)
+    async throws
+  {
+    guard let caller else { return }
+    guard
+      case .node(let node)? = try await TLSProbe.ask([try Address(parsing: text)], as: caller, within: .seconds(5))
+        .first
+    else {
+      throw OperatingError(.unavailable, "unavailable", "the node at \(text) does not show its certificate: repeat")
+    }
+    guard node.revocation(among: revocations) != nil else { return }
+    throw OperatingError(
+      .notApplied, "oldKey",
+      "\(node.name) has a key or an authority from before the isolation: give it a certificate of the new authority, "
+        + "made with --new-key")
+  }
+
+  /// The supplier's nodes that do not vote yet.
+  package var learners: [String] {
+    let voters = learning.roster.voters
+    return learning.roster.members.filter { $0.node.supplier.label == label && !voters.contains($0) }.map(
+      \.node.id.name)
+  }
+
+  /// What changes, a line each.
+  package var steps: [String] {
+    let isNew = row.accepted != learning.record.rows.suppliers[label]?.accepted
+    let names = WriteProblem.list(learners)
+    return (isNew ? ["accept the new authority of supplier \(row.name)"] : []) + learning.steps
+      + (learners.isEmpty ? [] : ["let \(names) learn, compare their data with the others', and then let them vote"])
+  }
+
+  package func run(accepting losses: [NamedLoss], timeout: Interval, say: (String) -> Void) async throws {
+    let client = learning.client
+    var row = row
+    row.state = learners.isEmpty ? .readmitted : .returning
+    let changes = try learning.roster.changes() + (row == learning.record.rows.suppliers[label] ? [] : [.supplier(row)])
+    if !changes.isEmpty { _ = try await learning.record.write(changes) }
+    if !learners.isEmpty {
+      try await untilCaughtUp(say: say)
+      say(
+        "\(WriteProblem.list(learners)) \(learners.count == 1 ? "has" : "have") all data; comparing it with the others'"
+      )
+      try await compare(timeout: timeout)
+    }
+    var voting = try MembershipChange(client, try await ClusterRecord(client, file))
+    guard Set(voting.roster.members.map(\.store)) == Set(learning.roster.members.map(\.store)),
+      voting.record.rows.suppliers[label] == row
+    else { throw Self.superseded }
+    var revision = Revision.zero
+    if !learners.isEmpty {
+      try voting.roster.promote(supplier: label)
+      row.state = .readmitted
+      revision = try await voting.record.write(try voting.roster.changes(accepting: losses) + [.supplier(row)])
+    }
+    try await voting.watch(revision, say: say)
+  }
+
+  private static var superseded: OperatingError {
+    OperatingError(
+      .partly, "superseded", "the members were changed meanwhile; see 'quartet cluster status' and repeat",
+      outcome: .applied)
+  }
+
+  private func untilCaughtUp(say: (String) -> Void) async throws {
+    var pace = ReportPace(at: Clock.now())
+    let nodes = ClusterFile(nodes: learning.record.view.nodes.map(\.file))
+    while true {
+      let view = await ClusterView.ask(learning.client, nodes)
+      if view.rows.suppliers[label]?.state == .isolated, view.rows.suppliers[label]?.at != row.at {
+        throw Self.superseded
+      }
+      let waits = view.byKeyspace { keyspace in
+        let late = learners.filter { !keyspace.hasCaughtUp(learner: $0) }.map { name in
+          guard let group = keyspace.replica(name)?.group else { return "\(name) has not joined yet" }
+          return group.receiving > 0
+            ? "\(name) has \(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving))"
+            : "\(name) learns"
+        }
+        return late.joined(separator: "; ")
+      }
+      if waits.isEmpty, !view.keyspaces.isEmpty { return }
+      for line in pace.report(waits: waits, causes: view.revocationWarnings, at: Clock.now()) { say(line) }
+      try await Task.sleep(nanoseconds: 200_000_000)
+    }
+  }
+
+  private func compare(timeout: Interval) async throws {
+    let report = try await VerifyReport.verify(nil, learning.client, file, timeout: timeout) { _ in }
+    let doubtful = learners.filter { name in
+      !report.keyspaces.allSatisfy { $0.nodes.contains { $0.name == name && $0.isVerified && !$0.isWrong } }
+    }
+    guard doubtful.isEmpty else {
+      throw OperatingError(
+        .partly, "notVerified",
+        "the supplier's nodes stay learners: the data of \(WriteProblem.list(doubtful)) differ, or could not be compared. "
+          + "See 'quartet cluster verify', then repeat", outcome: .applied)
+    }
+  }
+}

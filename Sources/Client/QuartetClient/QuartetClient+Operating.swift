@@ -1,0 +1,35 @@
+package import QuartetBase
+import QuartetClientCore
+import QuartetModel
+package import QuartetWire
+
+/// Requests of protocol 3 that only an administrator's commands make.
+extension QuartetClient {
+  /// The next changes of a keyspace, as its leader has them. The page holds whole revisions.
+  ///
+  /// - Throws: `compacted` if changes after `query.after` may be gone; `unsupported` if the leader is an older node.
+  package func changes(of keyspace: String, _ query: ChangeQuery) async throws(QuartetError) -> Reply<ChangePage> {
+    var query = query
+    var whole = ChangePage(through: query.after, compacted: .zero)
+    while true {
+      let reply = try await perform(
+        Call(.ask(.changes(keyspace: keyspace, query, .linearizable), of: .leader(keyspace))))
+      guard case .changes(let page, _) = reply.body else { throw .unexpected(reply) }
+      whole.rows += page.rows
+      whole.compactions += page.compactions
+      (whole.through, whole.compacted) = (page.through, page.compacted)
+      whole.more = whole.more || page.more
+      guard page.skip > 0 else { return Reply(whole, origin: Origin(reply.header)) }
+      // Only the rest of the revision that was cut is wanted.
+      (query.after, query.skip, query.limit) = (page.through, page.skip, 0)
+      query.through = Revision(page.through.rawValue + 1)
+    }
+  }
+
+  /// Returns the hashes of the keys and authorities that the supplier has shown to the node.
+  package func send(_ cut: SupplierCut, to address: String, timeout: Interval) async throws(QuartetError) -> [Digest] {
+    let reply = try await perform(Call(.ask(.cut(cut), of: .address(address)), timeout: timeout))
+    guard case .cut(_, let keys) = reply.body else { throw .unexpected(reply) }
+    return keys
+  }
+}

@@ -1,0 +1,138 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+import QuartetNetwork
+import QuartetOperating
+import QuartetTopology
+
+/// `quartet audit`
+enum AuditCommand {
+  static let spec = CommandSpec(
+    "audit", "List what a principal or a supplier has changed",
+    discussion: """
+      Prints one line for each key that was put or deleted, and for each compaction: time, keyspace@revision, writer, \
+      change. Control rows are the keys under c/ in 'system'. It shows no values; 'quartet kv history' does.
+
+      The writer is the name that the leader has proven by a certificate. 'NAME via NODE' came over HTTP, and counts for \
+      both names. Writers are on record from feature level 2 on, and for as long as their rows. The command says where \
+      the list may be incomplete. It needs the role auditor. Exit code 1: nothing was found.
+      """,
+    options: [
+      OptionSpec("--by", "WHO", "A principal such as b/service/booking, a prefix such as b/service/, or a supplier."),
+      OptionSpec("--since", "TIME", "A moment, a day, or how long ago: 2026-01-10T09:30:00Z, 10/1/2026, 2h."),
+      OptionSpec("--until", "TIME", "The same for the end."),
+      OptionSpec("--keyspace", "NAME", "This keyspace alone. Default: all.", .keyspace),
+      CommandTree.timeoutOption, CommandTree.clusterOption,
+    ],
+    examples: [
+      .init("quartet audit --by b/service/booking --since 2h", "One service."),
+      .init("quartet audit --by B --since '10/1/2026 02:00' --json", "Everybody of a supplier."),
+    ],
+    action: .asynchronous { try await run($0) })
+
+  private static func run(_ invocation: Invocation) async throws -> ExitCode {
+    let writer = invocation.text("--by").map(Invocation.principalText)
+    if let writer, !Audit.isWriter(writer) {
+      throw CommandFailure.usage("--by takes SUPPLIER/KIND/NAME, a prefix such as b/service/, or a supplier")
+    }
+    let audit = Audit(by: writer, since: try time("--since", invocation), until: try time("--until", invocation))
+    var printer = Printer(invocation: invocation)
+    try await invocation.withClient { client, _ in
+      for keyspace in invocation.text("--keyspace").map({ [$0] }) ?? ClusterDescription.standardKeyspaces {
+        let gaps = try await audit.run(keyspace, client) { revision, end in
+          if revision < end {
+            invocation.console.progress("\(keyspace): revision \(revision) of \(end)", isMilestone: false)
+          }
+        } found: {
+          printer.print($0, of: keyspace)
+        }
+        printer.note(gaps, of: keyspace)
+      }
+    }
+    return printer.finish()
+  }
+
+  private static func time(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> WallTime? {
+    guard let text = invocation.text(option) else { return nil }
+    if let ago = (try? ValueKind.duration.reading(text)).flatMap(Quantities.interval) {
+      return WallTime(milliseconds: Clock.wall().milliseconds - ago.milliseconds)
+    }
+    let wholeDay = (try? WrittenDay(text)).map { "\($0) \(option == "--since" ? "00:00" : "23:59:59")" }
+    do {
+      return Instant(try ValueKind.moment.reading(wholeDay ?? text)).map { WallTime(milliseconds: $0.milliseconds) }
+    } catch {
+      throw .usage("\(option) \(error.text); or how long ago, such as 2h")
+    }
+  }
+
+  /// Text is printed as it comes. JSON is one document.
+  private struct Printer {
+    let invocation: Invocation
+    var revisions = 0
+    var keys = 0
+    var compactions = 0
+    var entries: [JSONValue] = []
+    var warnings: [String] = []
+
+    mutating func print(_ entry: Audit.Entry, of keyspace: String) {
+      revisions += 1
+      keys += entry.rows.count
+      if entry.compactedThrough != nil { compactions += 1 }
+      guard !invocation.isJSON else { return entries.append(json(entry, keyspace)) }
+      let start = "\(entry.stamp.timeText)  \(keyspace)@\(entry.revision)  \(entry.stamp.writerText)  "
+      if let target = entry.compactedThrough { invocation.console.line(start + "compact through \(target)") }
+      for row in entry.rows {
+        invocation.console.line(start + (row.value == nil ? "delete " : "put ") + ByteText.oneLine(row.key.bytes))
+      }
+    }
+
+    private func json(_ entry: Audit.Entry, _ keyspace: String) -> JSONValue {
+      let keys = entry.rows.map { row -> JSONValue in
+        .object([ByteForm.automatic.member("key", row.key.bytes), JSONMember("deleted", .bool(row.value == nil))])
+      }
+      return .object(
+        [JSONMember("keyspace", .string(keyspace)), JSONMember("revision", .integer(entry.revision.rawValue))]
+          + Stamp.members(entry.stamp) + [
+            JSONMember("keys", .array(keys)),
+            JSONMember("compacted_through", entry.compactedThrough.map { .integer($0.rawValue) } ?? .null),
+          ])
+    }
+
+    mutating func note(_ gaps: Audit.Gaps, of keyspace: String) {
+      if let revision = gaps.compacted {
+        warnings.append(
+          "\(keyspace) is compacted through revision \(revision): up to there only the newest puts are listed")
+      }
+      if let revision = gaps.unstamped {
+        warnings.append(
+          "\(keyspace) has no record of writers through revision \(revision), which is below feature level 2")
+      }
+    }
+
+    func finish() -> ExitCode {
+      if invocation.isJSON {
+        invocation.console.json(["changes": .array(entries), "warnings": .array(warnings.map { .string($0) })])
+      } else {
+        for warning in warnings { invocation.console.say("warning: \(warning)") }
+        invocation.console.say("revisions: \(revisions), changed keys: \(keys), compactions: \(compactions)")
+      }
+      return revisions == 0 ? .no : .ok
+    }
+  }
+}
+
+extension Stamp {
+  var timeText: String { UTCText.time(milliseconds: time.milliseconds, showsFraction: true) }
+  /// Without TLS no name is proven.
+  var writerText: String { writer.name.isEmpty ? "-" : writer.description }
+
+  static func members(_ stamp: Stamp?) -> [JSONMember] {
+    func name(_ text: String?) -> JSONValue { text.flatMap { $0.isEmpty ? nil : .string($0) } ?? .null }
+    return [
+      JSONMember("time", name(stamp?.timeText)), JSONMember("writer", name(stamp?.writer.name)),
+      JSONMember("via", name(stamp?.writer.via)),
+    ]
+  }
+}

@@ -1,0 +1,69 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetOperating
+
+/// `quartet grant`
+enum GrantCommand {
+  static let spec = CommandSpec(
+    "grant", "Give roles to services and persons, take them back, or list them",
+    discussion: """
+      A principal is the name in a certificate: SUPPLIER/service/NAME or SUPPLIER/person/NAME. A prefix such as \
+      b/service/ or b/ stands for all below it. 'quartet role list' shows the roles. Without arguments it lists the grants.
+
+      While there is no grant, every certificate may read, change and erase all data. From the first grant on, what is \
+      not granted is refused. So the first command must make you an administrator, and on a cluster that is in use it \
+      should name every service too: all pairs are one change. Nobody can take back their own role of administrator.
+
+      A change counts within a second, also on open connections. It needs TLS and feature level 2.
+      """,
+    arguments: [ArgumentSpec("PAIR", "A principal and then a role.", .any)],
+    options: [OptionSpec("--undo", nil, "Take the roles back."), CommandTree.timeoutOption, CommandTree.clusterOption],
+    examples: [
+      .init("quartet grant health/person/on-call administrator a/service/dispatch dispatch", "The first grants."),
+      .init("quartet grant b/service/booking booking", "One more."),
+      .init("quartet grant b/service/booking booking --undo", "Take it back."),
+    ],
+    action: .asynchronous { try await run($0) })
+
+  private static func run(_ invocation: Invocation) async throws -> ExitCode {
+    let (words, isUndo) = (invocation.command.arguments, invocation.has("--undo"))
+    guard !words.isEmpty || isUndo else { return try await list(invocation) }
+    guard !words.isEmpty, words.count.isMultiple(of: 2) else {
+      throw CommandFailure.usage("give a principal and a role, as in 'quartet grant b/service/booking booking'")
+    }
+    let pairs = try stride(from: 0, to: words.count, by: 2).map { place in
+      let grantee = Invocation.principalText(words[place])
+      guard ControlKey.isGrantee(grantee) else {
+        throw CommandFailure.usage(
+          "'\(words[place])' is no principal: write SUPPLIER/service/NAME, SUPPLIER/person/NAME, or a prefix such as "
+            + "b/service/. Nodes need no grant, and a token has the roles that it was made with")
+      }
+      return (grantee: grantee, role: words[place + 1].trimmed.lowercased())
+    }
+    var isFirst = false
+    let isChanged = try await invocation.changeAccess { access in
+      isFirst = access.hasNoGrants
+      return isUndo ? try access.takeBack(pairs) : try access.grant(pairs)
+    }
+    let verb = isUndo ? (isChanged ? "does not have" : "did not have") : (isChanged ? "has" : "had")
+    let first = isFirst && isChanged ? ["From now on, what is not granted is refused."] : []
+    return invocation.report(
+      [
+        "changed": .bool(isChanged), "granted": .bool(!isUndo),
+        "grants": .array(pairs.map { ["principal": .string($0.grantee), "role": .string($0.role)] }),
+      ], pairs.map { "\($0.grantee) \(verb) the role \($0.role)" } + first)
+  }
+
+  private static func list(_ invocation: Invocation) async throws -> ExitCode {
+    let grants = try await invocation.controlRows().grants.sorted { $0.key < $1.key }
+    var table = TextTable(["PRINCIPAL", "ROLES"])
+    for (grantee, roles) in grants { table.add([grantee, roles.joined(separator: " ")]) }
+    let pairs = grants.flatMap { grantee, roles in
+      roles.map { ["principal": .string(grantee), "role": .string($0)] as JSONValue }
+    }
+    return invocation.report(
+      ["grants": .array(pairs)],
+      grants.isEmpty ? ["There is no grant: every certificate may use all data."] : table.lines)
+  }
+}

@@ -1,0 +1,46 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+import QuartetOperating
+
+/// What the commands about rights share.
+extension Invocation {
+  /// A principal as `audit` prints it, from that or from a certificate's URI, in any letter case.
+  static func principalText(_ word: String) -> String {
+    TLSName(uri: word.trimmed)?.principal.description ?? word.trimmed.lowercased()
+  }
+
+  func reason(_ what: String) throws(CommandFailure) -> String {
+    guard let reason = text("--reason")?.trimmed, (1...500).contains(reason.utf8.count) else {
+      throw .usage("--reason TEXT is needed: \(what), in at most 500 bytes")
+    }
+    return reason
+  }
+
+  func controlRows() async throws -> ControlRows {
+    try await withClient { client, _ in try await ControlEditor(client).rows }
+  }
+
+  /// Writes the changes that `edit` returns, and waits until the nodes enforce them. Returns whether there were any.
+  func changeAccess(_ edit: (AccessChange) throws -> [ControlRows.Change]) async throws -> Bool {
+    let caller = try credentials()?.name.principal
+    return try await withClient { client, _ in
+      let editor = try await ControlEditor(client)
+      let changes = try edit(AccessChange(editor.rows))
+      guard !changes.isEmpty else { return false }
+      let revision = try await editor.write(changes, as: caller)
+      // The change is made, so a failure to look at the nodes must not be reported as its own.
+      if let behind = try? await editor.nodesBehind(revision), !behind.isEmpty {
+        console.say("warning: this counts on \(WriteProblem.list(behind)) only when it has heard of it")
+      }
+      if caller == nil { console.say("warning: the cluster has no TLS, so nobody's rights are checked") }
+      return true
+    }
+  }
+
+  func report(_ json: JSONValue, _ lines: [String]) -> ExitCode {
+    if isJSON { console.json(json) } else { for line in lines { console.line(line) } }
+    return .ok
+  }
+}

@@ -1,0 +1,97 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetOperating
+import QuartetRights
+import QuartetTopology
+
+/// `quartet role …`
+enum RoleCommands {
+  static let spec = CommandSpec(
+    "role", "List roles, and make your own",
+    discussion: "A role is a list of rights to the keys below some prefixes. 'quartet grant' gives it to somebody.",
+    examples: [.init("quartet role show booking", "What a booking service may do.")],
+    children: [list, show, set, delete])
+
+  private static let options = [CommandTree.timeoutOption, CommandTree.clusterOption]
+  private static let name = ArgumentSpec("NAME", "The role.")
+
+  private static let list = CommandSpec(
+    "list", "List the roles, and who has them", options: options,
+    examples: [.init("quartet role list", "The built-in roles come first.")],
+    action: .asynchronous { invocation in
+      let access = AccessChange(try await invocation.controlRows())
+      var table = TextTable(["ROLE", "BUILT IN", "HELD BY"])
+      for role in access.roles {
+        let holders = access.holders(of: role.name)
+        table.add([
+          role.name, Role.builtIn.contains(role) ? "yes" : "no", holders.isEmpty ? "-" : holders.joined(separator: " "),
+        ])
+      }
+      return invocation.report(["roles": .array(access.roles.map { json($0, access) })], table.lines)
+    })
+
+  private static let show = CommandSpec(
+    "show", "Print the rights of a role", arguments: [name], options: options,
+    examples: [.init("quartet role show dispatch", "One right in each line, as 'role set' takes them.")],
+    action: .asynchronous { invocation in
+      let access = AccessChange(try await invocation.controlRows())
+      let role = try access.role(try roleName(invocation))
+      return invocation.report(
+        json(role, access), role.rights.map { "\($0.access.word):\($0.keyspace ?? "*"):\($0.prefix)" })
+    })
+
+  private static let set = CommandSpec(
+    "set", "Make a role, or replace its rights",
+    discussion: """
+      ACCESS is read, write, delete or delete-ranges, and each includes those before it. With delete, a request deletes \
+      keys one by one. The keyspace * stands for all but 'system'. An empty prefix stands for all keys.
+      """,
+    arguments: [name, ArgumentSpec("RIGHT", "ACCESS:KEYSPACE:PREFIX", .any)], options: options,
+    examples: [.init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For an application of your own.")],
+    action: .asynchronous { invocation in
+      let role = Role(try roleName(invocation), try invocation.command.arguments.dropFirst().map(right))
+      guard !role.rights.isEmpty else { throw CommandFailure.usage("give at least one right, as in write:wales:rota/") }
+      let isChanged = try await invocation.changeAccess { try $0.set(role) }
+      return invocation.report(
+        ["role": .string(role.name), "changed": .bool(isChanged)], ["the role \(role.name) is set"])
+    })
+
+  private static let delete = CommandSpec(
+    "delete", "Delete a role that nobody has", arguments: [name], options: options,
+    examples: [.init("quartet role delete rota", "After its grants were taken back.")],
+    action: .asynchronous { invocation in
+      let name = try roleName(invocation)
+      let isChanged = try await invocation.changeAccess { try $0.deleteRole(name) }
+      return invocation.report(["role": .string(name), "changed": .bool(isChanged)], ["the role \(name) is deleted"])
+    })
+
+  private static func roleName(_ invocation: Invocation) throws(CommandFailure) -> String {
+    let name = invocation.required(0).trimmed.lowercased()
+    guard Principal.isPart(name), name.utf8.count <= 63 else {
+      throw .usage("the name of a role has 1 to 63 letters, digits, '-', '_' and '.'")
+    }
+    return name
+  }
+
+  private static func right(_ word: String) throws(CommandFailure) -> Right {
+    let parts = word.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
+    let keyspaces = ["*"] + ClusterDescription.standardKeyspaces
+    guard parts.count == 3,
+      let access = Right.Access.allCases.first(where: { $0.word == parts[0].trimmed.lowercased() }),
+      let keyspace = ValueKind.word(parts[1], of: keyspaces), parts[2].utf8.count <= Limits.keyBytesMax
+    else {
+      throw .usage(
+        "a right is ACCESS:KEYSPACE:PREFIX, as in write:wales:rota/. ACCESS is read, write, delete or delete-ranges, and "
+          + "KEYSPACE is one of \(keyspaces.joined(separator: ", "))")
+    }
+    return Right(access, in: keyspace == "*" ? nil : keyspace, parts[2])
+  }
+
+  private static func json(_ role: Role, _ access: AccessChange) -> JSONValue {
+    [
+      "role": .string(role.name), "built_in": .bool(Role.builtIn.contains(role)), "rights": role.rightsJSON,
+      "held_by": .array(access.holders(of: role.name).map { .string($0) }),
+    ]
+  }
+}

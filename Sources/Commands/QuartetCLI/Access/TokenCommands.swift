@@ -1,0 +1,100 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+import QuartetOperating
+import QuartetRights
+
+/// `quartet token …`
+enum TokenCommands {
+  static let spec = CommandSpec(
+    "token", "Make and revoke tokens for HTTP callers without a certificate",
+    discussion: "A caller sends its token over TLS, in the header 'Authorization: Bearer TOKEN'.",
+    examples: [.init("quartet token create booking-web --role booking --expires 90d", "Prints the token once.")],
+    children: [create, list, revoke])
+
+  private static let options = [CommandTree.timeoutOption, CommandTree.clusterOption]
+  private static let lifeMax = Interval.seconds(3_650 * 86_400)
+
+  private static let create = CommandSpec(
+    "create", "Make a token and print it once",
+    discussion: """
+      The cluster keeps only the token's hash. Its holder has the given roles and no others, also while there is no \
+      grant. 'quartet audit' knows it as SUPPLIER/token/NAME, and an isolation of that supplier ends it.
+      """,
+    arguments: [ArgumentSpec("NAME", "Whose it is.")],
+    options: [
+      OptionSpec("--role", "ROLES", "Its roles, with commas between."),
+      OptionSpec("--expires", "TIME", "How long it lasts. Default 90d.", .duration),
+      OptionSpec("--supplier", "NAME", "The supplier that holds it. Default: that of your certificate."),
+    ] + options,
+    examples: [.init("quartet token create booking-web --role booking --supplier B", "For 90 days.")],
+    action: .asynchronous { try await make($0) })
+
+  private static let list = CommandSpec(
+    "list", "List the tokens, without their secrets", options: options,
+    examples: [.init("quartet token list", "With their roles, and when they expire.")],
+    action: .asynchronous { invocation in
+      let rows = try await invocation.controlRows()
+      var table = TextTable(["TOKEN", "ROLES", "EXPIRES", "STATE"])
+      var list: [JSONValue] = []
+      for (hash, token) in rows.tokens.sorted(by: { $0.value.principal.description < $1.value.principal.description }) {
+        let isExpired = token.expires.milliseconds <= Clock.wall().milliseconds
+        let state = rows.access.tokens[hash] == nil ? "isolated" : isExpired ? "expired" : "valid"
+        table.add(["\(token.principal)", token.roles.joined(separator: " "), UTCText.time(token.expires), state])
+        var one = json(token)
+        one.setMember("state", to: .string(state))
+        list.append(one)
+      }
+      return invocation.report(["tokens": .array(list)], list.isEmpty ? ["There is no token."] : table.lines)
+    })
+
+  private static let revoke = CommandSpec(
+    "revoke", "End a token at once", arguments: [ArgumentSpec("NAME", "As 'token list' prints it, or its last part.")],
+    options: options, examples: [.init("quartet token revoke booking-web", "Its name is free again.")],
+    action: .asynchronous { invocation in
+      var name = invocation.required(0).trimmed.lowercased()
+      _ = try await invocation.changeAccess { access in
+        let (principal, changes) = try access.revokeToken(name)
+        name = principal.description
+        return changes
+      }
+      return invocation.report(["name": .string(name), "revoked": true], ["\(name) is revoked"])
+    })
+
+  private static func make(_ invocation: Invocation) async throws -> ExitCode {
+    guard let caller = try invocation.credentials() else {
+      throw CommandFailure.usage("tokens need a cluster with TLS, and your certificate; see 'quartet help tls'")
+    }
+    let supplier = invocation.text("--supplier").map { Principal.label(ofSupplier: $0.trimmed) } ?? caller.name.supplier
+    guard let principal = Principal("\(supplier)/token/\(invocation.required(0).trimmed)") else {
+      throw CommandFailure.usage("the names of a token and of its supplier have letters, digits, '-', '_' and '.'")
+    }
+    let roles = (invocation.text("--role") ?? "").split(separator: ",").map { String($0).trimmed.lowercased() }
+    guard !roles.isEmpty else { throw CommandFailure.usage("--role ROLES is needed; see 'quartet role list'") }
+    let life = try invocation.interval("--expires") ?? .seconds(90 * 86_400)
+    guard life > .zero, life <= lifeMax else { throw CommandFailure.usage("--expires takes a time up to 3650d") }
+    let token = AccessRules.Token(
+      principal: principal, roles: Set(roles).sorted(),
+      expires: WallTime(milliseconds: Clock.wall().milliseconds + life.milliseconds))
+    var secret = ""
+    _ = try await invocation.changeAccess { access in
+      let changes: [ControlRows.Change]
+      (secret, changes) = try access.create(token)
+      return changes
+    }
+    var made = json(token)
+    made.setMember("token", to: .string(secret))
+    if !invocation.isJSON {
+      invocation.console.say("\(principal) lasts until \(UTCText.time(token.expires)). It is shown only now:")
+    }
+    return invocation.report(made, [secret])
+  }
+
+  private static func json(_ token: AccessRules.Token) -> JSONValue {
+    [
+      "name": .string(token.principal.description), "roles": .array(token.roles.map { .string($0) }),
+      "expires": .string(UTCText.time(token.expires)),
+    ]
+  }
+}

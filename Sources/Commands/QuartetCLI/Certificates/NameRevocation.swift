@@ -1,0 +1,60 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+import QuartetOperating
+
+/// `quartet cert revoke NAME`. The attacker's key is not known, so every key of the name is refused but those listed.
+enum NameRevocation {
+  static func run(_ name: Principal, _ invocation: Invocation) async throws -> ExitCode {
+    guard name.kind != .token else { throw CommandFailure.usage("that is a token: run 'quartet token revoke \(name)'") }
+    guard let caller = try invocation.credentials() else {
+      throw CommandFailure.usage("you need a person's certificate to revoke one; see 'quartet help tls'")
+    }
+    let successor = try invocation.text("--accept").map { try Certificate.chain(in: try SmallFile($0))[0] }
+    if let successor, successor.name?.principal != name {
+      throw CommandFailure.badData("--accept holds \(successor.title), which is not \(name)")
+    }
+    return try await invocation.withClient { client, cluster in
+      let editor = try await ControlEditor(client)
+      let old = editor.rows.revokedNames[name]
+      var (row, out) = (invocation.has("--undo") ? nil : old, [String]())
+      if !invocation.has("--undo") {
+        // Without --accept the name is revoked anew, and with it a key that was accepted since.
+        if old == nil || (successor == nil && old?.accepted.isEmpty == false) {
+          row = RevokedRow(
+            name: name.description, by: caller.name.uri, at: UTCText.time(Clock.wall()),
+            reason: try invocation.reason("why it is revoked"))
+        }
+        if let key = successor?.keyHash, row?.accepted.contains(key) == false { row?.accepted.append(key) }
+        let check = RevocationCheck(
+          Revocations(names: [name.description: Set(row?.accepted ?? [])]), kind: name.kind, caller: caller)
+        try check.sparesCaller()
+        out = try await check.nodesTakenOut(of: cluster, revoked: editor.rows.revocations, client)
+      }
+      if row != old {
+        let change: ControlRows.Change = row.map { .revokedName(name, $0) } ?? .deletion(.revokedName(name))
+        let revision = try await editor.write([change], as: caller.name.principal)
+        if out.isEmpty { _ = try? await editor.nodesBehind(revision) }
+      }
+      let text = row.map { "\(name) is revoked\($0.accepted.isEmpty ? "" : ", but for its new key")" }
+      return invocation.report(
+        [
+          "name": .string(name.description), "revoked": .bool(row != nil), "changed": .bool(row != old),
+          "nodes_out": .array(out.map { .string($0) }),
+        ], [text ?? "\(name) \(old == nil ? "was not revoked" : "is accepted again")"])
+    }
+  }
+
+  static func json(_ row: RevokedRow) -> JSONValue {
+    [
+      "name": .string(row.name), "by": .string(row.by), "at": .string(row.at), "reason": .string(row.reason),
+      "accepted_keys_sha256": .array(row.accepted.map { .string("\($0)") }),
+    ]
+  }
+
+  static func lines(_ row: RevokedRow) -> [String] {
+    ["every certificate of \(row.name)", "  revoked      \(row.at) by \(row.by)", "  reason       \(row.reason)"]
+      + row.accepted.map { "  accepted     the key with SHA-256 \($0)" }
+  }
+}

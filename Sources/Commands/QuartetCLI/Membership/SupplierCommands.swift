@@ -1,0 +1,157 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetNetwork
+import QuartetOperating
+import QuartetTopology
+
+/// `quartet cluster isolate`, `readmit` and `drill`.
+enum SupplierCommands {
+  static let specs = [isolate, readmit, drill]
+
+  private static let arguments = [
+    ArgumentSpec("WHAT", "The word 'supplier'.", .one, .word(["supplier"])), ArgumentSpec("NAME", "The supplier."),
+  ]
+  private static let yes = OptionSpec("--yes", nil, "Do not ask.")
+  private static let options = [
+    OptionSpec("--plan", nil, "Show what would change, and change nothing."), CommandTree.timeoutOption,
+    CommandTree.clusterOption,
+  ]
+
+  private static let isolate = CommandSpec(
+    "isolate", "Shut a supplier out: its nodes, services, persons and tokens",
+    discussion: """
+      Shows the plan, and asks on a terminal. Then the other nodes close all connections of the supplier, take over \
+      leadership, refuse its certificates for good, and drop its votes in one change. The supplier's nodes need not \
+      answer. Goals do not stand in the way.
+
+      It refuses if the other nodes that answer are no majority. It is safe to repeat. Only 'quartet cluster readmit' \
+      takes the supplier back, with new keys and empty disks.
+      """,
+    arguments: arguments,
+    options: [OptionSpec("--reason", "TEXT", "Why. Status shows it to everybody."), yes] + options,
+    examples: [.init("quartet cluster isolate supplier B --reason ransomware", "Writes go on.")],
+    action: .asynchronous { try await runIsolation($0) })
+
+  private static let readmit = CommandSpec(
+    "readmit", "Take an isolated supplier back, with a new authority and blank nodes",
+    discussion: """
+      First make the supplier a new authority and new keys, and start its nodes with empty data directories. They copy \
+      all data as learners, are compared with the other nodes, and only then vote. Everything that the supplier had \
+      before stays refused.
+
+      If the command is ended, the nodes stay learners: repeat it. From then on only the authorities that this command \
+      has named are accepted, so run it again when the supplier changes its authority's key.
+      """,
+    arguments: arguments,
+    options: [
+      OptionSpec("--authority", "FILE", "The certificate of the supplier's new authority. It is needed with TLS."),
+      OptionSpec(
+        "--nodes", "ADDRESSES", "The blank nodes' client addresses, with commas between. Default: those of before."),
+      MembershipCommands.lossOption,
+    ] + options,
+    examples: [.init("quartet cluster readmit supplier B --authority pki/b/authority.pem", "All its nodes.")],
+    action: .asynchronous { try await runReadmission($0) })
+
+  private static let drill = CommandSpec(
+    "drill", "Prove that a supplier may be lost, and measure the pause of writes",
+    discussion: """
+      Asks on a terminal. Then the other nodes stop talking to the supplier's nodes, while the command writes to every \
+      keyspace. Its writes change no row. The supplier's services keep their connections.
+
+      Each node ends the drill by itself after 30 s, and at once if a keyspace loses its majority. The command refuses \
+      unless status says that the supplier may be lost. Exit code 0: proven, and status shows that from now on; 75: not \
+      proven.
+      """,
+    arguments: arguments,
+    options: [
+      OptionSpec(
+        "--for", "TIME", "How long writes must go on without the supplier. Default 5s, at most 20s.", .duration),
+      yes,
+    ] + options,
+    examples: [.init("quartet cluster drill supplier B", "Writes pause as in an election.")],
+    action: .asynchronous { try await runDrill($0) })
+
+  private static func runIsolation(_ invocation: Invocation) async throws -> ExitCode {
+    let (name, console) = (invocation.required(1).trimmed, invocation.console)
+    let reason = invocation.has("--plan") ? "" : try invocation.reason("why the supplier is isolated")
+    return try await invocation.withClient { trusting, file in
+      let credentials = try invocation.credentials()
+      credentials?.revocations.names[Principal.label(ofSupplier: name)] = []
+      let client = try QuartetClient(
+        nodes: file.nodes.map(\.client), options: .init(name: "quartet cluster", timeout: try invocation.timeout()),
+        credentials: credentials)
+      defer { client.close() }
+      let isolation = try await SupplierIsolation(name, client, file, caller: credentials?.name.principal)
+      let goals = isolation.brokenGoals.map { "The goal '\($0.word)' is not met afterwards." }
+      var json = show(isolation.steps, ["May be lost afterwards: \(isolation.margin)"] + goals, invocation)
+      json.setMember("margin", to: .string(isolation.margin))
+      guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
+      if !invocation.has("--yes") {
+        try Confirmation("Supplier \(isolation.supplier) can come back only with new keys and empty disks.").obtain(
+          console)
+      }
+      let begun = Clock.now()
+      let pause = try await isolation.run(reason: reason, trusting: trusting) { console.say($0) }
+      let took = Clock.now() - begun
+      json.setMember("took_ms", to: .integer(took.milliseconds))
+      json.setMember("pause_ms", to: .integer(pause.milliseconds))
+      let left = credentials == nil ? "no vote" : "no vote, no connection and no valid certificate"
+      return finish(
+        json,
+        "Done in \(Quantities.text(took)): supplier \(isolation.supplier) has \(left). Writes paused for "
+          + "\(Quantities.text(pause)) at most.", invocation)
+    }
+  }
+
+  private static func runReadmission(_ invocation: Invocation) async throws -> ExitCode {
+    let authority = try invocation.text("--authority").map { try Certificate.all(in: $0)[0] }
+    let addresses = invocation.text("--nodes")?.split(separator: ",").map { String($0).trimmed }
+    return try await invocation.withClient { client, file in
+      let readmission = try await SupplierReadmission(
+        invocation.required(1).trimmed, authority: authority, addresses: addresses, client, file,
+        caller: try invocation.credentials())
+      var json = show(readmission.steps, readmission.verdict.lines, invocation)
+      json.setMember("margin", to: .string(readmission.verdict.margin))
+      let losses = try readmission.verdict.accepted(invocation.text("--accept-loss-of") ?? "")
+      guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
+      try await readmission.run(accepting: losses, timeout: try invocation.timeout()) { invocation.console.say($0) }
+      return finish(json, "Done: supplier \(readmission.row.name) is readmitted, and its nodes vote.", invocation)
+    }
+  }
+
+  private static func runDrill(_ invocation: Invocation) async throws -> ExitCode {
+    let length = try invocation.interval("--for") ?? .seconds(5)
+    guard length <= .seconds(20) else { throw CommandFailure.usage("--for takes 20s at most") }
+    return try await invocation.withClient { client, file in
+      let drill = try await SupplierDrill(invocation.required(1).trimmed, client, file)
+      let step = "silence the peer links of \(WriteProblem.list(drill.silenced)) for \(Quantities.text(length))"
+      var json = show([step], [], invocation)
+      guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
+      if !invocation.has("--yes") {
+        try Confirmation("Writes pause for about a second where supplier \(drill.supplier) leads.").obtain(
+          invocation.console)
+      }
+      let pause = try await drill.run(for: length) { invocation.console.say($0) }
+      json.setMember("pause_ms", to: .integer(pause.milliseconds))
+      return finish(
+        json, "Proven: supplier \(drill.supplier) may be lost. Writes paused for \(Quantities.text(pause)) at most.",
+        invocation)
+    }
+  }
+
+  /// Prints the plan for people, and returns it for programs.
+  private static func show(_ steps: [String], _ notes: [String], _ invocation: Invocation) -> JSONValue {
+    if !invocation.isJSON { for line in steps.map({ "Plan: \($0)" }) + notes { invocation.console.line(line) } }
+    return ["state": "planned", "steps": .array(steps.map { .string($0) })]
+  }
+
+  /// - Parameter done: the last line; nil if it was only planned.
+  private static func finish(_ json: JSONValue, _ done: String?, _ invocation: Invocation) -> ExitCode {
+    var json = json
+    if done != nil { json.setMember("state", to: "done") }
+    if invocation.isJSON { invocation.console.json(json) } else if let done { invocation.console.line(done) }
+    return .ok
+  }
+}

@@ -1,0 +1,70 @@
+import QuartetBase
+import QuartetClient
+import QuartetHTTP
+import QuartetModel
+import QuartetNetwork
+import QuartetRights
+import QuartetWire
+
+/// A keyspace as one HTTP caller may use it. The gateway asks with its node's certificate, so it checks the caller itself.
+struct CallersKeyspace: KeyValueStore {
+  let store: any KeyValueStore
+  let caller: Caller
+  let rules: AccessRules
+  let noteRefusal: @Sendable (String) -> Void
+
+  var name: String { store.name }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    try require(.read(query))
+    let reply = try await store.read(query, options: options)
+    if case .outcome(let outcome) = reply.value { try require(.see(outcome)) }
+    return reply
+  }
+
+  func readStale(
+    _ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions
+  ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
+    try require(.read(query))
+    let reply = try await store.readStale(query, within: bound, options: options)
+    if case .outcome(let outcome) = reply.staleValue { try require(.see(outcome)) }
+    return reply
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    try require(.write(command))
+    var options = options
+    options.actor = caller.actor(claiming: options.actor.principal)
+    return try await store.write(command, options: options)
+  }
+
+  private func require(_ act: AccessRules.Act) throws(QuartetError) {
+    guard let refusal = rules.refusal(of: act, in: name, by: caller) else { return }
+    noteRefusal(refusal.message)
+    throw QuartetError(code: .unauthorised, outcome: .notApplied, message: refusal.message)
+  }
+}
+
+extension Gateway.TLSState {
+  /// Who sends a request over TLS. A token counts before a certificate, which may be that of a proxy.
+  func caller(of request: HTTPRequest, at now: WallTime) throws(GatewayError) -> Caller {
+    guard let header = request.headers["authorization"] else {
+      guard let name = request.identity?.name else { throw .noCertificate() }
+      return Caller(name.principal, via: node)
+    }
+    // etcd's clients send the token without the word Bearer.
+    let secret = header.split(separator: " ").last ?? ""
+    if let token = rules.tokens[Digest(of: Array(secret.utf8))] {
+      guard now.milliseconds < token.expires.milliseconds else {
+        throw .badToken("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
+      }
+      return Caller(token.principal, via: node)
+    }
+    // A caller with a certificate may send this header for a proxy of its own.
+    guard let name = request.identity?.name, !secret.hasPrefix(AccessRules.Token.secretPrefix) else {
+      // The token may have been made while this node was down.
+      throw !knowsRevocations ? .unknownRevocations() : .badToken("the token is unknown or revoked")
+    }
+    return Caller(name.principal, via: node)
+  }
+}

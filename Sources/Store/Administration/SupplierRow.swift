@@ -1,0 +1,73 @@
+public import QuartetBase
+import QuartetJSON
+
+/// The row `c/supplier/LABEL`. A supplier has one from its first isolation on.
+public struct SupplierRow: Hashable, Sendable {
+  public enum State: String, Hashable, Sendable {
+    /// Every certificate and token of the supplier is refused.
+    case isolated
+    /// Its new authority is accepted, and its nodes do not vote yet.
+    case returning
+    /// Its nodes vote again.
+    case readmitted
+  }
+
+  public var state = State.isolated
+  /// The supplier's name as people write it.
+  public let name: String
+  /// Who isolated it last, when and why.
+  public let by: String
+  public let at: WallTime
+  public let reason: String
+  /// The only authorities whose certificates are accepted.
+  public var accepted: Set<Digest> = []
+  /// The keys, authorities and tokens that it had before an isolation. They stay refused for ever.
+  public var former: Set<Digest>
+
+  public init(name: String, by: String, at: WallTime, reason: String, former: Set<Digest>) {
+    self.name = name
+    self.by = by
+    self.at = at
+    self.reason = reason
+    self.former = former
+  }
+
+  init(from bytes: [UInt8]) throws(RowError) {
+    var reader = try RowReader(bytes)
+    state = try reader.text("state", "isolated, returning or readmitted") { State(rawValue: $0) }
+    name = try reader.text("name", "a text") { $0 }
+    by = try reader.text("by", "a text") { $0 }
+    at = WallTime(milliseconds: try reader.milliseconds("at_ms"))
+    reason = try reader.text("reason", "a text") { $0 }
+    accepted = Set(try reader.texts("accepted", "SHA-256 hashes") { Digest(hexadecimal: $0) })
+    former = Set(try reader.texts("former", "SHA-256 hashes") { Digest(hexadecimal: $0) })
+  }
+
+  var json: JSONValue {
+    row(
+      [
+        "state": .string(state.rawValue), "name": .string(name), "by": .string(by), "at_ms": .integer(at.milliseconds),
+        "reason": .string(reason), "accepted": hashes(Array(accepted)), "former": hashes(Array(former)),
+      ], [])
+  }
+}
+
+/// The row `c/drill/LABEL`: when the loss of a supplier was last proven.
+public struct DrillRow: Hashable, Sendable {
+  public let at: WallTime
+  /// The longest pause of writes in any keyspace.
+  public let pause: Interval
+
+  public init(at: WallTime, pause: Interval) {
+    self.at = at
+    self.pause = pause
+  }
+
+  init(from bytes: [UInt8]) throws(RowError) {
+    var reader = try RowReader(bytes)
+    at = WallTime(milliseconds: try reader.milliseconds("at_ms"))
+    pause = .milliseconds(try reader.milliseconds("pause_ms"))
+  }
+
+  var json: JSONValue { ["at_ms": .integer(at.milliseconds), "pause_ms": .integer(pause.milliseconds)] }
+}

@@ -1,0 +1,83 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetModel
+import QuartetRights
+import QuartetWire
+
+/// Refuses a write that would damage the control rows or lock its writer out, whether a command or a person made it.
+struct ControlWriteCheck {
+  /// Nodes take all rows with one read, and send them to each other in one frame.
+  private static let rowsMax = Limits.rangeKeysMax / 2
+  private static let bytesMax = Limits.rangeBytesMax / 2
+
+  let copy: ControlCopy
+  let rows: ControlRows
+  let level: UInt16
+
+  func refusal(of command: Command, by caller: Caller?) -> Failure? {
+    guard case .transaction(let transaction) = command.body,
+      command.touched.contains(where: { $0.contains(ControlKey.range.start) || ControlKey.range.contains($0.start) })
+    else { return nil }
+    guard let reason = objection(to: transaction.success, by: caller) ?? objection(to: transaction.failure, by: caller)
+    else { return nil }
+    return Failure(code: .invalidArgument, outcome: .notApplied, message: reason)
+  }
+
+  private func objection(to operations: [Operation], by caller: Caller?) -> String? {
+    let damage =
+      "this would delete or damage rows under 'c/' that say who belongs to the cluster; change them with 'quartet cluster'"
+    var values = Dictionary(uniqueKeysWithValues: copy.rows.map { ($0.key, $0.value) })
+    var written: [ControlKey] = []
+    for operation in operations {
+      switch operation {
+      case .delete(let range, _):
+        let gone = values.keys.filter(range.contains)
+        if gone.contains(where: { ControlKey($0)?.isPermanent == true }) { return damage }
+        for key in gone { values[key] = nil }
+      case .put(let key, let value, _):
+        guard let known = ControlKey(key) else { continue }
+        values[key] = value.bytes
+        written.append(known)
+      case .range: continue
+      }
+    }
+    let needed = written.map(\.level).max() ?? 1
+    guard let after = try? ControlRows(values.map { ControlCopy.Row(key: $0.key, value: $0.value) }) else {
+      // A cluster that has no control rows may have used these keys for something else.
+      return copy.rows.isEmpty && needed == 1 ? nil : damage
+    }
+    guard needed <= max(level, after.level ?? 1) else {
+      return "this needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'"
+    }
+    // There must always be room to shut somebody out.
+    if written.contains(where: { $0.level > 1 && !$0.isRevocation && copy.lacks($0) }),
+      values.count > Self.rowsMax || values.values.reduce(0, { $0 + $1.count }) > Self.bytesMax
+    {
+      return "there are \(Self.rowsMax) control rows or \(Self.bytesMax >> 20) MiB of them: remove tokens or grants"
+    }
+    return lockOut(after, caller)
+  }
+
+  /// The writer must stay an administrator. Nothing else proves that somebody with a working certificate does.
+  private func lockOut(_ after: ControlRows, _ caller: Caller?) -> String? {
+    guard let caller else {
+      let isSteered = after.grants.isEmpty || after.grants.values.contains { $0.contains(Role.administrator.name) }
+      return isSteered ? nil : "this would leave the cluster without an administrator"
+    }
+    let own = caller.principal
+    if !(rows.access.isOpen && after.access.isOpen), !after.access.isAdministrator(caller) {
+      return rows.access.isOpen
+        ? "the first grant must make you an administrator: begin with 'quartet grant \(own) administrator'"
+        : "this would lock you out, and you may be the last administrator. Another administrator can do it"
+    }
+    let isShutOut = [own.description, own.supplier].contains { name in
+      guard let accepted = after.revocations.names[name] else { return false }
+      return rows.revocations.names[name].map { !$0.isSubset(of: accepted) } ?? true
+    }
+    return isShutOut ? "this would lock you out: it names you or your supplier. Another administrator can do it" : nil
+  }
+}
+
+extension ControlCopy {
+  fileprivate func lacks(_ key: ControlKey) -> Bool { !rows.contains { $0.key == key.key } }
+}

@@ -1,0 +1,92 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetRaft
+import QuartetTopology
+import QuartetWire
+
+/// The suppliers that a node does not talk to for a while. A restart ends all cuts.
+struct SupplierCuts: Sendable {
+  fileprivate struct Cut {
+    let order: SupplierCut
+    let nodes: [NodeID]
+    let begun: Moment
+    /// When the supplier was last isolated, as the rows said at the beginning.
+    let isolatedBefore: WallTime?
+  }
+
+  fileprivate var cuts: [Cut] = []
+  /// By slot: when the keyspace last had a leader during the drill.
+  fileprivate var led: [Int: Moment] = [:]
+
+  /// The labels of the suppliers whose certificates are refused meanwhile.
+  var isolated: [String] { cuts.filter { $0.order.purpose == .isolation }.map(\.order.supplier) }
+  fileprivate var drill: Cut? { cuts.first { $0.order.purpose == .drill } }
+
+  func silences(_ node: NodeID) -> Bool { cuts.contains { $0.nodes.contains(node) } }
+
+  /// Once the rows isolate a supplier, they alone decide. Otherwise the cut would delay a readmission.
+  mutating func follow(_ suppliers: [String: SupplierRow]) {
+    cuts.removeAll { cut in
+      suppliers[cut.order.supplier].map { $0.state == .isolated || $0.at != cut.isolatedBefore } ?? false
+    }
+  }
+}
+
+extension Replicas {
+  mutating func cut(_ order: SupplierCut, _ token: ClientToken, at now: Moment, into effects: inout [ReplicaEffect]) {
+    if let reason = objection(to: order) {
+      return reply("", token, Failure(code: .invalidArgument, outcome: .notApplied, message: reason), into: &effects)
+    }
+    // A real isolation ends any drill, because the keyspaces may need the other supplier now.
+    cuts.cuts.removeAll { $0.order.purpose == .drill || $0.order == order }
+    if order.purpose != .endOfDrill {
+      let known = Set(control.rows.nodes.keys).union(groups.flatMap(\.raft.configuration.members).map(\.node))
+      let nodes = known.filter { placement(of: $0).map { Principal.label(ofSupplier: $0.supplier) } == order.supplier }
+      cuts.cuts.append(
+        SupplierCuts.Cut(
+          order: order, nodes: nodes.sorted(), begun: now, isolatedBefore: control.rows.suppliers[order.supplier]?.at))
+    }
+    cuts.follow(control.rows.suppliers)
+    effects.append(.note(.supplierCut(order)))
+    renewView(into: &effects)
+    answer("", token, .cut(supplier: order.supplier, keys: []), into: &effects)
+  }
+
+  private func objection(to order: SupplierCut) -> String? {
+    guard Principal.isPart(order.supplier), order.supplier != Principal.label(ofSupplier: configuration.supplier) else {
+      return "a node cuts off other suppliers alone"
+    }
+    switch order.purpose {
+    case .isolation: return nil
+    // A repeat would begin anew after the node has healed, and the drill would seem unbroken.
+    case .drill: return cuts.cuts.isEmpty ? nil : "a supplier is cut off already, by a drill or an isolation"
+    case .endOfDrill:
+      return cuts.drill?.order.supplier == order.supplier ? nil : "\(configuration.node) has ended the drill by itself"
+    }
+  }
+
+  mutating func tendCuts(at now: Moment, into effects: inout [ReplicaEffect]) {
+    for cut in cuts.cuts {
+      let isDrill = cut.order.purpose == .drill
+      let lost = isDrill ? groups.indices.first { lacksMajority($0, since: cut.begun, at: now) } : nil
+      guard lost != nil || now - cut.begun >= (isDrill ? SupplierCut.drillLength : SupplierCut.isolationLength) else {
+        continue
+      }
+      cuts.cuts.removeAll { $0.order == cut.order }
+      effects.append(.note(.cutEnded(cut.order, keyspaceWithoutMajority: lost.map { groups[$0].keyspace })))
+    }
+  }
+
+  /// Closed links show a loss at once. A node that hangs shows only when elections have failed for a while.
+  private mutating func lacksMajority(_ slot: Int, since begun: Moment, at now: Moment) -> Bool {
+    let (members, role) = (groups[slot].raft.configuration, groups[slot].raft.role)
+    let linked = members.incoming.compactMap { members.member($0)?.node }.count { node in
+      node == configuration.node || (links.outbound(to: node) != nil && !cuts.silences(node))
+    }
+    if linked <= members.incoming.count / 2 { return true }
+    let heard = role == .leader ? now : groups[slot].raft.lastContactWithLeader ?? begun
+    let led = max(cuts.led[slot] ?? begun, heard, begun)
+    cuts.led[slot] = led
+    return now - led > configuration.timing.electionMax * 4
+  }
+}

@@ -1,0 +1,55 @@
+public import QuartetBase
+public import QuartetModel
+
+/// Who asks, as a certificate or a token has proven it.
+public struct Caller: Hashable, Sendable {
+  // A class, because a caller travels with every request.
+  private final class Facts: Sendable {
+    let principal: Principal
+    let hasAdministratorsCertificate: Bool
+    let via: String
+    let grantees: [String]
+
+    init(_ principal: Principal, _ hasAdministratorsCertificate: Bool, _ via: String) {
+      self.principal = principal
+      self.hasAdministratorsCertificate = hasAdministratorsCertificate
+      self.via = via
+      let groups = ["\(principal.supplier)/\(principal.kind.rawValue)/", "\(principal.supplier)/"]
+      grantees = [principal.description] + (principal.kind == .token ? [] : groups)
+    }
+  }
+
+  private let facts: Facts
+
+  /// - Parameter via: the node that passes the caller's requests on.
+  public init(_ principal: Principal, hasAdministratorsCertificate: Bool = false, via: Principal? = nil) {
+    facts = Facts(principal, hasAdministratorsCertificate, via?.description ?? "")
+  }
+
+  public var principal: Principal { facts.principal }
+  /// The root has made the caller's authority for administrators, so no supplier could have issued the certificate.
+  public var hasAdministratorsCertificate: Bool { facts.hasAdministratorsCertificate }
+  /// The names whose grants count for the caller: its own, and the prefixes above it.
+  public var grantees: [String] { facts.grantees }
+  public var writer: ProvenWriter { ProvenWriter(name: facts.principal.description, via: facts.via) }
+  var isPassedOn: Bool { !facts.via.isEmpty }
+
+  /// Whose command it is. Only a node's word counts for another's name: its gateway has checked that caller.
+  public func acting(for actor: Actor) -> Caller {
+    guard actor.isAuthenticated, facts.principal.kind == .node, let other = Principal(actor.principal) else {
+      return self
+    }
+    return Caller(other, via: principal)
+  }
+
+  /// What a gateway puts into the commands that it passes on for this caller. `claimed` stays the caller's own word.
+  public func actor(claiming claimed: String) -> Actor {
+    Actor(principal: principal.description, onBehalfOf: claimed, isAuthenticated: true)
+  }
+
+  public static func == (left: Self, right: Self) -> Bool {
+    left.writer == right.writer && left.hasAdministratorsCertificate == right.hasAdministratorsCertificate
+  }
+
+  public func hash(into hasher: inout Hasher) { hasher.combine(principal) }
+}

@@ -1,0 +1,90 @@
+import QuartetBase
+import QuartetModel
+import QuartetSQLite
+
+/// What a state file keeps about its writers besides the rows: their names by number, and their compactions.
+///
+/// A row has ten bytes of its ``QuartetModel/Stamp``: the time (6) and the writer's number (4). Numbers mean something
+/// in one file alone. Names and compactions are items of the table `meta`, so an older file needs no conversion.
+final class StampTable {
+  /// The ten bytes of a row.
+  struct Packed {
+    static let byteCount = 10
+    let milliseconds: UInt64
+    let number: UInt32
+
+    init(_ time: WallTime, number: UInt32) {
+      milliseconds = UInt64(time.milliseconds)
+      self.number = number
+    }
+
+    init(_ bytes: UnsafeRawBufferPointer) {
+      milliseconds = UInt64(littleEndian: bytes.loadUnaligned(as: UInt64.self)) & (1 << 48 - 1)
+      number = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 6, as: UInt32.self))
+    }
+
+    func store(in bytes: UnsafeMutableRawBufferPointer, at offset: Int) {
+      bytes.storeBytes(of: milliseconds.littleEndian, toByteOffset: offset, as: UInt64.self)
+      bytes.storeBytes(of: number.littleEndian, toByteOffset: offset + 6, as: UInt32.self)
+    }
+  }
+
+  /// A writer's number is added to the first, and a compaction's revision to the second.
+  private static let writers: Int64 = 1 << 32
+  private static let compactions: Int64 = 1 << 48
+  /// A name that has left the cache gets a second number, which does no harm.
+  private static let cachedMax = 4_096
+
+  private let meta: MetaTable
+  private var numbers: [ProvenWriter: UInt32] = [:]
+  private var names: [UInt32: ProvenWriter] = [:]
+
+  init(_ connection: Connection) throws(SQLiteError) { meta = try MetaTable(connection) }
+
+  /// Numbers that the transaction gave out are free again.
+  func rollback() { (numbers, names) = ([:], [:]) }
+
+  func pack(_ stamp: Stamp) throws(SQLiteError) -> Packed {
+    if stamp.writer.name.isEmpty { return Packed(stamp.time, number: 0) }
+    if let number = numbers[stamp.writer] { return Packed(stamp.time, number: number) }
+    let id = max(try meta.lastID(below: Self.compactions), Self.writers) + 1
+    guard let number = UInt32(exactly: id - Self.writers) else { throw .damaged }
+    var content = ByteWriter()
+    stamp.writer.write(to: &content)
+    try meta.set(id, content.bytes)
+    if numbers.count >= Self.cachedMax { numbers = [:] }
+    numbers[stamp.writer] = number
+    return Packed(stamp.time, number: number)
+  }
+
+  func unpack(_ packed: Packed) throws(SQLiteError) -> Stamp {
+    let time = WallTime(milliseconds: Int64(packed.milliseconds))
+    if let writer = packed.number == 0 ? ProvenWriter() : names[packed.number] {
+      return Stamp(time: time, writer: writer)
+    }
+    var content = ByteReader(try meta.get(Self.writers + Int64(packed.number)) ?? [])
+    guard let writer = try? ProvenWriter(from: &content) else { throw .damaged }
+    if names.count >= Self.cachedMax { names = [:] }
+    names[packed.number] = writer
+    return Stamp(time: time, writer: writer)
+  }
+
+  func record(_ compaction: Compaction) throws(SQLiteError) {
+    var content = ByteWriter()
+    compaction.write(to: &content)
+    try meta.set(Self.compactions + Int64(compaction.revision.rawValue), content.bytes)
+  }
+
+  func compactions(after: Revision, through: Revision) throws(SQLiteError) -> [Compaction] {
+    guard after < through else { return [] }
+    var found: [Compaction] = []
+    var id = try meta.lastID(below: Self.compactions + Int64(through.rawValue) + 1)
+    while id > Self.compactions + Int64(after.rawValue) {
+      var content = ByteReader(try meta.get(id) ?? [])
+      guard let compaction = try? Compaction(from: &content) else { throw .damaged }
+      found.append(compaction)
+      id = try meta.lastID(below: id)
+    }
+    return found.reversed()
+  }
+}

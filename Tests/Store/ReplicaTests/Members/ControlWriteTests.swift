@@ -1,0 +1,61 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetModel
+import QuartetRights
+import QuartetWire
+import Testing
+
+@testable import QuartetReplica
+
+@Suite("Writes of control rows that a leader refuses")
+struct ControlWriteTests {
+  private let own = "health/person/on-call"
+
+  private func refusal(_ changes: [ControlRows.Change], after before: [ControlRows.Change] = [], level: UInt16 = 2)
+    throws
+    -> String?
+  {
+    let rows = ControlRows().transaction(before).success.compactMap { operation -> ControlCopy.Row? in
+      if case .put(let key, let value, _) = operation { .init(key: key, value: value.bytes) } else { nil }
+    }
+    let check = ControlWriteCheck(
+      copy: ControlCopy(revision: Revision(2), rows: rows), rows: try ControlRows(rows), level: level)
+    let command = Command(envelope: Envelope(), body: .transaction(ControlRows().transaction(changes)))
+    return check.refusal(of: command, by: Caller(try #require(Principal(own)), hasAdministratorsCertificate: true))?
+      .message
+  }
+
+  @Test("Nothing that older nodes would ignore is written below level 2")
+  func level() throws {
+    let grant = ControlRows.Change.grant(own, roles: ["administrator"])
+    #expect(try refusal([grant], level: 1)?.contains("upgrade --finish") == true)
+    #expect(try refusal([grant, .level(2)], level: 1) == nil)
+  }
+
+  @Test("No change locks its writer out")
+  func lockOut() throws {
+    let first = [ControlRows.Change.grant(own, roles: ["administrator"])]
+    #expect(try refusal([.grant("b/service/booking", roles: ["booking"])])?.contains("the first grant") == true)
+    let revoked = RevokedRow(name: "", by: "", at: "", reason: "")
+    let changes: [[ControlRows.Change]] = [
+      [.deletion(.grant(own))],
+      [.grant(own, roles: ["auditor"]), .grant("health/person/typo", roles: ["administrator"])],
+      [.revokedName(try #require(Principal(own)), revoked)],
+      [.supplier(SupplierRow(name: "Health", by: "", at: .zero, reason: "", former: []))],
+    ]
+    for change in changes { #expect(try refusal(change, after: first)?.contains("lock you out") == true) }
+    #expect(
+      try refusal([.deletion(.grant(own)), .grant("health/person/", roles: ["administrator"])], after: first) == nil)
+  }
+
+  @Test("Tokens cannot crowd out a revocation")
+  func room() throws {
+    let principal = try #require(Principal("b/token/web"))
+    let tokens = (0...UInt64(5_000)).map {
+      ControlRows.Change.token(Digest($0, 0, 0, 0), .init(principal: principal, roles: ["booking"], expires: .zero))
+    }
+    let full = Array(tokens.dropLast())
+    #expect(try refusal(tokens.suffix(1), after: full)?.contains("remove tokens") == true)
+    #expect(try refusal([.revoked(.zero, RevokedRow(name: "", by: "", at: "", reason: ""))], after: full) == nil)
+  }
+}

@@ -1,0 +1,130 @@
+import QuartetBase
+import QuartetModel
+import QuartetRights
+import QuartetWire
+import Testing
+
+@Suite("Who may do what")
+struct AccessRulesTests {
+  private let rules: AccessRules
+
+  init() throws {
+    let token = AccessRules.Token(principal: try #require(Principal("b/token/web")), roles: ["booking"], expires: .zero)
+    rules = AccessRules(
+      grants: [
+        "health/person/on-call": ["administrator"], "a/service/jobs": ["administrator"],
+        "b/service/booking": ["booking"],
+        "c/service/": ["rota"], "b/": ["gone"], "d/": ["auditor"],
+      ],
+      roles: [Role("rota", [Right(.deleteRanges, in: "wales", "rota/"), Right(.read, "config/")])],
+      tokens: [.zero: token])
+  }
+
+  private func caller(_ name: String, via: String? = nil) throws -> Caller {
+    Caller(
+      try #require(Principal(name)), hasAdministratorsCertificate: name.hasPrefix("health/") && via == nil,
+      via: via.flatMap { Principal($0) })
+  }
+
+  private func may(_ name: String, _ act: AccessRules.Act, in keyspace: String = "wales", via: String? = nil) throws
+    -> Bool
+  {
+    rules.refusal(of: act, in: keyspace, by: try caller(name, via: via)) == nil
+  }
+
+  private func write(_ operations: Operation...) -> AccessRules.Act {
+    .write(.transaction(Transaction(success: operations)))
+  }
+  private func put(_ key: Key) -> Operation { .put(key: key, value: "x", wantsPrevious: false) }
+  private func delete(_ range: KeyRange) -> Operation { .delete(range, wantsPrevious: false) }
+  private func read(_ range: KeyRange) -> AccessRules.Act { .read(.range(RangeQuery(range: range))) }
+
+  @Test("A right covers its prefix in its keyspace, and nothing beside it")
+  func prefixes() throws {
+    let name = "c/service/any"
+    #expect(try may(name, read(KeyRange(prefix: "rota/"))) && may(name, write(delete(KeyRange(prefix: "rota/1")))))
+    for range in [
+      KeyRange(prefix: "rota"), KeyRange(start: "rota/", end: nil), KeyRange(start: "rota/", end: "rota0\0"), .all,
+    ] {
+      #expect(try !may(name, read(range)))
+    }
+    #expect(try !may(name, write(put("rota/1")), in: "england") && !may(name, write(put("config/1"))))
+    #expect(try may(name, read(KeyRange(only: "config/1")), in: "england"))
+    #expect(try !may(name, read(KeyRange(only: "config/1")), in: "system"))
+    #expect(
+      try !may("c/person/any", read(KeyRange(only: "rota/1"))) && !may("cc/service/any", read(KeyRange(only: "rota/1")))
+    )
+  }
+
+  @Test("Every way to a row is checked, and the refusal has the caller's name and no key")
+  func waysToARow() throws {
+    let secret: Key = "r/MedicationRequest/9434765919"
+    let row = KeyValue(key: secret, value: "x", createRevision: .zero, modRevision: .zero, version: 1)
+    func remembered(_ response: OperationResult) -> AccessRules.Act {
+      let result = CommandResult.transaction(TransactionResult(succeeded: true, responses: [response]))
+      return .see(.applied(revision: Revision(2), succeeded: true, logTime: .zero, result: result.bytes))
+    }
+    let compare = Compare(key: secret, relation: .equal, target: .version(0))
+    let acts: [AccessRules.Act] = [
+      read(KeyRange(only: secret)), .read(.rows(["r/Slot/1", secret], revision: .zero)),
+      .read(.history(secret, before: .zero, limit: 1)), write(put("r/Slot/1"), put(secret)),
+      write(.range(RangeQuery(range: KeyRange(only: secret), countOnly: true))),
+      .write(.transaction(Transaction(success: [], failure: [put(secret)]))),
+      .write(.transaction(Transaction(compares: [compare], success: [put("r/Slot/1")]))),
+      remembered(.put(previous: row)), remembered(.delete(count: 1, previous: [row])),
+      remembered(.range(RangeResult(items: [row], more: false, count: 1))),
+    ]
+    for name in ["b/service/booking", "b/token/web"] {
+      for act in acts {
+        let refusal = try #require(rules.refusal(of: act, in: "wales", by: try caller(name)))
+        #expect(refusal.message.hasPrefix(name) && refusal.message.contains("prescribing"))
+        #expect(!refusal.message.contains("9434765919"))
+      }
+      #expect(try may(name, remembered(.put(previous: nil))))
+    }
+    #expect(try !may("b/service/other", .read(.outcome(.zero))))
+    #expect(try !may("b/service/other", .write(.openSession(timeToLive: .seconds(1)))))
+  }
+
+  @Test("No built-in role but the first compacts, deletes ranges or records, or moves leaders", arguments: Role.builtIn)
+  func destruction(_ role: Role) throws {
+    let rules = AccessRules(grants: ["a/service/x": [role.name]])
+    let records: [Key] = [
+      "r/Patient/1", "v/Task/1", "h/Slot/1/1", "hv/MedicationRequest/1/1", "rq/1", "meta/index-keys",
+    ]
+    let acts =
+      [.write(.compact(Revision(2))), write(delete(KeyRange(prefix: "q/"))), .transferLeadership]
+      + records.map { write(delete(KeyRange(only: $0))) }
+    for act in acts {
+      #expect((rules.refusal(of: act, in: "wales", by: try caller("a/service/x")) == nil) == (role == .administrator))
+    }
+  }
+
+  @Test("Control rows need an administrator's certificate and the role")
+  func controlRows() throws {
+    let act = write(put("c/grant/b/"))
+    #expect(try may("health/person/on-call", act, in: "system"))
+    for name in ["health/person/other", "a/service/jobs", "a/node/wales-1", "d/service/audit"] {
+      #expect(try !may(name, act, in: "system") && !may(name, .steer("cut")))
+    }
+  }
+
+  @Test("A node's stolen key cannot write in its own name, nor erase history in an administrator's")
+  func nodes() throws {
+    let node = "b/node/wales-1"
+    #expect(try may(node, read(.all)) && !may(node, write(put("k"))) && !may(node, .write(.compact(Revision(2)))))
+    #expect(try !may("health/person/on-call", .write(.compact(Revision(2))), via: node))
+    #expect(try !may("health/person/on-call", write(put("k")), in: "system", via: node))
+    let claim = try caller("health/person/on-call").actor(claiming: "")
+    #expect(try caller(node).acting(for: claim).writer == ProvenWriter(name: "health/person/on-call", via: node))
+    #expect(try caller("b/service/booking").acting(for: claim).writer == ProvenWriter(name: "b/service/booking"))
+  }
+
+  @Test("Without a grant certificates may do all but steer, and a token still has only its roles")
+  func open() throws {
+    let open = AccessRules(tokens: rules.tokens)
+    #expect(open.refusal(of: .write(.compact(Revision(2))), in: "wales", by: try caller("b/service/x")) == nil)
+    #expect(open.refusal(of: write(delete(.all)), in: "system", by: try caller("b/service/x")) != nil)
+    #expect(open.refusal(of: read(.all), in: "wales", by: try caller("b/token/web")) != nil)
+  }
+}
