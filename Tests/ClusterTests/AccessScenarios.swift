@@ -45,7 +45,7 @@ extension ClusterScenarios {
       try await lab.refuses("grant", "b/service/booking", "booking", saying: "the first grant must")
       try await lab.does("grant", "health/person/operator", "administrator", "B/Service/Booking", "booking")
       try await lab.refuses("grant", "health/person/operator", "administrator", "--undo", saying: "lock you out")
-      try await lab.refuses("kv", "del", "c/grant/", "--prefix", "--keyspace", "system", saying: "lock you out")
+      try await lab.refuses("kv", "delete", "c/grant/", "--prefix", "--keyspace", "system", saying: "lock you out")
       #expect(try await !lab.does("cluster", "status").contains("there is no grant"))
     }
 
@@ -226,7 +226,12 @@ extension ClusterScenarios {
       try await refuses("holds data of a cluster")
       try await restart(isBlank: true)
       try await lab.refuses("cluster", "add", lab.node("wales-1").client, saying: "readmit")
-      #expect(try await lab.does("cluster", "readmit", "supplier", "B", "--authority", authority).contains("Done"))
+      func readmit(_ node: String) async throws -> String {
+        try await lab.does(
+          "cluster", "readmit", "supplier", "B", "--authority", authority, "--nodes", lab.node(node).client)
+      }
+      #expect(try await readmit("wales-1").contains("its nodes vote, except scotland-1"))
+      #expect(try await readmit("scotland-1").contains("its nodes vote."))
       #expect(
         try await lab.quartet(
           "cert", "check", lab.nodes[0].client, "--tls-certificate", old.files("booking").certificate

@@ -95,7 +95,7 @@ extension ClusterScenarios {
       let isolated = try await machines.manual("Shut it out", of: "RECOVERY")
       #expect(isolated.contains("Supplier B is isolated since"))
       print("measured: \(isolated.split(separator: "\n").first { $0.hasPrefix("Done") } ?? "")")
-      try await machines.shell("quartet kv del ix/slot/x --keyspace wales")
+      try await machines.shell("quartet kv delete ix/slot/x --keyspace wales")
       #expect(try await machines.manual("See what it did", of: "RECOVERY").contains("b/service/booking  put ix/slot/x"))
       for name in own { try await machines.shell("ssh \(name) systemctl restart quartet") }
       try await machines.shell("! \(stolen) || exit 1")

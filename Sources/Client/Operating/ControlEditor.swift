@@ -45,13 +45,21 @@ package struct ControlEditor {
 
   /// Waits a second at most until the members follow the rows of `revision`, and returns those that do not.
   package func nodesBehind(_ revision: Revision) async throws -> [String] {
-    var behind = try await client.cluster().nodes.map { ClusterFile.Node($0) }
+    try await ClusterView.stragglers(among: try await client.cluster().nodes.map { ClusterFile.Node($0) }, client) {
+      $0.detail?.controlRevision ?? .zero >= revision
+    }
+  }
+}
+
+extension ClusterView {
+  /// Asks for a second at most, and returns the nodes that have given no status that `isDone` accepts.
+  static func stragglers(among nodes: [ClusterFile.Node], _ client: QuartetClient, isDone: (NodeStatus) -> Bool)
+    async throws -> [String]
+  {
+    var behind = nodes
     let deadline = Clock.now() + .seconds(1)
     while true {
-      behind = await ClusterView.answers(client, behind).filter {
-        $0.status?.detail?.controlRevision ?? .zero < revision
-      }
-      .map(\.file)
+      behind = await answers(client, behind).filter { $0.status.map(isDone) != true }.map(\.file)
       if behind.isEmpty || Clock.now() >= deadline { return behind.map(\.name) }
       try await Task.sleep(nanoseconds: 30_000_000)
     }

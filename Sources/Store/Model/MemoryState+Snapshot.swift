@@ -41,7 +41,6 @@ extension MemoryState.Contents {
       writer.identifier(request)
       remembered.write(to: &writer)
     }
-    writer.u64(UInt64(compactions.count))
     for compaction in compactions { compaction.write(to: &writer) }
     return writer.bytes
   }
@@ -55,7 +54,8 @@ extension MemoryState.Contents {
     try readRows(&reader)
     try readSessions(&reader)
     try readRequests(&reader)
-    for _ in 0..<(try reader.u64("compactions")) { compactions.append(try Compaction(from: &reader)) }
+    // A state of feature level 1 has no compactions on record.
+    while header.featureLevel >= 2, reader.remaining > 0 { compactions.append(try Compaction(from: &reader)) }
     try reader.finish()
     try checkSums()
   }

@@ -50,9 +50,9 @@ extension StateRow {
     writer.u64(revision.rawValue)
     writer.u32(ordinal)
     key.write(to: &writer)
-    writer.bool(stamp != nil)
+    // Bit 0 marks a put and bit 1 a stamp, so a row without a stamp keeps the form of the releases.
+    writer.u8((value == nil ? 0 : 1) | (stamp == nil ? 0 : 2))
     stamp?.write(to: &writer)
-    writer.bool(value != nil)
     guard let value else { return }
     value.write(to: &writer)
     writer.u64(createRevision.rawValue)
@@ -64,8 +64,10 @@ extension StateRow {
     let revision = try reader.revision("row's revision")
     let ordinal = try reader.u32("row's ordinal")
     let key = try Key(from: &reader, "row's key")
-    let stamp = try reader.bool("row has a stamp") ? try Stamp(from: &reader) : nil
-    guard try reader.bool("row is a put") else {
+    let flags = try reader.u8("row's flags")
+    guard flags <= 3 else { throw .invalid(field: "row's flags") }
+    let stamp = flags & 2 == 0 ? nil : try Stamp(from: &reader)
+    guard flags & 1 == 1 else {
       self.init(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0, stamp: stamp)
       return
     }

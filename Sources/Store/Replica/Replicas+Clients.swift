@@ -42,11 +42,20 @@ extension Replicas {
   func refusal(
     of act: AccessRules.Act, in keyspace: String, by caller: Caller?, into effects: inout [ReplicaEffect]
   ) -> Failure? {
-    guard let caller, let failure = control.access.refusal(of: act, in: keyspace, by: caller) else { return nil }
+    guard let caller, let failure = revocation(of: caller) ?? control.access.refusal(of: act, in: keyspace, by: caller)
+    else { return nil }
     // A mistyped keyspace is no lack of rights, and a name that a client made up does not belong in the log.
     guard keyspace.isEmpty || slot(keyspace: keyspace) != nil else { return unknownKeyspace(keyspace) }
     effects.append(.note(.callerRefused(failure.message)))
     return failure
+  }
+
+  /// The node that passes a request on may have missed that its caller is shut out.
+  private func revocation(of caller: Caller) -> Failure? {
+    guard caller.isPassedOn,
+      [caller.principal.description, caller.principal.supplier].contains(where: { control.view.revocations.names[$0] == [] })
+    else { return nil }
+    return Failure(code: .unauthorised, outcome: .notApplied, message: "\(caller.writer) is revoked")
   }
 
   mutating func clientGone(_ connection: UInt64) {

@@ -37,7 +37,7 @@ public struct AccessRules: Hashable, Sendable {
   /// There is no grant, so certificates may do everything but steer the cluster.
   public let isOpen: Bool
   /// By the SHA-256 of the secret.
-  public let tokens: [Digest: Token]
+  public private(set) var tokens: [Digest: Token]
   /// By principal or prefix.
   private let granted: [String: [Role]]
 
@@ -51,6 +51,10 @@ public struct AccessRules: Hashable, Sendable {
     granted = names.mapValues { $0.compactMap { name in known.first { $0.name == name } } }
     isOpen = grants.isEmpty
     self.tokens = tokens
+  }
+
+  public mutating func dropTokens(ofSupplier label: String) {
+    tokens = tokens.filter { $0.value.principal.supplier != label }
   }
 
   /// Whether a grant makes the caller an administrator.

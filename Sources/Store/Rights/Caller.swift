@@ -8,12 +8,14 @@ public struct Caller: Hashable, Sendable {
     let principal: Principal
     let hasAdministratorsCertificate: Bool
     let via: String
+    let keys: [Digest]
     let grantees: [String]
 
-    init(_ principal: Principal, _ hasAdministratorsCertificate: Bool, _ via: String) {
+    init(_ principal: Principal, _ hasAdministratorsCertificate: Bool, _ via: String, _ keys: [Digest]) {
       self.principal = principal
       self.hasAdministratorsCertificate = hasAdministratorsCertificate
       self.via = via
+      self.keys = keys
       let groups = ["\(principal.supplier)/\(principal.kind.rawValue)/", "\(principal.supplier)/"]
       grantees = [principal.description] + (principal.kind == .token ? [] : groups)
     }
@@ -22,8 +24,10 @@ public struct Caller: Hashable, Sendable {
   private let facts: Facts
 
   /// - Parameter via: the node that passes the caller's requests on.
-  public init(_ principal: Principal, hasAdministratorsCertificate: Bool = false, via: Principal? = nil) {
-    facts = Facts(principal, hasAdministratorsCertificate, via?.description ?? "")
+  public init(
+    _ principal: Principal, hasAdministratorsCertificate: Bool = false, via: Principal? = nil, keys: [Digest] = []
+  ) {
+    facts = Facts(principal, hasAdministratorsCertificate, via?.description ?? "", keys)
   }
 
   public var principal: Principal { facts.principal }
@@ -31,8 +35,10 @@ public struct Caller: Hashable, Sendable {
   public var hasAdministratorsCertificate: Bool { facts.hasAdministratorsCertificate }
   /// The names whose grants count for the caller: its own, and the prefixes above it.
   public var grantees: [String] { facts.grantees }
+  /// The hashes of the keys of its certificate and of the authorities above it.
+  public var keys: [Digest] { facts.keys }
   public var writer: ProvenWriter { ProvenWriter(name: facts.principal.description, via: facts.via) }
-  var isPassedOn: Bool { !facts.via.isEmpty }
+  public var isPassedOn: Bool { !facts.via.isEmpty }
 
   /// Whose command it is. Only a node's word counts for another's name: its gateway has checked that caller.
   public func acting(for actor: Actor) -> Caller {

@@ -82,7 +82,7 @@ extension ChangePage: WirePart {
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
-    rows = try reader.list("changes", limit: Limits.rangeKeysMax, each: 18)
+    rows = try reader.list("changes", limit: Limits.rangeKeysMax, each: 17)
     compactions = try reader.list("compactions", limit: Bounds.queryLimitMax, each: 32)
     through = try reader.revision("changes' end")
     skip = try reader.u32("changes' skip")

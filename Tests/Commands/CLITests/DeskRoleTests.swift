@@ -19,7 +19,7 @@ struct DeskRoleTests {
     let (calls, dispatch) = (desk("call-handling"), desk("dispatch"))
     let call = try await calls.call(at: "england/X26", "--number", "9434765919", "--new")
     try await calls.json("patient", "find", "9434765919")
-    try await calls.json("encounter", "triage", call, "--disposition", "Dx06")
+    try await calls.json("encounter", "triage", call, "--disposition", "Dx06", "--priority", "callback-1h")
     try await calls.json("callback", "request", call, "--service", "england/CAS01", "--priority", "callback-1h")
     try await calls.json("callback", "list", "england/CAS01")
     let task = try await calls.ambulance(for: call)

@@ -53,7 +53,7 @@ struct ControlRowsTests {
     func item(_ key: Key) -> KeyValue {
       KeyValue(key: key, value: "[]", createRevision: Revision(2), modRevision: Revision(2), version: 1)
     }
-    #expect(try ControlRows([item("c/role/booking")]).groups.isEmpty)
+    #expect(try ControlRows([item("c/later/x")]).groups.isEmpty)
     do {
       _ = try ControlRows([item("c/next")])
       Issue.record("an array was read as a row")

@@ -103,7 +103,7 @@ struct RowTests {
       #expect(ControlKey(key.key) == key)
       #expect(ControlKey.range.contains(key.key))
     }
-    #expect(ControlKey("c/role/booking") == nil)
+    #expect(ControlKey("c/later/x") == nil)
     #expect(ControlKey("c/node/No such name") == nil)
     #expect(ControlKey(Key(Array("c/group/".utf8) + [0xFF])) == nil)
   }

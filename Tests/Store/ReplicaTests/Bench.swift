@@ -47,13 +47,13 @@ final class Bench {
   private let followerRest: Interval
 
   /// - Parameter followerRest: unless a test is about it, entries are applied at once.
-  init(lowSpaceBytes: UInt64 = 0, followerRest: Interval = .zero) throws {
+  init(lowSpaceBytes: UInt64 = 0, followerRest: Interval = .zero, level: UInt16 = Versions.featureLevel) throws {
     self.lowSpaceBytes = lowSpaceBytes
     self.followerRest = followerRest
     var random = SplitMix64(seed: 7)
     let empty = store.open(random: &random)
     genesis = Genesis(
-      cluster: Identifier(high: 1, low: 1), epoch: 1, createdAt: .zero, featureLevel: Versions.featureLevel,
+      cluster: Identifier(high: 1, low: 1), epoch: 1, createdAt: .zero, featureLevel: level,
       nodes: Self.nodes.indices.map { place in
         ClusterMap.Node(
           name: Self.nodes[place].name, nation: Nation.wales.description, supplier: "S\(place + 1)", client: "",

@@ -144,6 +144,7 @@ extension Golden {
     status.detail = NodeStatus.Detail(
       warnings: ["no room for the reserve"],
       groups: [NodeStatus.GroupDetail(group: GroupID(2), writeRefusal: "no leader is known", remembered: 2_500_000)])
+    status.detail?.featureLevel = 1
     return status
   }
 

@@ -118,7 +118,7 @@ package struct ClusterView: Sendable {
 }
 
 extension NodeStatus {
-  fileprivate var controlRows: ControlRows {
+  var controlRows: ControlRows {
     let items = facts.rows.rows.map {
       KeyValue(key: $0.key, value: Value($0.value), createRevision: .zero, modRevision: .zero, version: 1)
     }

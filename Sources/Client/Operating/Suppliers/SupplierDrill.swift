@@ -47,9 +47,9 @@ package struct SupplierDrill {
           .unavailable, "unavailable", "there is no drill: \(WriteProblem.list(stuck)) took no write")
       }
       meter.reset()
-      if let failure = await tell(.drill).first {
-        // Otherwise this would end the drill that another command runs.
-        if failure.code != .invalidArgument { _ = await tell(.endOfDrill) }
+      if case let refusals = await tell(.drill), let failure = refusals.first?.error {
+        // A node that has refused may be in the drill of another command.
+        _ = await tell(.endOfDrill, except: refusals.filter { $0.error.code == .invalidArgument }.map(\.node))
         throw failure
       }
       say("the other nodes do not talk to \(WriteProblem.list(silenced))")
@@ -60,7 +60,8 @@ package struct SupplierDrill {
         stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
       }
       let (pause, failures) = (meter.longest, await tell(.endOfDrill))
-      guard let reason = stuck.isEmpty ? failures.first?.message : "\(WriteProblem.list(stuck)) took no writes" else {
+      guard let reason = stuck.isEmpty ? failures.first?.error.message : "\(WriteProblem.list(stuck)) took no writes"
+      else {
         return pause
       }
       throw OperatingError(
@@ -73,8 +74,10 @@ package struct SupplierDrill {
     return pause
   }
 
-  private func tell(_ purpose: SupplierCut.Purpose) async -> [QuartetError] {
-    let others = view.nodes.filter { !silenced.contains($0.name) }
+  private func tell(_ purpose: SupplierCut.Purpose, except skipped: [String] = []) async -> [(
+    node: String, error: QuartetError
+  )] {
+    let others = view.nodes.filter { !(silenced + skipped).contains($0.name) }
     return await SupplierCut(supplier: supplier.label, purpose: purpose).send(to: others, client).failures
   }
 }

@@ -10,6 +10,15 @@ import QuartetWire
 /// Shuts a supplier out. The supplier may lead `system` and withhold or lie, so the plan comes from the status of the
 /// other nodes alone, and they cut the supplier off before any row is read or written.
 package struct SupplierIsolation {
+  package struct Outcome {
+    /// The longest pause of writes.
+    package let pause: Interval
+    /// The other members that have not confirmed the isolation. They may still answer the supplier's stale reads.
+    package let unaware: [String]
+    /// The keyspaces that took no write at the end.
+    package let stuck: [String]
+  }
+
   package let supplier: Supplier
   /// The supplier's nodes that are members.
   package let leaving: [String]
@@ -102,19 +111,22 @@ package struct SupplierIsolation {
 
   // MARK: Carrying it out
 
-  /// Returns the longest pause of writes.
   /// - Parameter trusting: a client that still talks to the supplier's nodes, as services do.
-  package func run(reason: String, trusting: QuartetClient, say: (String) -> Void) async throws -> Interval {
+  package func run(reason: String, trusting: QuartetClient, say: (String) -> Void) async throws -> Outcome {
     try await PauseMeter.during(trusting, view.keyspaces.map(\.name)) { meter in
       await askForLeadership(trusting)
       let keys = try await cut()
       say("the other nodes have cut supplier \(supplier) off")
       let (change, revision) = try await record(reason, keys)
       say("the isolation is recorded; the nodes finish it also if this command ends")
-      _ = try await ControlEditor(client).nodesBehind(revision)
-      if !leaving.isEmpty { try await change.watch(revision, say: say) }
-      _ = try await meter.keyspacesWithoutWrites(within: .seconds(2))
-      return meter.longest
+      // A repeat finds no node that leaves, but their votes may not be dropped yet.
+      try await change.watch(revision, say: say)
+      let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
+      let pause = meter.longest
+      let unaware = try await ClusterView.stragglers(among: view.nodes.map(\.file), client) {
+        $0.controlRows.suppliers[supplier.label]?.state == .isolated
+      }
+      return Outcome(pause: pause, unaware: unaware, stuck: stuck)
     }
   }
 
@@ -142,7 +154,7 @@ package struct SupplierIsolation {
   private func cut() async throws -> Set<Digest> {
     let answers = await SupplierCut(supplier: supplier.label, purpose: .isolation).send(to: view.nodes, client)
     // A node that has missed it follows the rows.
-    if let failure = answers.failures.first, answers.failures.count == answers.asked { throw failure }
+    if let failure = answers.failures.first?.error, answers.failures.count == answers.asked { throw failure }
     return answers.keys
   }
 
@@ -181,20 +193,20 @@ extension SupplierCut {
   /// Tells all nodes at once that have answered before.
   func send(
     to nodes: [NodeAnswer], _ client: QuartetClient
-  ) async -> (asked: Int, keys: Set<Digest>, failures: [QuartetError]) {
-    await withTaskGroup(of: Result<[Digest], QuartetError>.self) { group in
+  ) async -> (asked: Int, keys: Set<Digest>, failures: [(node: String, error: QuartetError)]) {
+    await withTaskGroup(of: (String, Result<[Digest], QuartetError>).self) { group in
       for node in nodes where node.status != nil {
         group.addTask {
           do throws(QuartetError) {
-            return .success(try await client.send(self, to: node.file.client, timeout: .seconds(1)))
-          } catch { return .failure(error) }
+            return (node.name, .success(try await client.send(self, to: node.file.client, timeout: .seconds(1))))
+          } catch { return (node.name, .failure(error)) }
         }
       }
       return await group.reduce(into: (asked: 0, keys: [], failures: [])) { answers, result in
         answers.asked += 1
-        switch result {
+        switch result.1 {
         case .success(let keys): answers.keys.formUnion(keys)
-        case .failure(let error): answers.failures.append(error)
+        case .failure(let error): answers.failures.append((result.0, error))
         }
       }
     }

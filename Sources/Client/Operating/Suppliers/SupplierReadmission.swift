@@ -69,8 +69,8 @@ package struct SupplierReadmission {
       throw OperatingError.badData("--authority holds \(authority.title), not the authority of supplier \(row.name)")
     }
     try caller.context.roots.verify([authority])
-    // If no node had met the supplier, only the date tells an old authority from a new one.
-    let isOld = row.former.isEmpty && authority.validity.made.milliseconds < row.at.milliseconds / 1_000 * 1_000
+    // The nodes may not have met every authority of the supplier, so the date counts too.
+    let isOld = authority.validity.made.milliseconds < row.at.milliseconds / 1_000 * 1_000
     guard !isOld, !revocations.keys.contains(authority.keyHash) else {
       throw OperatingError(
         .notApplied, "oldAuthority",
@@ -100,6 +100,12 @@ package struct SupplierReadmission {
     let voters = learning.roster.voters
     return learning.roster.members.filter { $0.node.supplier.label == label && !voters.contains($0) }.map(
       \.node.id.name)
+  }
+
+  /// The supplier's earlier nodes that do not come back with this change.
+  package var leftOut: [String] {
+    learning.roster.nodes.values.filter { $0.node.supplier.label == label && $0.state == .isolated }.map(\.node.id.name)
+      .sorted()
   }
 
   /// What changes, a line each.

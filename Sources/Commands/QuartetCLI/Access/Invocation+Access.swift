@@ -30,13 +30,16 @@ extension Invocation {
       let changes = try edit(AccessChange(editor.rows))
       guard !changes.isEmpty else { return false }
       let revision = try await editor.write(changes, as: caller)
-      // The change is made, so a failure to look at the nodes must not be reported as its own.
-      if let behind = try? await editor.nodesBehind(revision), !behind.isEmpty {
-        console.say("warning: this counts on \(WriteProblem.list(behind)) only when it has heard of it")
-      }
+      await warnOfNodesBehind(revision, editor)
       if caller == nil { console.say("warning: the cluster has no TLS, so nobody's rights are checked") }
       return true
     }
+  }
+
+  /// The change is made, so a failure to look at the nodes must not be reported as its own.
+  func warnOfNodesBehind(_ revision: Revision, _ editor: ControlEditor) async {
+    guard let behind = try? await editor.nodesBehind(revision), !behind.isEmpty else { return }
+    console.say("warning: this counts on \(WriteProblem.list(behind)) only when it has heard of it")
   }
 
   func report(_ json: JSONValue, _ lines: [String]) -> ExitCode {

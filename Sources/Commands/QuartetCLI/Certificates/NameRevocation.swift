@@ -35,7 +35,11 @@ enum NameRevocation {
       if row != old {
         let change: ControlRows.Change = row.map { .revokedName(name, $0) } ?? .deletion(.revokedName(name))
         let revision = try await editor.write([change], as: caller.name.principal)
-        if out.isEmpty { _ = try? await editor.nodesBehind(revision) }
+        if out.isEmpty { await invocation.warnOfNodesBehind(revision, editor) }
+      }
+      if successor != nil, row != nil {
+        invocation.console.say(
+          "warning: a certificate made without --new-key has the old key. If this one was, repeat without --accept")
       }
       let text = row.map { "\(name) is revoked\($0.accepted.isEmpty ? "" : ", but for its new key")" }
       return invocation.report(

@@ -68,13 +68,16 @@ enum RevokeCommands {
       Revocations(keys: [hash]), kind: certificate?.name?.principal.kind, caller: try TLSCredentials(files))
     try check.sparesCaller()
     return try await invocation.withClient { client, cluster in
-      let before = try await ControlEditor(client).rows
+      let editor = try await ControlEditor(client)
+      let before = editor.rows
       guard before.revoked[hash] == nil else {
         return report(hash, "\(name) was revoked before", false, [], invocation)
       }
       let out = try await check.nodesTakenOut(of: cluster, revoked: before.revocations, client)
       let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
-      _ = try await client.keyspace(ControlKey.keyspace).put(key, row.bytes, options: .control)
+      // Two administrators must not revoke each other at once.
+      let own = check.caller.context.chain.map { ControlRows.Change.unchanged(.revoked($0.keyHash)) }
+      _ = try await editor.write([.revoked(hash, row)] + own, as: check.caller.name.principal)
       return report(hash, "\(name) is revoked", true, out, invocation)
     }
   }

@@ -93,15 +93,25 @@ enum SupplierCommands {
           console)
       }
       let begun = Clock.now()
-      let pause = try await isolation.run(reason: reason, trusting: trusting) { console.say($0) }
+      let outcome = try await isolation.run(reason: reason, trusting: trusting) { console.say($0) }
       let took = Clock.now() - begun
       json.setMember("took_ms", to: .integer(took.milliseconds))
-      json.setMember("pause_ms", to: .integer(pause.milliseconds))
-      let left = credentials == nil ? "no vote" : "no vote, no connection and no valid certificate"
+      json.setMember("pause_ms", to: .integer(outcome.pause.milliseconds))
+      json.setMember("nodes_unaware", to: .array(outcome.unaware.map { .string($0) }))
+      json.setMember("keyspaces_without_writes", to: .array(outcome.stuck.map { .string($0) }))
+      for node in outcome.unaware {
+        console.say(
+          "warning: \(node) has not confirmed it. If it runs, the supplier can read there until it has heard of it")
+      }
+      for keyspace in outcome.stuck {
+        console.say("warning: \(keyspace) takes no writes: see 'quartet cluster status'")
+      }
+      let left =
+        credentials == nil || !outcome.unaware.isEmpty ? "no vote" : "no vote, no connection and no valid certificate"
       return finish(
         json,
         "Done in \(Quantities.text(took)): supplier \(isolation.supplier) has \(left). Writes paused for "
-          + "\(Quantities.text(pause)) at most.", invocation)
+          + "\(Quantities.text(outcome.pause)) \(outcome.stuck.isEmpty ? "at most" : "so far").", invocation)
     }
   }
 
@@ -112,12 +122,16 @@ enum SupplierCommands {
       let readmission = try await SupplierReadmission(
         invocation.required(1).trimmed, authority: authority, addresses: addresses, client, file,
         caller: try invocation.credentials())
-      var json = show(readmission.steps, readmission.verdict.lines, invocation)
+      let notes = readmission.leftOut.map { "\($0) stays out; --nodes with its address takes it back." }
+      var json = show(readmission.steps, readmission.verdict.lines + notes, invocation)
+      json.setMember("nodes_left_out", to: .array(readmission.leftOut.map { .string($0) }))
       json.setMember("margin", to: .string(readmission.verdict.margin))
       let losses = try readmission.verdict.accepted(invocation.text("--accept-loss-of") ?? "")
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       try await readmission.run(accepting: losses, timeout: try invocation.timeout()) { invocation.console.say($0) }
-      return finish(json, "Done: supplier \(readmission.row.name) is readmitted, and its nodes vote.", invocation)
+      let exception = notes.isEmpty ? "" : ", except \(WriteProblem.list(readmission.leftOut))"
+      return finish(
+        json, "Done: supplier \(readmission.row.name) is readmitted, and its nodes vote\(exception).", invocation)
     }
   }
 

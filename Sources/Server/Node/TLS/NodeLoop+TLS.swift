@@ -66,7 +66,9 @@ extension NodeLoop {
       let role = holder.isAdministrator ? "an administrator" : "a client"
       context.log.info("\(role) connects: \(holder.name), key SHA-256 \(holder.keyHash)")
     }
-    return Caller(holder.name.principal, hasAdministratorsCertificate: holder.isAdministrator)
+    return Caller(
+      holder.name.principal, hasAdministratorsCertificate: holder.isAdministrator,
+      keys: [holder.keyHash] + holder.authorityHashes)
   }
 
   /// What the node refuses before its replicas see a request. They check the rights to all others.

@@ -70,11 +70,14 @@ struct ControlWriteCheck {
         ? "the first grant must make you an administrator: begin with 'quartet grant \(own) administrator'"
         : "this would lock you out, and you may be the last administrator. Another administrator can do it"
     }
-    let isShutOut = [own.description, own.supplier].contains { name in
-      guard let accepted = after.revocations.names[name] else { return false }
-      return rows.revocations.names[name].map { !$0.isSubset(of: accepted) } ?? true
-    }
-    return isShutOut ? "this would lock you out: it names you or your supplier. Another administrator can do it" : nil
+    let isShutOut =
+      !after.revocations.keys.isDisjoint(with: caller.keys)
+      || [own.description, own.supplier].contains { name in
+        guard let accepted = after.revocations.names[name] else { return false }
+        return rows.revocations.names[name].map { !$0.isSubset(of: accepted) } ?? true
+      }
+    return isShutOut
+      ? "this would lock you out: it names you, your key or your supplier. Another administrator can do it" : nil
   }
 }
 

@@ -2,6 +2,7 @@ import QuartetAdministration
 public import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 import QuartetWire
 
 /// How a node learns the control rows: from its replica of `system`, and from peers that know newer ones.
@@ -129,11 +130,14 @@ extension Replicas {
 
   mutating func renewView(into effects: inout [ReplicaEffect]) {
     let isReplaced = control.rows.nodes[configuration.node]?.replaced.contains(store) ?? false
-    var revocations = control.rows.revocations
-    for supplier in cuts.isolated { revocations.names[supplier] = [] }
+    var (revocations, access) = (control.rows.revocations, control.access)
+    for supplier in cuts.isolated {
+      revocations.names[supplier] = []
+      access.dropTokens(ofSupplier: supplier)
+    }
     let view = ControlView(
       peers: isReplaced ? [] : peersToDial, revocations: revocations, revokingRows: control.revokingRows,
-      access: control.access, isReplaced: isReplaced)
+      access: access, isReplaced: isReplaced)
     guard view != control.view else { return }
     control.view = view
     effects.append(.control(view))

@@ -74,6 +74,7 @@ extension Replicas {
       }
       cuts.cuts.removeAll { $0.order == cut.order }
       effects.append(.note(.cutEnded(cut.order, keyspaceWithoutMajority: lost.map { groups[$0].keyspace })))
+      renewView(into: &effects)
     }
   }
 

@@ -39,6 +39,8 @@ extension Replicas {
         into: &effects)
       return
     }
+    // The keyspace may have reached a level before this node has heard of the control row.
+    groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
     var caller = caller
     if let refusal = inadmissible(bytes, slot, &caller, into: &effects) {
       reply(slot, token, refusal, into: &effects)

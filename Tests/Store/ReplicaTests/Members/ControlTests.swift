@@ -16,7 +16,7 @@ struct ControlTests {
   private let second = Bench.nodes[1]
   private let third = Bench.nodes[2]
 
-  init() throws { bench = try Bench() }
+  init() throws { bench = try Bench(level: 1) }
 
   private func rows(
     _ revision: UInt64 = 5, more: [ControlRows.Change] = [], _ change: (inout Roster) throws -> Void = { _ in }

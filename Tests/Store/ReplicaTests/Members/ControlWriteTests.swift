@@ -21,7 +21,8 @@ struct ControlWriteTests {
     let check = ControlWriteCheck(
       copy: ControlCopy(revision: Revision(2), rows: rows), rows: try ControlRows(rows), level: level)
     let command = Command(envelope: Envelope(), body: .transaction(ControlRows().transaction(changes)))
-    return check.refusal(of: command, by: Caller(try #require(Principal(own)), hasAdministratorsCertificate: true))?
+    return check.refusal(
+      of: command, by: Caller(try #require(Principal(own)), hasAdministratorsCertificate: true, keys: [.zero]))?
       .message
   }
 
@@ -41,6 +42,7 @@ struct ControlWriteTests {
       [.deletion(.grant(own))],
       [.grant(own, roles: ["auditor"]), .grant("health/person/typo", roles: ["administrator"])],
       [.revokedName(try #require(Principal(own)), revoked)],
+      [.revoked(.zero, revoked)],
       [.supplier(SupplierRow(name: "Health", by: "", at: .zero, reason: "", former: []))],
     ]
     for change in changes { #expect(try refusal(change, after: first)?.contains("lock you out") == true) }

@@ -1,4 +1,6 @@
+import QuartetAdministration
 import QuartetBase
+import QuartetModel
 import QuartetRaft
 import QuartetRights
 import QuartetWire
@@ -63,6 +65,24 @@ struct SupplierCutTests {
     if closes { bench.feed(.linkClosed(LinkID(13))) }
     for _ in 0..<(closes ? 1 : 30) { bench.wait(.milliseconds(100)) }
     #expect(!isCut)
+  }
+
+  @Test("The supplier's tokens end with the cut, and so do its writes through a node that has not heard of it")
+  func overHTTP() throws {
+    let token = AccessRules.Token(
+      principal: try #require(Principal("s2/token/web")), roles: ["records"], expires: .zero)
+    let rows = ControlRows().transaction([.token(.zero, token)]).success.compactMap { operation -> ControlCopy.Row? in
+      if case .put(let key, let value, _) = operation { .init(key: key, value: value.bytes) } else { nil }
+    }
+    bench.feed(.admitted(bench.genesis, ControlCopy(revision: Revision(5), rows: rows)))
+    let caller = Caller(try #require(Principal("s2/service/booking")), via: Principal("s3/node/wales-1"))
+    func isRefused() -> Bool {
+      var effects: [ReplicaEffect] = []
+      return bench.replicas.refusal(of: .write(.closeSession), in: "england", by: caller, into: &effects) != nil
+    }
+    #expect(bench.replicas.controlView.access.tokens.count == 1 && !isRefused())
+    #expect(order(.isolation))
+    #expect(bench.replicas.controlView.access.tokens.isEmpty && isRefused())
   }
 
   @Test("There is one drill at a time, an isolation ends it, and only an administrator orders either")

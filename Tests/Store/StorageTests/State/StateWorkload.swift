@@ -58,12 +58,16 @@ struct StateWorkload {
   mutating func add(_ command: Command) throws -> Entry {
     logTime = logTime + .milliseconds(Int64(random.below(400)))
     let index = oracle.header.applied + 1
+    let stamp = Stamp(time: WallTime(milliseconds: Int64(index) * 7), writer: ProvenWriter(name: "a/service/s\(index % 3)", via: ""))
+    var payload = ByteWriter()
+    payload.raw(command.bytes)
+    stamp.writer.write(to: &payload)
     let entry = Entry(
       header: EntryHeader(
         epoch: 1, group: Self.group, term: Term(1), index: LogIndex(index), kind: .command, logTime: logTime,
-        wallTime: .zero, previousHash: oracle.header.entryHash), payload: command.bytes)
+        wallTime: stamp.time, previousHash: oracle.header.entryHash), payload: payload.bytes)
     let evaluation = try oracle.execute(
-      command, index: index, term: 1, logTime: logTime, entryHash: entry.hash)
+      command, index: index, term: 1, logTime: logTime, entryHash: entry.hash, stamp: stamp)
     if case .session(let id) = evaluation.result, !sessions.contains(id) { sessions.append(id) }
     entries.append(entry)
     past[index] = oracle.contents
@@ -151,7 +155,7 @@ struct StateWorkload {
         check("history's kind", false)
         continue
       }
-      let history = wanted.history(key).map { HistoryItem(item: $0.item(), isDeletion: $0.value == nil) }
+      let history = wanted.history(key).map { HistoryItem($0) }
       check("history \(place)", items == history && !more)
     }
     check("count", try store.count(.all, asOf: nil) == wanted.count(.all, asOf: nil))
