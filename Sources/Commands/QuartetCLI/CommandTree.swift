@@ -19,7 +19,7 @@ enum CommandTree {
       .init("quartet cluster status", "Who leads, who lags, and what may be lost now without harm."),
     ],
     children: [DevCommands.spec, NodeCommand.spec, ClusterCommands.spec, KVCommands.spec, AsideCommands.spec]
-      + [CertCommands.spec, GrantCommand.spec, RoleCommands.spec, TokenCommands.spec, AuditCommand.spec]
+      + [CertCommands.spec, GrantCommand.spec, RoleCommands.spec, TokenCommands.spec, AuditCommand.spec, DiffCommand.spec]
       + DeskGroup.all.map(\.spec)
       + [FHIRCommands.spec, GenerateCommand.spec, SimulateCommand.spec, HelpCommand.version, HelpCommand.help])
 }

@@ -31,3 +31,14 @@ extension LabCluster.Node {
   var addressLines: String { "client = \"\(client)\"\npeer = \"\(peer)\"\nhttp = \"\(http)\"\n" }
   var table: String { "[[node]]\n" + identityLines + addressLines }
 }
+
+extension Lab {
+  /// The lines of the first block under a heading of the manual.
+  static func commands(under heading: String, of page: String) throws -> [String] {
+    let text = LabFiles.text(of: Lab.package + "/cluster/\(page).md")
+    let sections = text.replacing("\n### ", with: "\n## ").split(separator: "\n## ")
+    guard let block = sections.first(where: { $0.hasPrefix(heading + "\n") })?.split(separator: "```").dropFirst().first
+    else { throw LabFailure("the manual has no commands under '\(heading)'") }
+    return block.split(separator: "\n").dropFirst().map(String.init)
+  }
+}

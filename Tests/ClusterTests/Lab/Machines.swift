@@ -76,12 +76,8 @@ struct Machines: Sendable {
   /// Runs the commands under a heading of the manual, for `node` if it is given.
   @discardableResult
   func manual(_ heading: String, of page: String = "MACHINES", node: String? = nil) async throws -> String {
-    let text = LabFiles.text(of: Lab.package + "/cluster/\(page).md")
-    let sections = text.replacing("\n### ", with: "\n## ").split(separator: "\n## ")
-    guard let block = sections.first(where: { $0.hasPrefix(heading + "\n") })?.split(separator: "```").dropFirst().first
-    else { throw LabFailure("the manual has no commands under '\(heading)'") }
-    let lines = block.split(separator: "\n").dropFirst().map { line in
-      node.flatMap { line.hasPrefix("node=") ? "node=\($0)" : nil } ?? String(line)
+    let lines = try Lab.commands(under: heading, of: page).map { line in
+      node.flatMap { line.hasPrefix("node=") ? "node=\($0)" : nil } ?? line
     }
     return try await shell(lines.joined(separator: "\n"))
   }

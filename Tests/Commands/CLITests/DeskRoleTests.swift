@@ -23,7 +23,7 @@ struct DeskRoleTests {
     try await calls.json("callback", "request", call, "--service", "england/CAS01", "--priority", "callback-1h")
     try await calls.json("callback", "list", "england/CAS01")
     let task = try await calls.ambulance(for: call)
-    try await calls.json("encounter", "list", "--service", "england/X26")
+    try await calls.json("encounter", "list", "--open", "england/X26")
     try await calls.json("encounter", "show", call)
     for words in [["queues"], ["list", "england/RX6"], ["units", "england/RX6"]] {
       try await dispatch.json(words: ["dispatch"] + words)

@@ -13,6 +13,7 @@ import Testing
 
   /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
   private static let free: Set<String> = [
+    "--since", "--until", "--operations", "--accept",
     "--accept-loss-of", "--address", "--advice", "--answers", "--authority", "--by", "--cluster", "--config", "--data",
     "--defect", "--display", "--disposition", "--disposition-system", "--dns", "--dos-service", "--dosage",
     "--duplicate-of", "--encounter", "--family", "--fault-file", "--file", "--find-defects", "--given", "--index-keys",
@@ -62,7 +63,7 @@ import Testing
       for option in spec.allOptions where option.value != nil && !(path == ["generate"]) {
         guard option.kind != .text else {
           let isDirectoryOfServices = option.name == "--slots" && path == ["encounter", "list"]
-          let isAddresses = option.name == "--nodes" && path == ["cluster", "init"]
+          let isAddresses = option.name == "--nodes" && path[0] == "cluster"
           #expect(
             Self.free.contains(option.name) || isDirectoryOfServices || isAddresses,
             "what does \(path) \(option.name) take?")

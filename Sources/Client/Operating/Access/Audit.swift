@@ -44,7 +44,7 @@ package struct Audit {
   }
 
   /// What a node has passed on counts as the node's too, because its stolen key could claim any name.
-  private func wants(_ stamp: Stamp) -> Bool {
+  func wants(_ stamp: Stamp) -> Bool {
     guard stamp.time.milliseconds >= since.milliseconds, stamp.time.milliseconds <= until.milliseconds else {
       return false
     }
@@ -57,12 +57,11 @@ package struct Audit {
   package func run(
     _ keyspace: String, _ client: QuartetClient, progress: (Revision, _ of: Revision) -> Void, found: (Entry) -> Void
   ) async throws -> Gaps {
-    var query = ChangeQuery(after: .zero)
-    (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)
-    query.through = try await client.changes(of: keyspace, query).revision
     var gaps = Gaps()
-    let start = try await skipOlder(&query, keyspace, client, &gaps)
-    query.limit = 0
+    let end = try await ChangeFeed.bounds(of: keyspace, client).newest
+    let start = try await start(keyspace, through: end, client, &gaps)
+    var query = ChangeQuery(after: start, through: end)
+    (query.keysOnly, query.takesCompacted) = (true, true)
     while query.after < query.through {
       let page = try await client.changes(of: keyspace, query).value
       var entries = page.compactions.filter { wants($0.stamp) }.map {
@@ -85,10 +84,12 @@ package struct Audit {
     return gaps
   }
 
-  /// Moves `query.after` past the revisions that are too old, by bisection, and returns it.
-  private func skipOlder(
-    _ query: inout ChangeQuery, _ keyspace: String, _ client: QuartetClient, _ gaps: inout Gaps
-  ) async throws -> Revision {
+  /// Returns a revision through which all are too old. It is found by bisection.
+  func start(_ keyspace: String, through end: Revision, _ client: QuartetClient, _ gaps: inout Gaps) async throws
+    -> Revision
+  {
+    var query = ChangeQuery(after: .zero, through: end)
+    (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)
     var (low, high) = (UInt64(0), since == .zero ? 0 : query.through.rawValue)
     while low < high {
       query.after = Revision((low + high) / 2)
@@ -100,7 +101,6 @@ package struct Audit {
       low = next.revision.rawValue
       gaps.unstamped = next.stamp == nil ? next.revision : nil
     }
-    query.after = Revision(low)
-    return query.after
+    return Revision(low)
   }
 }

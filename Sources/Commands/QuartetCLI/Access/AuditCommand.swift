@@ -9,6 +9,12 @@ import QuartetTopology
 
 /// `quartet audit`
 enum AuditCommand {
+  static let selectingOptions = [
+    OptionSpec("--by", "WHO", "A principal such as b/service/booking, a prefix such as b/service/, or a supplier."),
+    OptionSpec("--since", "TIME", "A moment, a day, or how long ago: 2026-01-10T09:30:00Z, 10/1/2026, 2h."),
+    OptionSpec("--until", "TIME", "The same for the end."),
+  ]
+
   static let spec = CommandSpec(
     "audit", "List what a principal or a supplier has changed",
     discussion: """
@@ -19,10 +25,7 @@ enum AuditCommand {
       both names. Writers are on record from feature level 2 on, and for as long as their rows. The command says where \
       the list may be incomplete. It needs the role auditor. Exit code 1: nothing was found.
       """,
-    options: [
-      OptionSpec("--by", "WHO", "A principal such as b/service/booking, a prefix such as b/service/, or a supplier."),
-      OptionSpec("--since", "TIME", "A moment, a day, or how long ago: 2026-01-10T09:30:00Z, 10/1/2026, 2h."),
-      OptionSpec("--until", "TIME", "The same for the end."),
+    options: selectingOptions + [
       OptionSpec("--keyspace", "NAME", "This keyspace alone. Default: all.", .keyspace),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
@@ -32,12 +35,16 @@ enum AuditCommand {
     ],
     action: .asynchronous { try await run($0) })
 
-  private static func run(_ invocation: Invocation) async throws -> ExitCode {
+  static func audit(_ invocation: Invocation) throws(CommandFailure) -> Audit {
     let writer = invocation.text("--by").map(Invocation.principalText)
     if let writer, !Audit.isWriter(writer) {
       throw CommandFailure.usage("--by takes SUPPLIER/KIND/NAME, a prefix such as b/service/, or a supplier")
     }
-    let audit = Audit(by: writer, since: try time("--since", invocation), until: try time("--until", invocation))
+    return Audit(by: writer, since: try time("--since", invocation), until: try time("--until", invocation))
+  }
+
+  private static func run(_ invocation: Invocation) async throws -> ExitCode {
+    let audit = try audit(invocation)
     var printer = Printer(invocation: invocation)
     try await invocation.withClient { client, _ in
       for keyspace in invocation.text("--keyspace").map({ [$0] }) ?? ClusterDescription.standardKeyspaces {

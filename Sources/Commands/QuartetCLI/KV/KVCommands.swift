@@ -14,7 +14,7 @@ enum KVCommands {
       .init("quartet kv get r/Patient/1 --keyspace wales", "Read them back."),
       .init("quartet kv range r/Patient/ --prefix --limit 10 --keyspace wales", "Ten rows that begin so."),
     ],
-    children: [get, put, delete, range, txn, history, outcome, compact])
+    children: [get, put, delete, range, txn, history, outcome, RevertCommand.spec, compact])
 
   private static let keyspace = OptionSpec("--keyspace", "NAME", "The keyspace. Default england.", .keyspace)
   private static let hexKeys = OptionSpec("--hex-keys", nil, "Keys on the command line are hexadecimal.")

@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 import QuartetModel
 import QuartetRaft
@@ -131,7 +132,10 @@ extension Replicas {
   func failure(_ slot: Int, _ refusal: Refusal) -> Failure {
     switch refusal {
     case .notLeader(let hint):
-      guard let hint, hint != groups[slot].replica, let leader = node(slot, hint) else {
+      // An isolated node never learns of a new leader, and would send clients to its old one for ever.
+      guard let hint, hint != groups[slot].replica, let leader = node(slot, hint),
+        control.rows.nodes[leader]?.state != .isolated
+      else {
         return Failure(
           code: .unavailable, outcome: .notApplied, message: "no leader is known just now; try again in a moment")
       }

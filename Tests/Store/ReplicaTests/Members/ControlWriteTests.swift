@@ -58,6 +58,7 @@ struct ControlWriteTests {
     }
     let full = Array(tokens.dropLast())
     #expect(try refusal(tokens.suffix(1), after: full)?.contains("remove tokens") == true)
-    #expect(try refusal([.revoked(.zero, RevokedRow(name: "", by: "", at: "", reason: ""))], after: full) == nil)
+    #expect(
+      try refusal([.revoked(Digest(of: [1]), RevokedRow(name: "", by: "", at: "", reason: ""))], after: full) == nil)
   }
 }

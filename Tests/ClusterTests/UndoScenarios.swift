@@ -1,0 +1,123 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+import QuartetNetwork
+import QuartetTestSupport
+import Testing
+
+extension ClusterScenarios {
+  @Suite("Records are overwritten, and put back", .serialized, .timeLimit(.minutes(10)))
+  struct Undo {
+    @Test("The runbook puts back what a stolen key has done, while desks go on")
+    func runbook() async throws {
+      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+        let pki = try #require(lab.certificates)
+        try await lab.untilCaughtUp()
+        let file = lab.directory + "/day.ndjson"
+        try await lab.does("generate", "--encounters", Lab.isLong ? "1800" : "100", "--out", file)
+        try await lab.does("fhir", "import", file)
+        let files = try pki.issue("b", "service/booking")
+        let stolen = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
+        defer { stolen.close() }
+        let desk = Task {
+          let store = EncounterStore(lab.client)
+          while !Task.isCancelled { _ = try await store.openCall(at: EncounterLab.services[0]) }
+        }
+        defer { desk.cancel() }
+        let (before, call) = try await attack(stolen)
+        #expect(try await lab.quartet(words: ["encounters", "check"], within: .seconds(120)).code == 1)
+        var printed = ""
+        for line in try Lab.commands(under: "Records were overwritten", of: "RECOVERY") {
+          let words = line.split(separator: " ").dropFirst().map(String.init).prefix { $0 != "--index-keys" }
+          let begun = Clock.now()
+          let result = try await lab.quartet(words: Array(words), within: .seconds(120))
+          #expect(result.code == 0, "\(line): \(result.text.suffix(2_000))\(result.errors)")
+          Lab.report("'\(line)' after \(before.values.joined().count) records were overwritten", [Clock.now() - begun])
+          printed += result.text
+        }
+        #expect(printed.contains("b/service/booking  delete r/Patient/") && printed.contains("left as operations: "))
+        for (nation, rows) in before {
+          let now = try await lab.client.keyspace(nation).get(rows.map(\.key)).value
+          #expect(now.map { $0?.value } == rows.map(\.value))
+        }
+        #expect(try await lab.client.keyspace("wales").get(Key("r/Encounter/\(call)")).value != nil)
+        desk.cancel()
+        _ = await desk.result
+        #expect(
+          try await lab.does("kv", "revert", "--by", "B", "--since", "1h").contains("There is nothing to put back"))
+        try await namedOperations(lab, call)
+        try await byRevisions(lab)
+      }
+    }
+
+    /// The key's service also takes a call. Returns the records as they were, and that call.
+    private func attack(_ stolen: QuartetClient) async throws -> ([String: [KeyValue]], ResourceID) {
+      var before: [String: [KeyValue]] = [:]
+      for nation in Nation.allCases.map(\.description) {
+        let store = stolen.keyspace(nation)
+        for try await page in store.pages(RangeQuery(range: KeyRange(prefix: "r/"))) {
+          before[nation, default: []] += page.value.items
+        }
+        let keys = before[nation, default: []].map(\.key)
+        try await withThrowingDiscardingTaskGroup { group in
+          for lane in 0..<32 {
+            group.addTask {
+              for place in stride(from: lane, to: keys.count, by: 32) { try await store.put(keys[place], "pay") }
+            }
+          }
+        }
+        try await store.put("ransom/note", "pay")
+      }
+      try await stolen.keyspace("england").delete(KeyRange(prefix: "r/Patient/"))
+      return (before, try await EncounterStore(stolen).openCall(at: EncounterLab.services[2]))
+    }
+
+    private func namedOperations(_ lab: LabCluster, _ call: ResourceID) async throws {
+      let words = ["kv", "revert", "--by", "B", "--since", "1h", "--keyspace", "wales", "--json"]
+      let plan = try JSONValue(parsing: try await lab.quartet(words: words + ["--plan"]).output)
+      let names = (plan["keyspaces"]?[0]?["operations"]?.array ?? []).compactMap { $0["operation"]?.string }
+      let request = try #require(names.first { $0.count == 32 })
+      #expect(try await lab.quartet(words: words + ["--operations", "7"]).code == 64)
+      #expect(try await lab.quartet(words: words + ["--operations", request.uppercased()]).code == 0)
+      #expect(try await lab.client.keyspace("wales").get(Key("r/Encounter/\(call)")).value == nil)
+      #expect(try await EncounterStore(lab.client).check().isClean)
+    }
+
+    private func byRevisions(_ lab: LabCluster) async throws {
+      let store = lab.client.keyspace("scotland")
+      let large = (0..<6).map { Key("x/large/\($0)") }
+      var good = Revision.zero
+      for key in large + ["x/a", "x/b", "x/same"] {
+        good = try await store.put(key, [UInt8](repeating: 7, count: large.contains(key) ? Limits.valueBytesMax : 1))
+          .revision
+      }
+      try await store.delete(KeyRange(prefix: "x/large/"))
+      for key in ["x/a", "x/b", "x/new"] as [Key] { try await store.put(key, "bad") }
+      let last = try await store.put("x/same", [7]).revision
+      try await store.put("x/b", "mended")
+      func diff(_ words: String...) async throws -> [String] {
+        let lines = try await lab.quartet(words: ["diff", "scotland@\(good)"] + words).text.split(separator: "\n")
+        return lines.map { $0.split(separator: "  ").prefix(2).joined(separator: " ") }
+      }
+      let deleted = (0..<6).map { "deleted x/large/\($0)" }
+      #expect(try await diff("scotland@\(last)") == ["changed x/a", "changed x/b"] + deleted + ["added x/new"])
+      let result = try await lab.quartet(
+        "kv", "revert", "--keyspace", "scotland", "--after", "\(good)", "--through", "\(last)")
+      #expect(
+        result.code == 1 && result.text.contains("changed since: x/b\nDone: 8 keys"), "\(result.text)\(result.errors)")
+      #expect(try await diff() == ["changed x/b"])
+      #expect(try await diff("--prefix", "x/large/") == [])
+      #expect(
+        try await lab.does("kv", "revert", "--keyspace", "scotland", "--after", "\(good)", "--prefix", "x/b").contains(
+          "Done: 1 keys"))
+      #expect(try await diff() == [])
+      try await lab.refuses("kv", "revert", "--keyspace", "system", "--after", "1", saying: "never reverted")
+      try await lab.refuses("diff", "scotland@1", "scotland@99999999", saying: "the newest revision")
+      try await store.compact(last)
+      try await lab.refuses("kv", "revert", "--keyspace", "scotland", "--after", "\(good)", saying: "is compacted")
+      #expect(try await lab.quartet("kv", "revert", "--since", "1h", "--plan").errors.contains("scotland is compacted"))
+    }
+  }
+}
