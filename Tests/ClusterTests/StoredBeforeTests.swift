@@ -73,10 +73,12 @@ struct StoredBeforeTests {
         Issue.record("the request is forgotten")
         return
       }
-      // Plain keys of other nations are faults; England has encounters alone.
+      // Plain keys of other nations are faults; England has encounters alone. Its one note asks for a rebuild.
       let report = try await EncounterStore(client).check()
       #expect(report.resources == 18)
-      #expect(report.faults.filter { $0.nation == .england }.isEmpty, "\(report.faults)")
+      #expect(
+        report.faults.filter { $0.nation == .england }.map { "\($0)".hasPrefix("note of rule 15") } == [true],
+        "\(report.faults)")
     }
   }
 

@@ -23,11 +23,17 @@ extension ClusterScenarios {
         defer { stolen.close() }
         let desk = Task {
           let store = EncounterStore(lab.client)
-          while !Task.isCancelled { _ = try await store.openCall(at: EncounterLab.services[0]) }
+          while !Task.isCancelled {
+            _ = try await store.openCall(at: EncounterLab.services[0])
+            try await Task.sleep(nanoseconds: 50_000_000)
+          }
         }
         defer { desk.cancel() }
         let (before, call) = try await attack(stolen)
-        #expect(try await lab.quartet(words: ["encounters", "check"], within: .seconds(120)).code == 1)
+        // The desk deletes a row of the queue that is gone already, which leaves no trace.
+        let finished = try await EncounterStore(lab.client).openCall(at: EncounterLab.services[1])
+        try await stolen.keyspace("scotland").delete(KeyRange(prefix: "q/"))
+        try await lab.does("encounter", "close", "\(finished)", "--outcome", "19712007", "--tell", "W97003")
         var printed = ""
         for line in try Lab.commands(under: "Records were overwritten", of: "RECOVERY") {
           let words = line.split(separator: " ").dropFirst().map(String.init).prefix { $0 != "--index-keys" }
@@ -46,8 +52,10 @@ extension ClusterScenarios {
         desk.cancel()
         _ = await desk.result
         #expect(
-          try await lab.does("kv", "revert", "--by", "B", "--since", "1h").contains("There is nothing to put back"))
+          try await lab.quartet("kv", "revert", "--by", "B", "--since", "1h").text.contains("No key is put back"))
         try await namedOperations(lab, call)
+        try await underFire(lab)
+        try await passedOn(lab)
         try await byRevisions(lab)
       }
     }
@@ -85,6 +93,46 @@ extension ClusterScenarios {
       #expect(try await EncounterStore(lab.client).check().isClean)
     }
 
+    /// A service rewrites damaged keys while they are put back.
+    private func underFire(_ lab: LabCluster) async throws {
+      let store = lab.client.keyspace("northern-ireland")
+      let keys = (0..<3_000).map { Key("fire/\($0)") }
+      var good = Revision.zero
+      for start in stride(from: 0, to: keys.count, by: 100) {
+        let puts = keys[start..<start + 100].map { Operation.put(key: $0, value: Value([1]), wantsPrevious: false) }
+        good = try await store.transaction(Transaction(success: puts)).revision
+      }
+      let last = try await store.delete(KeyRange(prefix: "fire/")).revision
+      let service = Task {
+        var count = 0
+        while !Task.isCancelled, count < keys.count {
+          let key = keys[keys.count - 1 - count * 7 % keys.count]
+          _ = try await Task { try await store.put(key, [2]) }.value
+          count += 1
+        }
+        return count
+      }
+      let result = try await lab.quartet(
+        "kv", "revert", "--keyspace", store.name, "--after", "\(good)", "--through", "\(last)")
+      service.cancel()
+      let count = try await service.value
+      let values = try await store.get(keys).value.map { $0?.value?.bytes }
+      #expect(result.code == 1 && values.count { $0 == [2] } == count && !values.contains(nil), "\(result.errors)")
+    }
+
+    private func passedOn(_ lab: LabCluster) async throws {
+      _ = try await RawConnection.http(
+        lab.node("wales-1").http, "/keyspaces/wales/v3/kv/put",
+        body: #"{"key":"\#(Base64.encode(Array("via".utf8)))"}"#,
+        as: try #require(lab.certificates).person)
+      for (more, isKept) in [([], true), (["--operations", "all"], false)] {
+        let result = try await lab.quartet(
+          words: ["kv", "revert", "--by", "B", "--since", "1h", "--prefix", "via"] + more)
+        #expect(
+          (try await lab.client.keyspace("wales").get("via").value != nil) == isKept, "\(result.text)\(result.errors)")
+      }
+    }
+
     private func byRevisions(_ lab: LabCluster) async throws {
       let store = lab.client.keyspace("scotland")
       let large = (0..<6).map { Key("x/large/\($0)") }
@@ -110,14 +158,20 @@ extension ClusterScenarios {
       #expect(try await diff() == ["changed x/b"])
       #expect(try await diff("--prefix", "x/large/") == [])
       #expect(
-        try await lab.does("kv", "revert", "--keyspace", "scotland", "--after", "\(good)", "--prefix", "x/b").contains(
+        try await lab.does(
+          "kv", "revert", "--keyspace", "scotland", "--after", "\(good)", "--by", "health", "--prefix", "x/b"
+        ).contains(
           "Done: 1 keys"))
       #expect(try await diff() == [])
-      try await lab.refuses("kv", "revert", "--keyspace", "system", "--after", "1", saying: "never reverted")
+      try await lab.refuses(
+        "kv", "revert", "--keyspace", "system", "--after", "1", "--through", "2", saying: "never reverted")
       try await lab.refuses("diff", "scotland@1", "scotland@99999999", saying: "the newest revision")
       try await store.compact(last)
-      try await lab.refuses("kv", "revert", "--keyspace", "scotland", "--after", "\(good)", saying: "is compacted")
-      #expect(try await lab.quartet("kv", "revert", "--since", "1h", "--plan").errors.contains("scotland is compacted"))
+      try await lab.refuses(
+        "kv", "revert", "--keyspace", "scotland", "--after", "\(good)", "--by", "B", saying: "is compacted")
+      #expect(
+        try await lab.quartet("kv", "revert", "--since", "1h", "--by", "B", "--plan").errors.contains(
+          "scotland is compacted"))
     }
   }
 }

@@ -75,6 +75,7 @@ final class UsageGauge: Sendable {
     /// nil until it was measured.
     var free: UInt64?
     var used: UInt64 = 0
+    var fullIn: Interval?
   }
   private let usage = Mutex(Usage())
 

@@ -119,6 +119,7 @@ extension NodeLoop {
     let members = replicas.knownNodes
     var facts = replicas.statusFacts
     facts.lacksGrants = context.tls != nil && record.genesis != nil && replicas.controlView.access.isOpen
+    facts.diskFullIn = usage.fullIn
     facts.refusals = context.tls?.refusals ?? 0
     for place in peers.indices where !peers[place].isConnected {
       let name = peers[place].node

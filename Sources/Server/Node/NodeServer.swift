@@ -214,13 +214,16 @@ public final class NodeServer: Sendable {
       let tls = context.tls
       // The start may have found no room.
       logQueue.put(.takeReserve)
+      let lowSpaceBytes = UInt64(context.configuration.storage.lowSpaceBytes)
       return try WorkerThread(name: "usage") {
+        var forecast = SpaceForecast(lowSpaceBytes: lowSpaceBytes, at: Clock.now())
         while !waker.isStopping {
           var latest = UsageGauge.Usage()
           latest.memory = UsageGauge.residentBytes()
           if let disk = try? stores.value.diskUsage() {
             latest.free = disk.free
             latest.used = disk.used
+            latest.fullIn = forecast.timeLeft(free: disk.free, at: Clock.now())
           }
           usage.store(latest)
           // Where nothing is written the log's thread would not look for room.

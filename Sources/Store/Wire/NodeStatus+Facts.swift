@@ -4,6 +4,8 @@ extension NodeStatus {
   /// What protocol 3 adds to a node's status, so that programs need not read its sentences.
   package struct Facts: Hashable, Sendable {
     package var isDiskFull = false
+    /// How long the free space lasts. It is nil if the node cannot tell, or if it lasts for more than a year.
+    package var diskFullIn: Interval?
     /// The node is blank, and a member of an existing cluster has refused it.
     package var isRefusedByCluster = false
     /// The node has TLS, and no grant limits what a certificate may do.
@@ -76,7 +78,7 @@ extension ClientReply {
 }
 
 /// Disk full (1), refused by a cluster (1), control rows, replicas (a list), failures of TLS (a list), lacks
-/// grants (1), refusals (8).
+/// grants (1), refusals (8), has a forecast (1), time until the disk is full (8, if it has).
 extension NodeStatus.Facts: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.bool(isDiskFull)
@@ -86,6 +88,8 @@ extension NodeStatus.Facts: WirePart {
     writer.list(tlsFailures)
     writer.bool(lacksGrants)
     writer.u64(refusals)
+    writer.bool(diskFullIn != nil)
+    if let diskFullIn { writer.interval(diskFullIn) }
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -96,6 +100,7 @@ extension NodeStatus.Facts: WirePart {
     tlsFailures = try reader.list("facts' failures of TLS", limit: Bounds.nodesMax, each: 5)
     lacksGrants = try reader.bool("facts' lack of grants")
     refusals = try reader.counter("facts' refusals")
+    if try reader.bool("facts' forecast") { diskFullIn = try reader.interval("facts' time until the disk is full") }
   }
 }
 

@@ -121,14 +121,13 @@ struct RevertLedgerTests {
   func operations() {
     var past = Past()
     let id = String(repeating: "0a", count: 16)
-    func name(_ keys: Key...) -> String? {
-      OperationTrace.name(
-        of: past.write(Dictionary(uniqueKeysWithValues: keys.map { ($0, Value([1])) }), isChosen: true))
+    func trace(_ keys: Key...) -> OperationTrace? {
+      OperationTrace(past.write(Dictionary(uniqueKeysWithValues: keys.map { ($0, Value([1])) }), isChosen: true))
     }
-    #expect(name("r/Task/1", Key("rq/" + id)) == id && name("un/pid/x", "meta/index-keys") == "2")
-    #expect(
-      [name(Key("rq/" + id)), name("r/Task/1", "rq/cover"), name("un/pid/x"), name("un/rx/y", "r/Task/2")] == [
-        nil, nil, nil, nil,
-      ])
+    #expect(trace("r/Task/1", Key("rq/" + id)) == .request(id) && trace("un/pid/x", "un/fence/x") == .beside)
+    let others = [
+      trace(Key("rq/" + id)), trace("r/Task/1", "rq/cover"), trace("un/pid/x"), trace("un/rx/y", "r/Task/2"),
+    ]
+    #expect(others == [nil, nil, nil, nil])
   }
 }

@@ -47,6 +47,20 @@ extension MadeUpCluster {
 }
 
 @Suite struct StatusFactsTests {
+  @Test(
+    "Status says when the first disk is full, and warns in its last week",
+    arguments: [
+      (220, "\nAt its present pace the disk of wales-1 is full in 9 days.\n"),
+      (100, "\n  the disk of wales-1 is full in 4 days at its present pace: enlarge it in time\n"),
+      (5, "\n  the disk of wales-1 is full in 5 hours at its present pace: enlarge it NOW\n"),
+    ])
+  func fillingDisk(hours: Int64, line: String) {
+    let view = MadeUpCluster(leaders: ["england": "england-1", "wales": "wales-1"]).view { status, facts in
+      facts.diskFullIn = .seconds(3_600 * (status.node == "wales-1" ? hours : 900))
+    }
+    #expect(view.text.contains(line) && view.text.ranges(of: "is full in").count == 1)
+  }
+
   @Test("A revoked supplier gives one line, above the tables, and counts as lost")
   func revokedSupplier() throws {
     let view = MadeUpCluster.withRevokedSupplier

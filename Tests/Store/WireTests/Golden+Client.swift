@@ -151,6 +151,7 @@ extension Golden {
   private static var statusWithFacts: NodeStatus {
     var facts = NodeStatus.Facts()
     facts.isDiskFull = true
+    facts.diskFullIn = .seconds(364 * 24 * 3_600)
     facts.rows = ControlCopy(revision: Revision(7), rows: [.init(key: Key("c/goals"), value: [0x7B, 0x7D])])
     facts.replicas = [
       .init(group: GroupID(2), serves: true, hasLostEntries: false, configurationIndex: 12, heard: ["england-1"])

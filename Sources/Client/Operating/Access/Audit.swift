@@ -18,7 +18,7 @@ package struct Audit {
   package struct Gaps {
     /// Changes of the time in question may have been superseded and compacted, up to this revision.
     package var compacted: Revision?
-    /// There are rows without a stamp up to this revision, and some may be of the time in question.
+    /// There are rows without a stamp or a writer up to this revision, and some may be of the time in question.
     package var unstamped: Revision?
   }
 
@@ -45,12 +45,20 @@ package struct Audit {
 
   /// What a node has passed on counts as the node's too, because its stolen key could claim any name.
   func wants(_ stamp: Stamp) -> Bool {
-    guard stamp.time.milliseconds >= since.milliseconds, stamp.time.milliseconds <= until.milliseconds else {
-      return false
-    }
-    return [stamp.writer.name, stamp.writer.via].contains { name in
-      name == writer || writer.isEmpty || (writer.hasSuffix("/") && name.hasPrefix(writer))
-    }
+    isInTime(stamp) && (isWanted(stamp.writer.name) || isWanted(stamp.writer.via))
+  }
+
+  func isWanted(_ name: String) -> Bool {
+    name == writer || writer.isEmpty || (writer.hasSuffix("/") && name.hasPrefix(writer))
+  }
+
+  /// Without TLS a stamp has a time, but no name.
+  func cannotTell(_ stamp: Stamp?) -> Bool {
+    stamp.map { isInTime($0) && !writer.isEmpty && $0.writer.name.isEmpty } ?? true
+  }
+
+  private func isInTime(_ stamp: Stamp) -> Bool {
+    stamp.time.milliseconds >= since.milliseconds && stamp.time.milliseconds <= until.milliseconds
   }
 
   /// Hands the entries of one keyspace to `found`, oldest first. It ends at the revision at which it began.
@@ -68,11 +76,8 @@ package struct Audit {
         Entry(revision: $0.revision, stamp: $0.stamp, compactedThrough: $0.target)
       }
       for row in page.rows {
-        guard let stamp = row.stamp else {
-          gaps.unstamped = row.revision
-          continue
-        }
-        guard wants(stamp) else { continue }
+        if cannotTell(row.stamp) { gaps.unstamped = row.revision }
+        guard let stamp = row.stamp, wants(stamp) else { continue }
         if entries.last?.revision != row.revision { entries.append(Entry(revision: row.revision, stamp: stamp)) }
         entries[entries.count - 1].rows.append(row)
       }

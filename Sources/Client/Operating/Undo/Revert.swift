@@ -4,6 +4,14 @@ package import QuartetModel
 
 /// Puts back what some transactions of one keyspace have changed, by ordinary transactions, while services go on.
 package struct Revert {
+  package enum Treatment {
+    case plain
+    /// It is put back, but never in parts.
+    case whole
+    /// It stays, and is listed under this name.
+    case listed(String)
+  }
+
   /// Which transactions are put back. All conditions must hold.
   package struct Selection {
     package var after: Revision?
@@ -13,14 +21,16 @@ package struct Revert {
     package var range = KeyRange.all
     /// Each key is put back by itself, also if others have changed the rest of its transaction.
     package var isKeyByKey = false
-    /// Returns a name for the rows of a revision if they are an operation that is to stay.
-    package var operation: ([StateRow]) -> String? = { _ in nil }
+    /// Decides on the rows of a revision. The flag says that the chosen writer has only passed them on for another.
+    package var treatment: ([StateRow], _ isPassedOn: Bool) -> Treatment = { _, _ in .plain }
 
     package init() {}
   }
 
   package var keyspace: String { feed.keyspace }
   package private(set) var plan: RevertLedger.Plan
+  /// The revisions that hold all chosen transactions. It is nil if there is none.
+  package let span: (after: Revision, through: Revision)?
   /// What could not be looked at.
   package private(set) var gaps = Audit.Gaps()
   /// How many keys have been written.
@@ -35,6 +45,7 @@ package struct Revert {
     let bounds = try await ChangeFeed.bounds(of: keyspace, client)
     let end = selection.through ?? bounds.newest
     var (gaps, ledger) = (Audit.Gaps(), RevertLedger())
+    var span: (after: Revision, through: Revision)?
     var start = selection.after ?? .zero
     if selection.after == nil {
       start = try await selection.stamps?.start(keyspace, through: min(end, bounds.newest), client, &gaps) ?? .zero
@@ -46,14 +57,21 @@ package struct Revert {
       let (revision, stamp) = (rows[0].revision, rows[0].stamp)
       if revision.rawValue % 1_024 == 0 { progress("\(keyspace): revision \(revision) of \(bounds.newest)") }
       guard revision <= end else { return ledger.pass(rows) }
+      var (parts, operation, isPassedOn): ([[StateRow]], String?, Bool) = ([rows], nil, false)
       if let audit = selection.stamps {
-        if stamp == nil { gaps.unstamped = revision }
-        guard stamp.map(audit.wants) == true else { return ledger.pass(rows) }
+        if audit.cannotTell(stamp) { gaps.unstamped = revision }
+        guard let stamp, audit.wants(stamp) else { return ledger.pass(rows) }
+        isPassedOn = !audit.isWanted(stamp.writer.name)
       }
-      let operation = selection.operation(rows)
-      for part in operation == nil ? RevertLedger.parts(of: rows, keyByKey: selection.isKeyByKey) : [rows] {
+      switch selection.treatment(rows, isPassedOn) {
+      case .plain: parts = RevertLedger.parts(of: rows, keyByKey: selection.isKeyByKey)
+      case .whole: break
+      case .listed(let name): operation = name
+      }
+      for part in parts {
         if part.contains(where: { selection.range.contains($0.key) }) {
           ledger.select(part, operation: operation)
+          span = (span?.after ?? Revision(revision.rawValue - 1), revision)
         } else {
           ledger.pass(part)
         }
@@ -63,7 +81,7 @@ package struct Revert {
     progress("\(keyspace): reading the earlier values")
     let digests = try await feed.values(of: unread.map { ($1, Revision($0.rawValue - 1)) }) { $0?.digest }
     for (list, digests) in zip(unread, digests) { ledger.learn(digests, before: list.key) }
-    (self.ledger, self.gaps, plan) = (ledger, gaps, ledger.plan())
+    (self.ledger, self.gaps, self.span, plan) = (ledger, gaps, span, ledger.plan())
   }
 
   /// Afterwards ``plan`` says what was left. What others write meanwhile can only make the plan smaller.
@@ -71,10 +89,11 @@ package struct Revert {
     while try await !carryOutPlan(progress: progress) { plan = ledger.plan() }
   }
 
-  /// Returns false if somebody has changed a key that was still to be written.
+  /// Returns false if somebody has changed a key that was still to be written. Its family waits for the next plan.
   private mutating func carryOutPlan(progress: (String) -> Void) async throws -> Bool {
-    var waiting = Set(plan.steps.flatMap(\.keys).map(\.key))
-    var rest = plan.steps[...]
+    var waiting = Dictionary(
+      uniqueKeysWithValues: plan.steps.flatMap { step in step.keys.map { ($0.key, step.family) } })
+    var (rest, disturbed) = (plan.steps[...], Set<Int>())
     while !rest.isEmpty {
       var count = 0
       let steps = rest.prefix { step in
@@ -82,41 +101,46 @@ package struct Revert {
         return count <= Limits.transactionOperationsMax || count == step.keys.count
       }
       rest = rest.dropFirst(steps.count)
-      for transaction in try await transactions(Array(steps)) {
-        // A compare cannot tell that an absent key was put and deleted again, but the changes do.
-        guard try await !catchUp(touches: waiting) else { return false }
-        let store = feed.client.keyspace(keyspace)
-        guard try await store.transaction(transaction).value.succeeded else {
-          guard try await catchUp(touches: waiting) else {
-            throw OperatingError(
-              .partly, "conflict", "a compare failed although no key has changed: repeat the command")
+      let lists = steps.map { ($0.keys.filter(\.existed).map(\.key), Revision($0.revision.rawValue - 1)) }
+      let values = try await feed.values(of: lists) { $0 }
+      // A compare cannot tell that an absent key was put and deleted again, but the changes do.
+      disturbed.formUnion(try await catchUp(waiting))
+      let wanted = zip(steps, values).filter { !disturbed.contains($0.0.family) }
+      for transaction in try Self.transactions(wanted) {
+        guard try await feed.client.keyspace(keyspace).transaction(transaction).value.succeeded else {
+          guard case let families = try await catchUp(waiting), !families.isEmpty else {
+            throw OperatingError(.partly, "conflict", "a compare failed although no key has changed")
           }
-          return false
+          disturbed.formUnion(families.union(steps.map(\.family)))
+          break
         }
-        waiting.subtract(transaction.compares.map(\.key))
+        for compare in transaction.compares { waiting[compare.key] = nil }
         written += transaction.success.count
         progress("\(keyspace): \(written) of \(written + waiting.count) keys are back")
       }
     }
-    return true
+    guard !disturbed.isEmpty else { return true }
+    // The next plan must know the last of this one's writes.
+    _ = try await catchUp(waiting)
+    return false
   }
 
-  private mutating func catchUp(touches keys: Set<Key>) async throws -> Bool {
-    var (feed, isTouched) = (feed, false)
+  /// Returns the families of the waiting keys that have changed.
+  private mutating func catchUp(_ waiting: [Key: Int]) async throws -> Set<Int> {
+    var (feed, families) = (feed, Set<Int>())
     try await feed.read { rows in
       ledger.pass(rows)
-      isTouched = isTouched || rows.contains { keys.contains($0.key) }
+      families.formUnion(rows.compactMap { waiting[$0.key] })
     }
     self.feed = feed
-    return isTouched
+    return families
   }
 
   /// A step is divided only if its old values exceed one transaction.
-  private func transactions(_ steps: [RevertLedger.Step]) async throws -> [Transaction] {
-    let lists = steps.map { ($0.keys.filter(\.existed).map(\.key), Revision($0.revision.rawValue - 1)) }
+  private static func transactions(_ steps: [(RevertLedger.Step, [Value?])]) throws -> [Transaction] {
     let room = Limits.transactionBytesMax - 2 * Limits.transactionOperationsMax * (Limits.keyBytesMax + 128)
     var (made, bytes) = ([Transaction(success: [])], 0)
-    for (step, values) in zip(steps, try await feed.values(of: lists) { $0 }) {
+    for (step, values) in steps {
       var values = values[...]
       var ahead = values.reduce(0) { $0 + ($1?.bytes.count ?? 0) }
       for (key, expected, existed) in step.keys {
@@ -133,6 +157,6 @@ package struct Revert {
             ?? .delete(KeyRange(only: key), wantsPrevious: false))
       }
     }
-    return made
+    return made.filter { !$0.success.isEmpty }
   }
 }

@@ -18,6 +18,8 @@ package struct RevertLedger {
   /// Sets keys to what they held before one revision.
   package struct Step {
     package let revision: Revision
+    /// Steps whose transactions share keys, also through others, have the same family.
+    let family: Int
     /// Each key, the revision that it must still have (zero if it is absent), and whether it had a value before.
     package var keys: [(key: Key, expected: Revision, existed: Bool)] = []
   }
@@ -41,7 +43,12 @@ package struct RevertLedger {
     /// The newest change that belongs to no unit.
     var foreign = Revision.zero
     /// For each unit that has changed the key, oldest first: the digest before it.
-    var earlier: [(revision: Revision, digest: Digest?)] = []
+    var earlier: [Digest?] = []
+    /// The first place in `earlier` that has the present digest. It is looked for once, because a key may be hot.
+    lazy var firstMatch: Int = earlier.firstIndex(of: digest) ?? .max
+
+    /// Whether a later change has left another value than the key had before the last unit of `earlier`, or an older one.
+    mutating func blocks(_ revision: Revision) -> Bool { foreign > revision && firstMatch >= earlier.count }
   }
 
   private var units: [Unit] = []
@@ -66,7 +73,7 @@ package struct RevertLedger {
     for row in rows {
       if trails[row.key] == nil, row.version != 1 { unread[row.revision, default: []].append(row.key) }
       var trail = trails.removeValue(forKey: row.key) ?? Trail()
-      trail.earlier.append((row.revision, trail.digest))
+      trail.earlier.append(trail.digest)
       (trail.digest, trail.revision) = (row.value?.digest, row.revision)
       trails[row.key] = trail
     }
@@ -84,7 +91,7 @@ package struct RevertLedger {
   /// Takes the digests of the keys that ``unread`` lists under `revision`, in that order.
   package mutating func learn(_ digests: [Digest?], before revision: Revision) {
     for (key, digest) in zip(unread.removeValue(forKey: revision) ?? [], digests) {
-      trails[key]?.earlier[0].digest = digest
+      trails[key]?.earlier[0] = digest
     }
   }
 
@@ -98,23 +105,20 @@ package struct RevertLedger {
         plan.operations.append(unit)
         continue
       }
-      let blocked = unit.keys.filter { key in
-        guard let trail = trails[key], trail.foreign > unit.revision else { return false }
-        return !trail.earlier.contains { $0.digest == trail.digest }
-      }
+      let blocked = unit.keys.filter { trails[$0]?.blocks(unit.revision) == true }
       if blocked.isEmpty { plan.undone.append(unit) } else { plan.conflicts.append((unit, blocked)) }
       for key in unit.keys {
         guard let before = trails[key]?.earlier.popLast(), let foreign = trails[key]?.foreign else { continue }
         if !blocked.isEmpty {
           trails[key]?.foreign = max(foreign, unit.revision)
         } else if foreign < unit.revision {
-          trails[key]?.digest = before.digest
+          trails[key]?.digest = before
           targets[key] = unit.revision
         }
       }
     }
-    for unit in plan.undone {
-      var step = Step(revision: unit.revision)
+    for (unit, family) in zip(plan.undone, Self.families(of: plan.undone)) {
+      var step = Step(revision: unit.revision, family: family)
       for key in unit.keys where targets[key] == unit.revision {
         guard let now = self.trails[key], let then = trails[key], now.digest != then.digest else { continue }
         step.keys.append((key, now.digest == nil ? .zero : now.revision, then.digest != nil))
@@ -122,5 +126,23 @@ package struct RevertLedger {
       if !step.keys.isEmpty { plan.steps.append(step) }
     }
     return plan
+  }
+
+  /// Joins the units that share a key, by union and find.
+  private static func families(of units: [Unit]) -> [Int] {
+    var (parents, owners) = (Array(units.indices), [Key: Int]())
+    func root(_ place: Int) -> Int {
+      var place = place
+      while parents[place] != place { (parents[place], place) = (parents[parents[place]], parents[place]) }
+      return place
+    }
+    for (place, unit) in units.enumerated() {
+      for key in unit.keys {
+        guard let other = owners.updateValue(place, forKey: key) else { continue }
+        let (own, theirs) = (root(place), root(other))
+        parents[own] = theirs
+      }
+    }
+    return units.indices.map(root)
   }
 }

@@ -114,7 +114,7 @@ enum AuditCommand {
       }
       if let revision = gaps.unstamped {
         warnings.append(
-          "\(keyspace) has no record of writers through revision \(revision), which is below feature level 2")
+          "\(keyspace) has no record of writers through revision \(revision): that needs TLS and feature level 2")
       }
     }
 

@@ -8,7 +8,7 @@ import QuartetWire
 extension ClusterView {
   /// For people.
   var text: String {
-    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + supplierLines + [""]
+    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + supplierLines + spaceLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Members are being changed:"] + changes.map { "  \($0)" } + [""] }
@@ -136,6 +136,7 @@ extension ClusterView {
       JSONMember("uptime_ms", .integer(status.uptime.milliseconds)),
       JSONMember("memory_bytes", .integer(status.memory)), JSONMember("disk_free_bytes", .integer(status.diskFree)),
       JSONMember("disk_used_bytes", .integer(status.diskUsed)),
+      JSONMember("disk_full_in_ms", status.facts.diskFullIn.map { .integer($0.milliseconds) } ?? .null),
       JSONMember("disk_low", .bool(status.isLowOnSpace)),
       JSONMember("fsync_age_us", .integer(status.fsyncAge.nanoseconds / 1_000)),
       JSONMember("fsync_worst_us", .integer(status.fsyncWorst.nanoseconds / 1_000)),

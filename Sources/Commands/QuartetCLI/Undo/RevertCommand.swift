@@ -11,20 +11,20 @@ enum RevertCommand {
     "revert", "Put back what some transactions have changed",
     discussion: """
       Shows the plan, and asks on a terminal. Then ordinary transactions put the earlier values back, newest first, while \
-      services go on. It is safe to repeat. It never touches 'system', and it needs values that are not compacted.
+      services go on. The plan says how to repeat it. It never touches 'system', and it needs values that are not compacted.
 
       A transaction is put back whole or not at all. If somebody else has changed one of its keys since, it is listed and \
       left. The deletion of more than 128 keys is put back key by key.
 
       Operations of the encounter library have a request record. They are only listed, because a stolen key is also that \
-      of a working service. An operation that you name is removed with its record, so its request could run again. \
-      Exit code 1: later changes stand in the way of some transactions.
+      of a working service. So is what a node of the chosen supplier has passed on for another. An operation that \
+      you name is removed with its record, so its request could run again. Exit code 1: later changes stand in the way of some transactions.
       """,
     arguments: [ArgumentSpec("PREFIX", "With --prefix: only the transactions with a key that begins so.", .optional)],
     options: [
       OptionSpec("--keyspace", "NAME", "This keyspace alone. Revisions need it. Default: the four nations.", .keyspace),
       OptionSpec("--after", "REVISION", "The last good revision.", .wholeNumber),
-      OptionSpec("--through", "REVISION", "The last revision to put back. Default: the newest.", .wholeNumber),
+      OptionSpec("--through", "REVISION", "The last revision to put back.", .wholeNumber),
     ] + AuditCommand.selectingOptions + [
       OptionSpec("--prefix", nil, "PREFIX is given."),
       OptionSpec("--operations", "NAMES", "Put these listed operations back too, with commas between; or 'all'."),
@@ -45,6 +45,10 @@ enum RevertCommand {
     selection.through = try invocation.integer("--through", in: 1...UInt64.max).map { Revision($0) }
     guard selection.after != nil || invocation.has("--since") else {
       throw .usage("say where to begin: --since TIME, or --keyspace NAME --after REVISION")
+    }
+    // Otherwise a repeat would also undo what was mended since.
+    guard ["--by", "--through", "--until"].contains(where: invocation.has) else {
+      throw .usage("say where to end, or whose changes you mean: --through REVISION, --until TIME or --by WHO")
     }
     guard invocation.has("--keyspace") || (selection.after ?? selection.through) == nil else {
       throw .usage("revisions need --keyspace, because each keyspace has its own")
@@ -77,10 +81,14 @@ enum RevertCommand {
     guard invocation.has("--keyspace") || unmet.allSatisfy({ Identifier($0) != nil }) else {
       throw CommandFailure.usage("--operations takes request ids; and revisions, if you give --keyspace")
     }
-    selection.operation = { rows in
-      guard let name = OperationTrace.name(of: rows) else { return nil }
+    selection.treatment = { rows, isPassedOn in
+      let trace = OperationTrace(rows)
+      guard trace != nil || isPassedOn else { return .plain }
+      let name = if case .request(let id)? = trace { id } else { rows[0].revision.description }
       unmet.remove(name)
-      return named.contains(name) || named.contains("all") ? nil : name
+      // A claim's operation may have to stay, and a claim that is left over does no harm.
+      guard named.contains(name) || (named.contains("all") && trace != .beside) else { return .listed(name) }
+      return trace == nil ? .plain : .whole
     }
     let console = invocation.console
     return try await invocation.withClient { client, _ in
@@ -102,7 +110,7 @@ enum RevertCommand {
             failure = CommandFailure(
               .partly, failure.code, "\(written) of \(keys) keys are back; then: \(failure.message)")
           }
-          failure.message += "\nIt is safe to repeat the command."
+          failure.message += "\nRepeat the command with the revisions of its plan."
           throw failure
         }
       }

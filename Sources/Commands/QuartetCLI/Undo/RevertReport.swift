@@ -31,6 +31,12 @@ struct RevertReport {
       }
       invocation.console.line(
         "  left for later changes: \(plan.conflicts.count); left as operations: \(plan.operations.count)")
+      if let span = revert.span {
+        let writer = invocation.text("--by").map { " --by \(Invocation.principalText($0))" } ?? ""
+        invocation.console.line(
+          "  to choose the same again: --keyspace \(revert.keyspace) --after \(span.after) --through \(span.through)\(writer)"
+        )
+      }
     }
   }
 
@@ -38,13 +44,16 @@ struct RevertReport {
     let conflicts = reverts.reduce(0) { $0 + $1.plan.conflicts.count }
     let keys = reverts.reduce(0) { $0 + (isDone ? $1.written : $1.plan.keyCount) }
     var lines = reverts.flatMap(leftLines)
-    if isDone {
-      let rest =
-        conflicts == 0 ? "" : " A person must look at what was left for later changes: see 'quartet kv history'."
+    let isAllSeen = reverts.allSatisfy { $0.plan.operations.isEmpty && $0.warnings.isEmpty }
+    if keys == 0 {
       lines.append(
-        keys == 0 && conflicts == 0 ? "There is nothing to put back." : "Done: \(keys) keys are back.\(rest)")
-    } else if keys == 0 {
-      lines.append("There is nothing to put back.")
+        conflicts == 0 && isAllSeen ? "There is nothing to put back." : "No key is put back; see what was left.")
+    } else if isDone {
+      lines.append(
+        "Done: \(keys) keys are back. If they belong to encounters, run 'quartet encounters rebuild' and 'check'.")
+    }
+    if isDone, conflicts > 0 {
+      lines.append("A person must look at the keys that have changed since: see 'quartet kv history'.")
     }
     _ = invocation.report(
       [
@@ -77,6 +86,8 @@ struct RevertReport {
     }
     return [
       "keyspace": .string(revert.keyspace), "keys": .integer(isDone ? revert.written : revert.plan.keyCount),
+      "after": revert.span.map { .integer($0.after.rawValue) } ?? .null,
+      "through": revert.span.map { .integer($0.through.rawValue) } ?? .null,
       "transactions": .integer(Set(revert.plan.undone.map(\.revision)).count),
       "conflicts": .array(revert.plan.conflicts.map { entry($0, JSONMember("changed_since", list($1))) }),
       "operations": .array(
@@ -91,7 +102,7 @@ extension Revert {
     [
       gaps.compacted.map { "\(keyspace) is compacted through revision \($0): nothing up to there can be put back" },
       gaps.unstamped.map {
-        "\(keyspace) has no record of writers and times through revision \($0): choose those by --after alone"
+        "\(keyspace) has no record of writers through revision \($0): choose those by --after and --through"
       },
     ].compactMap { $0 }
   }

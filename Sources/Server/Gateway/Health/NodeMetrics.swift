@@ -46,6 +46,9 @@ extension PrometheusText {
     single(
       "requests_refused_total", .counter, "Requests that were refused for lack of rights; the log names the callers.",
       detail.facts?.refusals ?? 0)
+    if let left = detail.facts?.diskFullIn {
+      single("disk_full_in_seconds", .gauge, "How long the free space lasts at the pace of the last day.", left.seconds)
+    }
     single("node_warnings", .gauge, "Warnings in the node's status; 'quartet cluster status' shows them.", detail.warnings.count)
   }
 

@@ -1,0 +1,34 @@
+import QuartetBase
+import QuartetWire
+
+/// What status says of disks that fill.
+extension ClusterView {
+  private static let day = Interval.seconds(24 * 3_600)
+  private static let warningTime = Interval.seconds(7 * 24 * 3_600)
+
+  /// The soonest first. A node that is low already has a warning of its own.
+  private var forecasts: [(node: String, left: Interval)] {
+    nodes.compactMap { node in
+      guard let status = node.status, !status.isLowOnSpace else { return nil }
+      return status.facts.diskFullIn.map { (node.name, $0) }
+    }.sorted { $0.left < $1.left }
+  }
+
+  private static func sentence(_ node: String, _ left: Interval) -> String {
+    let hours = left.milliseconds / 3_600_000
+    let time = hours >= 48 ? "\(hours / 24) days" : hours >= 2 ? "\(hours) hours" : "less than 2 hours"
+    return "disk of \(node) is full in \(time)"
+  }
+
+  /// Names the disk that is full first, unless a warning does.
+  package var spaceLines: [String] {
+    guard let first = forecasts.first, first.left >= Self.warningTime else { return [] }
+    return ["At its present pace the \(Self.sentence(first.node, first.left))."]
+  }
+
+  var spaceWarnings: [String] {
+    forecasts.filter { $0.left < Self.warningTime }.map {
+      "the \(Self.sentence($0.node, $0.left)) at its present pace: enlarge it \($0.left < Self.day ? "NOW" : "in time")"
+    }
+  }
+}
