@@ -50,6 +50,9 @@ extension World {
     guard staleness.isByDate else { return nodes[node].clock.moment(of: nodes[node].turnReading - staleness.age) }
     // An age by date promises something only while every wall clock is right. Dates are rounded to milliseconds.
     guard checks.faults[FaultKind.wallClock.rawIndex] == 0, let date = nodes[node].replicas?.wallTime else { return .zero }
-    return now - .milliseconds(wallTime(node).milliseconds - date.milliseconds + 2) - staleness.age
+    // A node carries its peers' times forward for up to 20 s by its own clock. At the rates of the simulator's fast
+    // clocks, it then takes its right wall clock for slow, and dates entries so much too late.
+    let carried = Interval.milliseconds(20 * plan.clocks.fastest / 1_000)
+    return now - .milliseconds(wallTime(node).milliseconds - date.milliseconds + 2) - staleness.age - carried
   }
 }

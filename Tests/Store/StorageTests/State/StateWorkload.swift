@@ -58,7 +58,7 @@ struct StateWorkload {
   mutating func add(_ command: Command) throws -> Entry {
     logTime = logTime + .milliseconds(Int64(random.below(400)))
     let index = oracle.header.applied + 1
-    let stamp = Stamp(time: WallTime(milliseconds: Int64(index) * 7), writer: ProvenWriter(name: "a/service/desk", via: "a/node/n\(index % 3)"))
+    let stamp = Stamp(time: WallTime(milliseconds: Int64(index) * 7), writer: ProvenWriter(name: "a/service/s\(index % 3)", via: "a/node/n"))
     var payload = ByteWriter()
     payload.raw(command.bytes)
     stamp.writer.write(to: &payload)
