@@ -21,20 +21,19 @@ struct RevertReport {
       invocation.console.line(
         "Plan for \(revert.keyspace): put \(plan.keyCount - deletions) earlier values back, and delete \(deletions) new keys"
       )
-      for (writer, units) in Dictionary(grouping: plan.undone, by: { $0.stamp?.writerText ?? "-" }).sorted(by: {
+      for (writer, units) in Dictionary(grouping: plan.undone, by: { $0.stamp?.writer.description ?? "" }).sorted(by: {
         $0.key < $1.key
       }) {
         let revisions = Set(units.map(\.revision))
         invocation.console.line(
-          "  transactions of \(writer): \(revisions.count), from revision \(revisions.min() ?? .zero) to \(revisions.max() ?? .zero)"
+          "  transactions of \(writer.isEmpty ? "unnamed writers" : writer): \(revisions.count), from revision \(revisions.min() ?? .zero) to \(revisions.max() ?? .zero)"
         )
       }
       invocation.console.line(
         "  left for later changes: \(plan.conflicts.count); left as operations: \(plan.operations.count)")
       if let span = revert.span {
-        let writer = invocation.text("--by").map { " --by \(Invocation.principalText($0))" } ?? ""
         invocation.console.line(
-          "  to choose the same again: --keyspace \(revert.keyspace) --after \(span.after) --through \(span.through)\(writer)"
+          "  to repeat it, keep your other options and put these for any times: --keyspace \(revert.keyspace) --after \(span.after) --through \(span.through)"
         )
       }
     }
@@ -47,7 +46,8 @@ struct RevertReport {
     let isAllSeen = reverts.allSatisfy { $0.plan.operations.isEmpty && $0.warnings.isEmpty }
     if keys == 0 {
       lines.append(
-        conflicts == 0 && isAllSeen ? "There is nothing to put back." : "No key is put back; see what was left.")
+        conflicts == 0 && isAllSeen
+          ? "There is nothing to put back." : "No key is put back. Read what was left or warned of.")
     } else if isDone {
       lines.append(
         "Done: \(keys) keys are back. If they belong to encounters, run 'quartet encounters rebuild' and 'check'.")
