@@ -25,6 +25,7 @@ extension ClusterScenarios {
           let store = EncounterStore(lab.client)
           while !Task.isCancelled {
             _ = try await store.openCall(at: EncounterLab.services[0])
+            // This pause sets the rate of the load. No step of the test waits for it.
             try await Task.sleep(nanoseconds: 50_000_000)
           }
         }

@@ -134,7 +134,7 @@ struct Catalogue {
   var bundles: [Bundle] = []
   /// Why resources are refused.
   private(set) var refusals: [ImportRefusal] = []
-  /// Who is on record with the numbers that resources ask for, by the name of the number.
+  /// Maps the name of each number that resources ask for to the patient on record with it.
   var peopleOnRecord: [Int: [PersonOnRecord]] = [:]
 
   private var sourcePlaces = ["": 0]

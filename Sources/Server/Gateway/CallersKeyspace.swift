@@ -46,7 +46,7 @@ struct CallersKeyspace: KeyValueStore {
 }
 
 extension Gateway.TLSState {
-  /// Who sends a request over TLS. A token counts before a certificate, which may be that of a proxy.
+  /// Identifies the sender of a request over TLS. A token counts before a certificate, which may be that of a proxy.
   func caller(of request: HTTPRequest, at now: WallTime) throws(GatewayError) -> Caller {
     guard let header = request.headers["authorization"] else {
       guard let name = request.identity?.name else { throw .noCertificate() }

@@ -15,7 +15,7 @@ public struct SupplierRow: Hashable, Sendable {
   public var state = State.isolated
   /// The supplier's name as people write it.
   public let name: String
-  /// Who isolated it last, when and why.
+  /// These fields record the last isolation: the administrator, the time and the reason.
   public let by: String
   public let at: WallTime
   public let reason: String

@@ -1,6 +1,6 @@
 public import QuartetBase
 
-/// Who sent a command, as the leader has proven it.
+/// Names the sender of a command, as the leader has proven it.
 public struct ProvenWriter: Hashable, Sendable, CustomStringConvertible {
   /// A ``QuartetBase/Principal``. It is empty without TLS.
   public var name: String

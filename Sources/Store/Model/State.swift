@@ -104,7 +104,7 @@ public struct SessionHead: Hashable, Sendable {
   public var lowestUnacknowledged: UInt64
   /// The highest sequence ever applied; above it nothing needs to be looked up.
   public var highest: UInt64
-  /// Who alone may use it, because its id can be guessed. It is empty without TLS, and below feature level 2.
+  /// Only this principal may use the session, because its id can be guessed. It is empty without TLS or level 2.
   public var owner = ""
   public init(timeToLive: Interval, lastActive: LogTime, lowestUnacknowledged: UInt64, highest: UInt64) {
     self.timeToLive = timeToLive

@@ -2,7 +2,7 @@ public import QuartetBase
 public import QuartetModel
 public import QuartetWire
 
-/// Who may do what. ``refusal(of:in:by:)`` is the one place that decides, for nodes and for their gateways.
+/// Holds the callers' rights. ``refusal(of:in:by:)`` is the one place that decides, for nodes and for their gateways.
 public struct AccessRules: Hashable, Sendable {
   /// A bearer token for HTTP.
   public struct Token: Hashable, Sendable {
