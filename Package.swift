@@ -86,6 +86,9 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("SQLite", ["CQuartetSQLite", "Base"]),
     library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration", "Rights"], hasPage: true),
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
+    library("Archive", ["Base", "Model", "Replica", "Storage", "SQLite", "Network", "CQuartetZlib"]),
+    library(
+      "Restore", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "Network", "System", "Archive", "Administration", "Rights"]),
     // It computes more than it waits for the compiler.
     tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], strict),
     tests("ModelTests", ["Model", "Base"]),
@@ -97,6 +100,12 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests("ReplicaTests", ["Replica", "Administration", "Rights", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
     tests(
       "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"]),
+    tests(
+      "RestoreTests",
+      [
+        "Restore", "Archive", "Administration", "Rights", "Rig", "Storage", "Replica", "SQLite", "Raft", "Model", "Wire", "Network", "Base",
+        "TestSupport", "System",
+      ], exclude: ["Golden"]),
   ],
   "Client": [
     library("ClientCore", ["Base", "Model", "Wire"]),
@@ -133,7 +142,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "Node",
       [
         "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
-        "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights",
+        "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights", "Archive",
       ]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
@@ -143,7 +152,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "QuartetCLI",
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
-        "Encounters", "Import", "Administration", "Rights", "System", "Operating",
+        "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Archive", "Restore",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     tests(

@@ -12,6 +12,8 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case overload
   /// The store holds every key of `--keys`, not none.
   case largeStore = "large-store"
+  /// Two nodes write backups. At the end these are restored.
+  case backup
 
   /// At worst, of strained over quiet windows; nil: nothing is promised.
   var throughputMin: Double? {
@@ -19,7 +21,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stalledClients: 0.9
     case .overload: 0.8
     case .largeStore: 0.7
-    case .compaction: nil
+    case .compaction, .backup: nil
     }
   }
 
@@ -27,6 +29,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     switch self {
     case .missingNode: 2
     case .compaction: 3
+    case .backup: 1.5
     case .stalledClients, .overload, .largeStore: nil
     }
   }
@@ -39,6 +42,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .compaction: "compaction all the time"
     case .overload: "three times the load"
     case .largeStore: "every key there"
+    case .backup: "with backups"
     }
   }
 }

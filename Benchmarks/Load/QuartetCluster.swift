@@ -32,7 +32,8 @@ struct QuartetCluster {
   static let keyspaces = ["england", "scotland", "wales", "northern-ireland"]
 
   /// Starts a cluster with nothing in it, its data under `root`.
-  static func start(nodes count: Int, usesTLS: Bool = false, under root: String) async throws -> QuartetCluster {
+  static func start(nodes count: Int, usesTLS: Bool = false, writesBackups: Bool = false, under root: String)
+    async throws -> QuartetCluster {
     let directory = "\(root)/quartet-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
     try LocalFiles.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
@@ -41,6 +42,7 @@ struct QuartetCluster {
       throw Problem("\(executable) is missing: build it with 'swift build -c release --product quartet'")
     }
     var words = [executable, "dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls"] : [])
+    if writesBackups { words += ["--backup", "\(directory)/backups"] }
     if count == 3 {
       let topology = "\(directory)/three.topology"
       try System.write(threeNodes(directory), to: topology)

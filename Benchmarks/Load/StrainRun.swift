@@ -19,7 +19,7 @@ struct StrainRun {
 
   static func measure(_ strain: Strain, _ options: RunOptions) async throws -> StrainReport {
     let root = try Run.dataRoot(options)
-    let cluster = try await QuartetCluster.start(nodes: options.nodes, under: root.path)
+    let cluster = try await QuartetCluster.start(nodes: options.nodes, writesBackups: strain == .backup, under: root.path)
     defer { cluster.stop() }
     guard let workload = Workload(options.workload) else { preconditionFailure("options that were not checked") }
     let driver = try QuartetDriver(options, workload, cluster)
@@ -36,6 +36,7 @@ struct StrainRun {
   private mutating func measure(_ strain: Strain) async throws {
     if strain == .largeStore { return try await measureLargeStore() }
     for round in 1...options.rounds {
+      if strain == .backup { try await onItsOwnThread { [cluster] in try cluster.setBackups(running: false) } }
       report.quiet.append(try await window("quiet, \(round) of \(options.rounds)"))
       let name = "\(strain.text), \(round) of \(options.rounds)"
       switch strain {
@@ -43,9 +44,13 @@ struct StrainRun {
       case .stalledClients: try await besideStalledClients(name)
       case .compaction: try await besideCompaction(name)
       case .overload: try await overloaded(name)
+      case .backup:
+        try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
+        report.strained.append(try await window(name))
       case .largeStore: preconditionFailure("a large store does not become small again")
       }
     }
+    if strain == .backup { report.limits = try await onItsOwnThread { [cluster] in try cluster.measureRestore() } }
   }
 
   private func window(_ name: String, _ options: RunOptions? = nil, _ driver: QuartetDriver? = nil) async throws -> RunReport {

@@ -5,6 +5,7 @@ import QuartetModel
 import QuartetNetwork
 import QuartetNode
 import QuartetTopology
+import QuartetWire
 import Testing
 
 /// Data directories of a node that ran version 0.1.0, once stopped and once killed.
@@ -33,6 +34,20 @@ struct StoredBeforeTests {
     let directory = try LabFiles.temporaryDirectory()
     defer { try? LabFiles.remove(directory) }
     try LabFiles.run("tar", "-xzf", "\(Self.folder)/\(name).tar.gz", "-C", directory)
+    let backups = try LabCluster.Options.backingUp(to: directory).settings.map {
+      "\($0.key.dropFirst(7)) = \($0.value)"
+    }
+    try await run(in: directory, settings: "[backup]\n" + backups.joined(separator: "\n"), body)
+    guard let binary = Lab.binary else { return }
+    // The backup, and the directory as that version left it, give the same to a new cluster.
+    try LabFiles.run("sh", "-c", "cd \(directory) && mkdir old && tar -xzf \(Self.folder)/\(name).tar.gz -C old")
+    for sources in ["backups --key backup.key", "--from-node old/data"] {
+      try LabFiles.run("sh", "-c", "cd \(directory) && rm -r data && \(binary) restore \(sources) --into data")
+      try await run(in: directory, settings: "", body)
+    }
+  }
+
+  private func run(in directory: String, settings: String, _ body: (QuartetClient) async throws -> Void) async throws {
     let configuration = try NodeConfiguration(
       parsing: """
         name = "england-1"
@@ -47,6 +62,7 @@ struct StoredBeforeTests {
         reserve = 1MiB
         [diagnostics]
         log-level = "error"
+        \(settings)
         """)
     let node = try NodeServer.start(configuration)
     defer {
@@ -55,6 +71,15 @@ struct StoredBeforeTests {
     }
     let client = try QuartetClient(nodes: [node.client.description])
     defer { client.close() }
+    if case let status = try await client.status(at: node.client.description), status.cluster.isZero {
+      var founder = ClusterFounder(nodes: [
+        .init(
+          name: "england-1", nation: "england", supplier: "A", client: "\(node.client)", peer: "\(node.peer)",
+          http: "\(node.http)")
+      ])
+      founder.restoration = Restoration(holders: [status.store], starts: status.facts.restored)
+      _ = try await founder.found()
+    }
     try await body(client)
   }
 

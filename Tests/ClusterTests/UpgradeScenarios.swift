@@ -54,6 +54,52 @@ extension ClusterScenarios {
     }
 
     @Test(
+      "Its data is backed up and restored, and its programs repeat no request that is undone", .timeLimit(.minutes(10)))
+    func restored() async throws {
+      let place = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(place) }
+      let backups = try LabCluster.Options.backingUp(to: place).settings
+      try await LabCluster.with(LabCluster.Options(program: released)) { lab in
+        func old(_ words: String) throws -> String {
+          try LabFiles.run(
+            "sh", "-c",
+            "'\(released)' \(words) --cluster \(lab.clusterFile) > \(place)/out 2>&1; echo \"exit $?\" >> \(place)/out")
+          return LabFiles.text(of: place + "/out")
+        }
+        func requests(_ digit: String) -> [String] {
+          let id = String(repeating: digit, count: 32)
+          return [
+            "encounter open --service wales/7A1AU --request-id \(id)",
+            "kv put k\(digit) v --keyspace system --request-id \(id)",
+          ]
+        }
+        for words in requests("1") { #expect(try old(words).hasSuffix("exit 0\n")) }
+        let (wales, system) = (
+          try await lab.client.keyspace("wales").get("?"), try await lab.client.keyspace("system").get("?")
+        )
+        let points = "wales:\(wales.revision),system:\(system.revision)"
+        for words in requests("2") { #expect(try old(words).hasSuffix("exit 0\n")) }
+        #expect(try await lab.stop("wales-1") == 0)
+        let table = backups.map { "\($0.key.dropFirst("backup.".count)) = \($0.value)\n" }.joined()
+        try LabFiles.write(
+          LabFiles.text(of: lab.settings("wales-1")) + "[backup]\n" + table, to: lab.settings("wales-1"))
+        lab.setProgram(nil)
+        try lab.start("wales-1")
+        try await lab.untilCaughtUp()
+        try await lab.does("backup", "create")
+        try await lab.does(
+          "restore", place + "/backups", "--key", place + "/backup.key", "--into", place + "/r", "--at", points)
+        try await lab.refound(on: place + "/r", holders: 5).close()
+        for words in requests("1") + ["encounters check"] { #expect(try old(words).hasSuffix("exit 0\n"), "\(words)") }
+        for words in requests("2") {
+          let answer = try old(words)
+          #expect(answer.contains("restore") && !answer.hasSuffix("exit 0\n"), "\(answer)")
+        }
+        #expect(try old("kv get k2 --keyspace system").hasSuffix("exit 1\n"))
+      }
+    }
+
+    @Test(
       "Its data moves to seven machines by the manual", .timeLimit(.minutes(10)),
       .enabled { try Machines.arePossible() })
     func moved() async throws {

@@ -105,6 +105,8 @@ public struct CallFailure: Error, Hashable, Sendable {
   public var message: String
   /// The node whose words these are; empty for the client's own.
   public var node: String
+  /// A restore has undone the request.
+  package var isUndone = false
   public init(code: FailureCode, outcome: Outcome, message: String, node: String = "") {
     self.code = code
     self.outcome = outcome

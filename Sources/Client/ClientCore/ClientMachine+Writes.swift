@@ -187,7 +187,8 @@ extension ClientMachine {
     default:
       // Refusals of the log under a session are remembered there: every copy meets the same one (Model, `evaluate`).
       let isFinal = [.compacted, .futureRevision, .requestReused, .tooLarge].contains(failure.code)
-      if isFinal, call.naming == .session { heard.outcome = failure.outcome }
+      if isFinal, call.naming == .session || failure.isUndone { heard.outcome = failure.outcome }
+      heard.isUndone = failure.isUndone
       finish(id, heard, at: now, into: &effects)
     }
   }

@@ -14,6 +14,8 @@ public struct ClusterFounder: Sendable {
   public var timeout: Interval
   /// Nodes with TLS are founded only with a certificate of kind `person`.
   public var tls: TLSFiles?
+  /// The restored states to begin with.
+  package var restoration: Restoration?
 
   public init(nodes: [ClusterMap.Node], timeout: Interval = .seconds(30), tls: TLSFiles? = .environment) {
     self.nodes = nodes.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
@@ -107,11 +109,13 @@ public struct ClusterFounder: Sendable {
           supplier: identity.supplier))
     }
     let configuration = Configuration(members: members)
-    return Genesis(
+    var genesis = Genesis(
       cluster: .random(), epoch: 1, createdAt: Clock.wall(), featureLevel: level, nodes: nodes,
       groups: Self.keyspaces.map {
         Genesis.Group(keyspace: $0.name, group: $0.group, configuration: configuration)
       })
+    genesis.restoration = restoration
+    return genesis
   }
 
   /// That the record is one, and names each node with the store that it has.

@@ -217,7 +217,9 @@ public enum RememberedOutcome: Hashable, Sendable {
       }
     }
     if case .refused(let refusal)? = result {
-      self = .notApplied(QuartetError.Code(refusal: refusal), revision: revision, logTime: logTime)
+      // Only a restore leaves this refusal under a request id.
+      let code = refusal == .requestReused ? .undone : QuartetError.Code(refusal: refusal)
+      self = .notApplied(code, revision: revision, logTime: logTime)
     } else {
       self = .applied(revision: revision, succeeded: succeeded, logTime: logTime, result: result)
     }

@@ -26,6 +26,12 @@ extension QuartetClient {
     }
   }
 
+  /// Makes a node write its backups now. Its status tells when they are written.
+  package func hurryBackup(at address: String, wantsBase: Bool) async throws(QuartetError) {
+    let reply = try await perform(Call(.ask(.backup(wantsBase: wantsBase), of: .address(address))))
+    guard case .done = reply.body else { throw .unexpected(reply) }
+  }
+
   /// Returns the hashes of the keys and authorities that the supplier has shown to the node.
   package func send(_ cut: SupplierCut, to address: String, timeout: Interval) async throws(QuartetError) -> [Digest] {
     let reply = try await perform(Call(.ask(.cut(cut), of: .address(address)), timeout: timeout))

@@ -39,6 +39,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let noSpace = Code(.noSpace)
     /// It was applied, by an earlier try, and its result was too long to be remembered; `revision` says where.
     public static let resultNotKept = Code("resultNotKept")
+    /// The request was applied, and a restore has undone it. It never runs again under this id.
+    public static let undone = Code("undone")
     /// A node answered something that does not belong to the question.
     public static let malformedAnswer = Code("malformedAnswer")
 
@@ -62,7 +64,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Whether a refusal for this reason holds for every copy of a write.
     var isFinal: Bool {
-      [.invalidArgument, .unknownKeyspace, .tooLarge, .compacted, .futureRevision, .requestReused, .unsupported].contains(self)
+      [.invalidArgument, .unknownKeyspace, .tooLarge, .compacted, .futureRevision, .requestReused, .unsupported, .undone]
+        .contains(self)
     }
   }
 
@@ -89,7 +92,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
 
   init(_ failure: CallFailure) {
     self.init(
-      code: Code(failure.code), outcome: failure.outcome, message: failure.message,
+      code: failure.isUndone ? .undone : Code(failure.code), outcome: failure.outcome, message: failure.message,
       node: failure.node.isEmpty ? nil : failure.node)
   }
 

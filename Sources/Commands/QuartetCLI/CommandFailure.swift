@@ -1,3 +1,4 @@
+import QuartetArchive
 public import QuartetBase
 import QuartetEncounters
 import QuartetJSON
@@ -35,6 +36,8 @@ public struct CommandFailure: Error, Hashable, Sendable {
     case let error as EncounterError: self.init(error)
     case let error as OperatingError: self.init(error)
     case let error as ImportError: self.init(error)
+    case let error as ArchiveError: self.init(error.code == .refused ? .notApplied : .badData, error.code.rawValue, error.description)
+    case let error as StorageError: self.init(.storage, "io", "a file cannot be used: \(error.systemText)")
     case let error as TLSError: self = .badData(error.description)
     case let problem as FileProblem where problem.what == "read": self = .badData(problem.description)
     case let problem as FileProblem: self.init(.internal, "io", problem.description)

@@ -20,6 +20,6 @@ enum CommandTree {
     ],
     children: [DevCommands.spec, NodeCommand.spec, ClusterCommands.spec, KVCommands.spec, AsideCommands.spec]
       + [CertCommands.spec, GrantCommand.spec, RoleCommands.spec, TokenCommands.spec, AuditCommand.spec, DiffCommand.spec]
-      + DeskGroup.all.map(\.spec)
+      + [BackupCommands.spec, RestoreCommand.spec] + DeskGroup.all.map(\.spec)
       + [FHIRCommands.spec, GenerateCommand.spec, SimulateCommand.spec, HelpCommand.version, HelpCommand.help])
 }

@@ -7,4 +7,7 @@
 static inline int quartet_begin_gunzip(z_stream *stream) {
   return inflateInit2(stream, MAX_WBITS + 16);
 }
+static inline int quartet_begin_gzip(z_stream *stream) {
+  return deflateInit2(stream, Z_BEST_SPEED, Z_DEFLATED, MAX_WBITS + 16, 8, Z_DEFAULT_STRATEGY);
+}
 #endif

@@ -26,6 +26,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let leaseLost = Code("lease-lost")
     /// The request id was used before with other arguments.
     public static let requestReused = Code("request-reused")
+    /// The request was carried out, and a restore has undone it. It never runs again under this id.
+    public static let undone = Code("undone")
     /// What was given is wrong: ``EncounterError/path`` says where.
     public static let invalid = Code("invalid")
     /// The request's time is ahead of the clock: ``Request/at`` says when it happened.

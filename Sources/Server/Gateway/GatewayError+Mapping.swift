@@ -55,7 +55,7 @@ extension GatewayError {
       face = EtcdFace(.unavailable, EtcdText.connectionLost)
     } else if let code = FailureCode.allCases.first(where: { QuartetError.Code($0) == error.code }) {
       face = code.etcdFace
-    } else if error.code == .resultNotKept {
+    } else if error.code == .resultNotKept || error.code == .undone {
       face = EtcdFace(.alreadyExists)
     } else if error.code == .malformedAnswer {
       face = EtcdFace(.internal)

@@ -20,6 +20,7 @@ struct NodeContext {
   let logQueue: BlockingQueue<LogThread.Request>
   let stateQueue: BlockingQueue<StateThread.Request>
   let snapshotQueue: BlockingQueue<SnapshotThread.Request>
+  let backupQueue = BlockingQueue<BackupThread.Job>()
   let readers: ReaderPool
   let seed: UInt64
   /// nil: plaintext.

@@ -84,6 +84,12 @@ extension NodeLoop {
         return
       }
     }
+    let restored = genesis.restoration.flatMap { $0.holders.contains(record.store) ? $0.starts : nil } ?? []
+    guard restored == record.restored else {
+      return refuse(
+        token, .invalidArgument,
+        "node \(node) has other restored states than the genesis record names: use 'quartet cluster init --restored'")
+    }
     guard !isFounding else {
       refuse(token, .unavailable, "genesis is being stored; ask again in a moment")
       return
@@ -120,6 +126,8 @@ extension NodeLoop {
     var facts = replicas.statusFacts
     facts.lacksGrants = context.tls != nil && record.genesis != nil && replicas.controlView.access.isOpen
     facts.diskFullIn = usage.fullIn
+    facts.backup = backups?.pace.status(of: replicas.backupSources(at: now), at: now)
+    facts.restored = record.restored
     facts.refusals = context.tls?.refusals ?? 0
     for place in peers.indices where !peers[place].isConnected {
       let name = peers[place].node
@@ -148,6 +156,7 @@ extension NodeLoop {
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     var warnings = (context.tls?.warnings ?? []) + addressWarnings
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
+    if !retentionProblem.isEmpty { warnings.append("[retention] compacts nothing: \(retentionProblem)") }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }
     for (group, detail) in zip(groups, details) {
       if let warning = NodeWarnings.memory(of: group.keyspace, remembered: detail.remembered) { warnings.append(warning) }

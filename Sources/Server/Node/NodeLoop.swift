@@ -42,6 +42,9 @@ final class NodeLoop: ReactorHandler {
   /// The revision of the control rows that handshakes are checked against.
   var certificatesAsOf = Revision.zero
   private var shownKeys = ShownKeys()
+  /// It is nil without `[backup]`.
+  var backups: BackupWork?
+  var retentionProblem = ""
   var isFounding = false
   var waitingForGenesis: [ClientToken] = []
   /// Set when the store failed: the reason, for the supervisor.
@@ -74,6 +77,7 @@ final class NodeLoop: ReactorHandler {
     lastTurn = Clock.now()
     lastDisk = lastTurn
     revocationWait = context.tls == nil ? nil : RevocationWait()
+    backups = context.configuration.backup.map { BackupWork(pace: BackupPace(interval: $0.interval, at: Clock.now())) }
     follow(replicas.controlView)
   }
 
@@ -213,6 +217,7 @@ final class NodeLoop: ReactorHandler {
     replicas.endTurn(at: now, into: &effects)
     carryOut(at: now)
     tendCertificates(at: now)
+    tendBackups(at: now)
     peers.dial(reactor, options: Self.peerOptions.loopbackOnly(if: context.tls == nil), at: now) { callee in
       context.tls.map { context.peerCertificates.options($0.credentials, callee: callee) }
     }
@@ -279,7 +284,14 @@ final class NodeLoop: ReactorHandler {
     for message in messages {
       switch message {
       case .logDone(let sequence): replicas.handle(.logDone(sequence: sequence), at: now, into: &effects)
-      case .stateDone(let list): for done in list { replicas.handle(.stateDone(done), at: now, into: &effects) }
+      case .stateDone(let list):
+        for done in list {
+          if case .applied(let report) = done { backups?.pace.note(report) }
+          replicas.handle(.stateDone(done), at: now, into: &effects)
+        }
+      case .backedUp(let progress, let problem): backedUp(progress, problem: problem)
+      case .compact(let keyspace, let revision): compactByRule(keyspace, through: revision)
+      case .retention(let problem): retentionProblem = problem
       case .readDone(let done): replicas.handle(.readDone(done), at: now, into: &effects)
       case .loaded(let group, let load, let entries):
         replicas.handle(.loaded(group, load, entries), at: now, into: &effects)
@@ -316,7 +328,8 @@ final class NodeLoop: ReactorHandler {
   }
 
   private func stopIfDone(at now: Moment) {
-    guard let stopBy, replicas.hasHandedOver && !replicas.owesAnswers || now >= stopBy else { return }
+    guard let stopBy, replicas.hasHandedOver && !replicas.owesAnswers && finishBackups(at: now) || now >= stopBy
+    else { return }
     reactor.stop()
   }
 
@@ -401,6 +414,7 @@ final class NodeLoop: ReactorHandler {
   private func handle(_ token: ClientToken, _ body: ClientRequest.Body, _ caller: Caller?, at now: Moment) {
     switch body {
     case .hello, .status, .identity, .genesis: answerOwn(token, body, at: now)
+    case .backup(let wantsBase): hurryBackups(token, wantsBase: wantsBase)
     case _ where RangeTurns.takesTurns(body):
       // It may have gone in the turn that brought its question, and is forgotten already.
       guard clients.connection(token.connection) != nil else { return }

@@ -1,3 +1,4 @@
+import QuartetArchive
 public import QuartetBase
 import QuartetGateway
 import Glibc
@@ -77,6 +78,7 @@ public final class NodeServer: Sendable {
     var random = SystemRandomNumberGenerator()
     let (record, stores) = try storage.open(configuration) { log.warning($0) }
     if !record.damage.isEmpty { log.error("neither votes nor campaigns until caught up: \(record.damage)") }
+    if !record.restored.isEmpty { log.info("has restored states, and waits for 'quartet cluster init --restored'") }
     var configuration = configuration
     let clientsMax = OpenFiles.clientsMax()
     if clientsMax < configuration.service.maxConnections {
@@ -123,7 +125,9 @@ public final class NodeServer: Sendable {
       context = NodeContext(
         configuration: configuration, log: log, clock: clock, started: Clock.now(), gauge: DiskGauge(), usage: UsageGauge(),
         logQueue: BlockingQueue(), stateQueue: BlockingQueue(), snapshotQueue: BlockingQueue(),
-        readers: ReaderPool(threadCount: configuration.storage.readerThreads, mailbox: mailbox), seed: seed,
+        readers: ReaderPool(
+          threadCount: configuration.storage.readerThreads, hasSpare: configuration.backup != nil, mailbox: mailbox),
+        seed: seed,
         tls: tls, peerCertificates: peerCertificates, listenStates: listenStates)
     }
 
@@ -152,13 +156,19 @@ public final class NodeServer: Sendable {
       let loop = NodeLoop(
         reactor, mailbox, context, record, replicas, PeerLinks(listener: peerListener))
       let workers = try startWorkers()
+      let context = context
+      let retention = context.configuration.history.map { history in
+        let rule = Retention(history: history, node: context.configuration.node.id.name, client: gateway.client, mailbox: mailbox)
+        return Task { await rule.run() }
+      }
       let ending = Ending()
       let handed = Handover(value: loop)
-      let context = context
       let stores = Handover(value: stores)
       let thread = try WorkerThread(name: "reactor") {
         let loop = handed.value
         loop.reactor.run(loop)
+        retention?.cancel()
+        context.backupQueue.close()
         gateway.server.stop()
         gateway.client.close()
         context.logQueue.close()
@@ -200,6 +210,12 @@ public final class NodeServer: Sendable {
       if record.genesis != nil {
         let worker = StateWorker(stores, states: states)
         context.stateQueue.put(.begin(Handover(value: worker), record.groups.map(\.group)))
+      }
+      if let settings = context.configuration.backup {
+        let thread = BackupThread(
+          settings: settings, name: SeriesName.writer(context.configuration.node.id.name, store: record.store),
+          queue: context.backupQueue, mailbox: mailbox, readers: context.readers, log: context.log)
+        _ = try WorkerThread(name: "backup") { thread.run() }
       }
       workers.append(try startUsageThread())
       return workers

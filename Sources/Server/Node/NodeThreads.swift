@@ -15,6 +15,10 @@ enum ReactorMessage: Sendable {
   case founded(Founding)
   case foundingFailed(StorageError)
   case status(StatusQuestion)
+  case backedUp([GroupID: BackupPace.Progress], problem: String)
+  case compact(String, through: Revision)
+  /// Why `[retention]` compacts nothing. It is empty if it works.
+  case retention(problem: String)
   case stop
   case hangUp
   case storageFailed(StorageFailure)
@@ -103,13 +107,11 @@ struct LogThread {
 
   private func found(_ genesis: Genesis, _ record: NodeRecord) {
     do throws(StorageError) {
-      for group in genesis.groups {
-        try stores.createState(group.group, file: GroupRecord.foundingFile(group), genesis: genesis)
-      }
-      try stores.log.perform([.genesis(genesis)] + (record.control.rows.isEmpty ? [] : [.control(record.control)]))
       var founded = record
-      founded.genesis = genesis
-      founded.groups = genesis.groups.map { GroupRecord(founding: $0, of: genesis) }
+      (founded.genesis, founded.restored) = (genesis, [])
+      founded.groups = genesis.groups.map { GroupRecord(founding: $0, of: genesis, on: record.store) }
+      for group in founded.groups { try stores.createState(group.group, file: group.stateFile, genesis: genesis) }
+      try stores.log.perform([.genesis(genesis)] + (record.control.rows.isEmpty ? [] : [.control(record.control)]))
       let states = try stores.openStates(of: founded.groups)
       let worker = StateWorker(stores, states: states)
       mailbox.put(
@@ -151,6 +153,8 @@ struct StateThread {
   enum Request: Sendable {
     case operation(StateOperation)
     case begin(Handover<StateWorker>, [GroupID])
+    /// See `StateWorker.backedUp`.
+    case keep([GroupID: Revision])
     case housekeep
     case close
   }
@@ -172,6 +176,7 @@ struct StateThread {
         switch request {
         case .begin(let handed, let groups):
           worker = handed.value
+          if readers.hasSpare { worker?.backedUp = Dictionary(uniqueKeysWithValues: groups.map { ($0, .zero) }) }
           for group in groups { refreshReaders(handed.value, group, &hasFailed) }
         case .operation(.verify(let group, let transfer, let name, let description)):
           received.put(SnapshotThread.Request(group: group, transfer: transfer, name: name, description: description))
@@ -179,6 +184,7 @@ struct StateThread {
           guard let worker, !hasFailed else { continue }
           if let result = run(operation, worker, &hasFailed) { done.append(result) }
           if case .adopt(let group, _) = operation { refreshReaders(worker, group, &hasFailed) }
+        case .keep(let revisions): worker?.backedUp = revisions
         case .housekeep: break
         case .close:
           do throws(StorageError) { try worker?.close() } catch {
@@ -230,7 +236,7 @@ struct StateThread {
     var made: [any StateReader] = []
     do throws(StorageError) {
       if worker.isSound(group) {
-        for _ in 0..<readers.threadCount { made.append(try worker.makeReader(group)) }
+        for _ in 0..<readers.threadCount + (readers.hasSpare ? 1 : 0) { made.append(try worker.makeReader(group)) }
       }
     } catch {
       made = []

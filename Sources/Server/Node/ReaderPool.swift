@@ -55,12 +55,15 @@ final class ReaderPool: Sendable {
   private static let shortMax = 64
 
   let threadCount: Int
+  /// Whether each state has one more reader, for the thread that writes backups.
+  let hasSpare: Bool
   let queue = BlockingQueue<Request>()
   private let mailbox: Mailbox<ReactorMessage>
   private let slots = Mutex<[GroupID: Slot]>([:])
 
-  init(threadCount: Int, mailbox: Mailbox<ReactorMessage>) {
+  init(threadCount: Int, hasSpare: Bool = false, mailbox: Mailbox<ReactorMessage>) {
     self.threadCount = threadCount
+    self.hasSpare = hasSpare
     self.mailbox = mailbox
   }
 
@@ -72,6 +75,9 @@ final class ReaderPool: Sendable {
       slots[group] = Slot(generation: generation, readers: slot.readers)
     }
   }
+
+  /// Returns nil while the group has no state that can be read.
+  func spare(of group: GroupID) -> (any StateReader)? { slots.withLock { $0[group] }?.readers.dropFirst(threadCount).first }
 
   /// The body of reader thread `number`.
   func run(_ number: Int, log: any LogReader) {

@@ -261,3 +261,14 @@ extension LogTime {
     return LogTime(nanoseconds: overflow ? .max : sum)
   }
 }
+
+extension Remembered {
+  /// What a restore leaves of a request that was applied after its point.
+  ///
+  /// Programs of every release know this refusal. No other request is remembered with it under its id.
+  package var undone: Remembered {
+    Remembered(
+      body: body, revision: revision, logTime: logTime, keepUntil: keepUntil,
+      result: CommandResult.refused(.requestReused).bytes, succeeded: false)
+  }
+}

@@ -95,10 +95,12 @@ extension SessionHead {
 extension StateHeader {
   /// Bytes of the configuration at most: ``QuartetBase/Limits/membersMax`` members with all their labels fit.
   private static let configurationBytesMax = 256 << 10
+  /// This version adds the skipped revisions.
+  private static let restoredVersion: UInt16 = 2
 
   /// Writes the canonical form.
   public func write(to writer: inout ByteWriter) {
-    writer.u16(stateFormatVersion)
+    writer.u16(skipped.isEmpty ? stateFormatVersion : Self.restoredVersion)
     writer.u64(applied)
     writer.u64(appliedTerm)
     writer.u64(base)
@@ -114,6 +116,11 @@ extension StateHeader {
     writer.blob(configuration)
     writer.u64(configurationIndex)
     writer.digest(entryHash)
+    if !skipped.isEmpty { writer.u32(UInt32(skipped.count)) }
+    for span in skipped {
+      writer.u64(span.lowerBound.rawValue)
+      writer.u64(span.upperBound.rawValue)
+    }
   }
 
   /// The canonical form.
@@ -132,7 +139,8 @@ extension StateHeader {
 
   /// Reads the canonical form.
   public init(from reader: inout ByteReader) throws(DecodeError) {
-    try reader.stateVersion("state header version")
+    let version = try reader.u16("state header version")
+    guard version == stateFormatVersion || version == Self.restoredVersion else { throw .unknownVersion(version) }
     applied = try reader.u64("applied")
     appliedTerm = try reader.u64("applied term")
     base = try reader.u64("base")
@@ -148,5 +156,12 @@ extension StateHeader {
     configuration = try reader.blob("configuration", limit: Self.configurationBytesMax)
     configurationIndex = try reader.u64("configuration index")
     entryHash = try reader.digest("entry hash")
+    guard version == Self.restoredVersion else { return }
+    for _ in 0..<(try reader.count("skipped revisions", limit: 1 << 16, each: 16)) {
+      let (first, last) = (try reader.revision("first skipped"), try reader.revision("last skipped"))
+      guard first <= last, last.rawValue <= base else { throw .invalid(field: "skipped revisions") }
+      skipped.append(first...last)
+    }
+    guard !skipped.isEmpty else { throw .invalid(field: "skipped revisions") }
   }
 }

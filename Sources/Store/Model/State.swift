@@ -26,6 +26,15 @@ public struct StateHeader: Hashable, Sendable {
   public var configurationIndex: UInt64
   /// The hash of the entry at `applied`: what the next entry's `previousHash` must be.
   public var entryHash: Digest
+  /// The revisions that restores have skipped, ascending. Clients may remember some of them from the old cluster.
+  package var skipped: [ClosedRange<Revision>] = []
+
+  /// Returns nil if the state as of `revision` is known. Otherwise it returns a later revision whose state is.
+  package func replacement(for revision: Revision) -> Revision? {
+    let oldest = max(revision, compacted)
+    let known = skipped.first { $0.contains(oldest) }.map { Revision($0.upperBound.rawValue + 1) } ?? oldest
+    return known == revision ? nil : known
+  }
 
   public init(
     applied: UInt64, appliedTerm: UInt64, base: UInt64, logTime: LogTime, compacted: Revision, chainHead: Digest,

@@ -137,7 +137,7 @@ struct TransactionRun<View: StateView> {
     let isPast = query.revision > .zero
     if isPast {
       guard query.revision < context.revision else { return .futureRevision(context.newestReadable) }
-      guard query.revision >= context.header.compacted else { return .compacted(context.header.compacted) }
+      if let known = context.header.replacement(for: query.revision) { return .compacted(known) }
     }
     var total = try view.count(query.range, asOf: isPast ? query.revision : nil)
     if !isPast { total += overlay.countChange(in: query.range) }

@@ -33,8 +33,8 @@ extension Replicas {
       if allows(.transferLeadership, in: keyspace) { transfer(token, keyspace, target, at: now, into: &effects) }
     case .cut(let order):
       if allows(.steer("cut a supplier off"), in: "") { cut(order, token, at: now, into: &effects) }
-    case .hello, .status, .identity, .genesis:
-      preconditionFailure("hello, status, identity and genesis are the node's own, not its replicas'")
+    case .hello, .status, .identity, .genesis, .backup:
+      preconditionFailure("hello, status, identity, genesis and backup are the node's own, not its replicas'")
     }
   }
 

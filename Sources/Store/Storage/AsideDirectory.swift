@@ -2,7 +2,6 @@ public import QuartetBase
 public import QuartetModel
 public import QuartetReplica
 internal import QuartetSQLite
-internal import Synchronization
 
 /// Histories that a node's groups have given up, as files of its data directory. Their names begin with `aside-KEYSPACE-INDEX`:
 ///
@@ -96,16 +95,10 @@ public struct AsideDirectory: Sendable {
 
   // MARK: a person's side
 
-  private static let vfsCount = Atomic(0)
-
   /// Hands every change that the leader's history lacks to `body`, in order.
   /// - Throws: ``QuartetBase/StorageError`` where the state cannot be read; else what `body` throws.
   public func changes(of aside: SetAside, _ body: (StateRow) throws -> Void) throws {
-    let number = Self.vfsCount.add(1, ordering: .relaxed).newValue
-    let vfs = try storing("register a VFS") { () throws(SQLiteError) in
-      try VFS.register(name: "quartet-aside-\(number)", files: files, sealsPages: true)
-    }
-    let reader = try reader(of: aside, vfs: vfs)
+    let reader = try reader(of: aside, vfs: try VFS.sealing(files))
     var position = Revision(aside.from.rawValue - 1 + aside.base)
     while case let page = try Self.page(reader, after: position), let last = page.last {
       for row in page { try body(row) }

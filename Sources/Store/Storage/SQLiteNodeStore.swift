@@ -46,8 +46,6 @@ public final class SQLiteNodeStore: NodeStore {
 
   public var log: any LogStore { raftLog }
 
-  private static let vfsCount = Atomic(0)
-
   /// Takes the directory for this process alone, makes what is not there yet, and opens `raft.db`. Files of states and
   /// snapshots that are not in force are removed. Open each group's state file next (``openState(_:file:)``).
   /// - Parameter random: draws the store's id at the very first start, and the nonce of this one.
@@ -59,10 +57,7 @@ public final class SQLiteNodeStore: NodeStore {
     try files.createDirectory(directory)
     let lock = try files.lockDirectory(directory)
     do throws(StorageError) {
-      let number = vfsCount.add(1, ordering: .relaxed).newValue
-      let vfs = try storing("register a VFS") { () throws(SQLiteError) in
-        try VFS.register(name: "quartet-\(number)", files: files, clock: options.clock, sealsPages: true)
-      }
+      let vfs = try VFS.sealing(files, clock: options.clock)
       let (found, log) = try openLog(directory, files, vfs, &random, options)
       var record = found
       let store = SQLiteNodeStore(directory, files, vfs, options, lock, log)
@@ -75,6 +70,7 @@ public final class SQLiteNodeStore: NodeStore {
       }
       // After damage the log may name an older file than it did: what looks unnamed may be the better one.
       if record.damage.isEmpty { try store.removeAllBut(record.groups.map(\.stateFile)) }
+      if record.genesis == nil { record.restored = try RestoredStateFile.all(in: directory, files: files, vfs: vfs) }
       _ = try store.reserve.take()
       return (record, store)
     } catch {
@@ -139,6 +135,7 @@ public final class SQLiteNodeStore: NodeStore {
     guard try !files.exists(path(file) + StateFileName.condemnedSuffix) else {
       throw .corrupt(what: "a state file that was found to be wrong before this start")
     }
+    try RestoredStateFile.adopt(as: file, in: directory, files: files)
     let frames = max(options.walCapBytes / StatePages.frameBytes, 16)
     let stateOptions = SQLiteStateStore.Options(checkpointFrames: max(frames / 2, 4), walFramesMax: frames)
     return try SQLiteStateStore.open(path: path(file), files: files, vfs: vfs, options: stateOptions)
@@ -166,6 +163,10 @@ public final class SQLiteNodeStore: NodeStore {
   public func createState(_ group: GroupID, file: String, genesis: Genesis) throws(StorageError) {
     guard let founded = genesis.groups.first(where: { $0.group == group }) else {
       preconditionFailure("no group \(group) in the genesis record")
+    }
+    if let restoration = genesis.restoration, let start = restoration[founded.keyspace], file == start.stateFile {
+      let record = GroupRecord(founding: founded, of: genesis, on: restoration.holders[0])
+      return try RestoredStateFile.bind(start, to: record, in: directory, files: files, vfs: vfs)
     }
     try StateFile.create(
       path: path(file), header: StateHeader(founding: founded, of: genesis), files: files, vfs: vfs)

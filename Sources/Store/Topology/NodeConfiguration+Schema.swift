@@ -4,7 +4,7 @@ extension NodeConfiguration {
   /// Every knob of a node. The example file, which `schema.example()` prints, is its documentation.
   public static let schema = SettingsSchema(
     title: "Settings of one Quartet node. Lines that begin with # and no blank show the default.",
-    [own, listen, tls, nodes, raft, log, storage, service, diagnostics])
+    [own, listen, tls, nodes, raft, log, storage, backup, retention, service, diagnostics])
 
   private static let own = SettingsSchema.Table(
     "", doc: "Who this node is and where its data lies.",
@@ -164,6 +164,44 @@ extension NodeConfiguration {
         most 5,000 rows or 8 MiB. A small state is read once in sixty pauses, a larger one rests for about sixty times as long as \
         reading it took, and the largest are read within a day whatever stands here.
         """),
+    ])
+
+  private static let backup = SettingsSchema.Table(
+    "backup",
+    doc: """
+      With a directory and a certificate this node writes encrypted backups of all keyspaces, all the time. Nodes of at \
+      least two suppliers should, each to storage of its own.
+      """,
+    [
+      Knob(
+        "directory", .path, .off(example: .text("/mnt/backup/quartet")),
+        "The repository. The node never makes this directory, so it writes nothing while the storage is not mounted."),
+      Knob(
+        "certificate", .path, .off(example: .text("/etc/quartet/backup.pem")),
+        "One or more certificates with EC or RSA keys. Each of their private keys opens the files. Keep those elsewhere."),
+    ]
+      + Nation.allCases.map {
+        Knob(
+          "\($0)-certificate", .path, .off(example: .text("/etc/quartet/backup-\($0).pem")),
+          "The certificates for the keyspace '\($0)', in place of those above.")
+      } + [
+        Knob(
+          "interval", .duration(.milliseconds(100) ... .seconds(30)), .means(.duration(.seconds(10))),
+          "How often the changes are written. About so much is lost if all nodes are."),
+        Knob(
+          "base-interval", .duration(.seconds(60) ... .seconds(366 * 86_400)), .means(.duration(.seconds(30 * 86_400))),
+          "How often a new full copy is written, so that older files can be pruned."),
+      ])
+
+  private static let retention = SettingsSchema.Table(
+    "retention", doc: "Compaction by rule. The leader of a keyspace goes by its own setting, so give all nodes the same.",
+    [
+      Knob(
+        "history", .duration(.seconds(1) ... .seconds(3_660 * 86_400)), .off(example: .duration(.seconds(35 * 86_400))),
+        """
+        Earlier values and deleted keys of the four nations are compacted away after this time, once they are in a \
+        backup. 'quartet kv revert' and 'quartet audit' reach back so far.
+        """)
     ])
 
   private static let service = SettingsSchema.Table(

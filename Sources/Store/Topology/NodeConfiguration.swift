@@ -53,6 +53,21 @@ public struct NodeConfiguration: Hashable, Sendable {
     public var key: String
   }
 
+  public struct Backup: Hashable, Sendable {
+    public var directory: String
+    /// The PEM file of the certificates that files are encrypted to, and those of nations that have their own.
+    public var certificate: String
+    public var nationCertificates: [Nation: String]
+    public var interval: Interval
+    public var baseInterval: Interval
+
+    /// The PEM files for a keyspace. Every key opens `system`, because no nation can be restored without it.
+    public func certificates(for keyspace: String) -> [String] {
+      guard let nation = Nation(keyspace) else { return Set([certificate] + nationCertificates.values).sorted() }
+      return [nationCertificates[nation] ?? certificate]
+    }
+  }
+
   public enum LogLevel: String, Hashable, Sendable, CaseIterable {
     case debug, info, warning, error
   }
@@ -71,6 +86,10 @@ public struct NodeConfiguration: Hashable, Sendable {
   public var storage: Storage
   public var service: Service
   public var logLevel: LogLevel
+  /// It is nil if the node writes no backups.
+  public var backup: Backup?
+  /// How long earlier values are kept. It is nil if nothing is compacted by rule.
+  public var history: Interval?
 
   /// All `[[node]]` tables.
   public var listedNodes: [NodeDescription] { (listed.map { [$0] } ?? []) + peers }
@@ -137,6 +156,14 @@ public struct NodeConfiguration: Hashable, Sendable {
       httpBodyBytesMax: service.size("http-body-max"), httpIdle: service.duration("http-idle"),
       httpRequestMax: service.duration("http-request-max"))
     logLevel = LogLevel(rawValue: settings["diagnostics"].text("log-level")) ?? .info
+    let backup = settings["backup"]
+    if let directory = backup.optionalText("directory"), let certificate = backup.optionalText("certificate") {
+      let own = Nation.allCases.compactMap { nation in backup.optionalText("\(nation)-certificate").map { (nation, $0) } }
+      self.backup = Backup(
+        directory: directory, certificate: certificate, nationCertificates: Dictionary(uniqueKeysWithValues: own),
+        interval: backup.duration("interval"), baseInterval: backup.duration("base-interval"))
+    }
+    history = settings["retention"].optionalDuration("history")
   }
 
   /// Values that are right alone and wrong together.
@@ -175,6 +202,10 @@ public struct NodeConfiguration: Hashable, Sendable {
     require(
       service.httpIdle <= service.httpRequestMax, "service", "http-idle",
       "http-idle is longer than a whole request may take", "write at most \(shown(service.httpRequestMax))")
+    let paths = ["directory", "certificate"] + Nation.allCases.map { "\($0)-certificate" }
+    if let given = paths.first(where: { settings["backup"].optionalText($0) != nil }) {
+      require(backup != nil, "backup", given, "[backup] needs directory and certificate", "give both")
+    }
     let lacking = Self.tlsKeys.filter { settings["tls"].optionalText($0) == nil }
     require(
       lacking.isEmpty || lacking == Self.tlsKeys, "tls", lacking.first ?? "", "[tls] needs root, certificate and key",

@@ -8,7 +8,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
   case integer(Int64)
   /// `true`
   case boolean(Bool)
-  /// `50ms`, `10s`; units ns, us, ms, s, m, h.
+  /// `50ms`, `10s`; units ns, us, ms, s, m, h, d.
   case duration(Interval)
   /// `4MiB`, in bytes; units B, KiB, MiB, GiB, TiB.
   case size(Int64)
@@ -30,6 +30,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
   /// Smallest first.
   static let durationUnits: [(name: String, factor: Int64)] = [
     ("ns", 1), ("us", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000), ("h", 3_600_000_000_000),
+    ("d", 86_400_000_000_000),
   ]
   static let sizeUnits: [(name: String, factor: Int64)] = [
     ("B", 1), ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("TiB", 1 << 40),

@@ -33,12 +33,14 @@ public struct ClientRequest: Hashable, Sendable {
     case transfer(keyspace: String, to: String)
     indirect case changes(keyspace: String, ChangeQuery, ReadConsistency)
     case cut(SupplierCut)
+    /// Makes the node write its backups now, and begin a new full copy if that is wanted. It answers at once.
+    case backup(wantsBase: Bool)
 
     /// The lowest protocol version that knows it. An older node would call it invalid.
     public var versionNeeded: UInt16 {
       switch self {
       case .hello, .propose, .read, .cluster, .status, .identity, .genesis, .digest, .transfer: 1
-      case .changes, .cut: 3
+      case .changes, .cut, .backup: 3
       }
     }
   }
@@ -211,6 +213,8 @@ public struct Failure: Hashable, Sendable {
   public var message: String
   /// Where to go instead: a node's name, or empty.
   public var leader: String
+  /// A restore has undone the request. Clients of protocol 3 are told this; the others see only `requestReused`.
+  package var isUndone = false
   public init(code: FailureCode, outcome: Outcome, message: String, leader: String = "") {
     self.code = code
     self.outcome = outcome

@@ -156,15 +156,19 @@ extension ReplyHeader: WirePart {
 
 /// Code (2), outcome (1), message, leader.
 extension Failure: WirePart {
+  /// Released programs switch over ``FailureCode``, so this reason has a number but no case.
+  private static let undoneCode: UInt16 = 1_000
+
   func write(to writer: inout ByteWriter) {
-    writer.u16(code.rawValue)
+    writer.u16(isUndone ? Self.undoneCode : code.rawValue)
     writer.u8(outcome.rawValue)
     writer.prose(message)
     writer.text(leader)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
-    guard let code = FailureCode(rawValue: try reader.u16("failure's code")) else {
+    let number = try reader.u16("failure's code")
+    guard let code = number == Self.undoneCode ? .requestReused : FailureCode(rawValue: number) else {
       throw .invalid(field: "failure's code")
     }
     guard let outcome = Outcome(rawValue: try reader.u8("failure's outcome")) else {
@@ -172,5 +176,6 @@ extension Failure: WirePart {
     }
     let message = try reader.prose("failure's message")
     self.init(code: code, outcome: outcome, message: message, leader: try reader.name("failure's leader"))
+    isUndone = number == Self.undoneCode
   }
 }

@@ -3,12 +3,12 @@ import QuartetModel
 
 /// | bytes | what |
 /// |---|---|
-/// | 1 | 1 hello, 2 propose, 3 read, 4 cluster, 5 status, 6 identity, 7 genesis, 8 digest, 9 transfer, 10 changes, 11 cut |
+/// | 1 | 1 hello, 2 propose, 3 read, 4 cluster, 5 status, 6 identity, 7 genesis, 8 digest, 9 transfer, 10 changes, 11 cut, 12 backup |
 /// | 2 | version, ``version`` |
 /// | 8 | number |
 /// | … | hello: versions (2, 2), name. propose: keyspace, command (blob). read: keyspace, the read |
 /// | … | genesis: the record (blob). digest: keyspace, the query. transfer: keyspace, node |
-/// | … | changes: keyspace, the query, consistency. cut: the cut |
+/// | … | changes: keyspace, the query, consistency. cut: the cut. backup: wants a base (1) |
 ///
 /// The form of hello never changes.
 extension ClientRequest: WireForm {
@@ -40,6 +40,7 @@ extension ClientRequest: WireForm {
       query.write(to: &writer)
       consistency.write(to: &writer)
     case .cut(let cut): cut.write(to: &writer)
+    case .backup(let wantsBase): writer.bool(wantsBase)
     }
   }
 
@@ -75,6 +76,7 @@ extension ClientRequest.Body {
     case .transfer: 9
     case .changes: 10
     case .cut: 11
+    case .backup: 12
     }
   }
 
@@ -101,6 +103,7 @@ extension ClientRequest.Body {
       let keyspace = try reader.name("keyspace")
       self = .changes(keyspace: keyspace, try ChangeQuery(from: &reader), try ReadConsistency(from: &reader))
     case 11: self = .cut(try SupplierCut(from: &reader))
+    case 12: self = .backup(wantsBase: try reader.bool("backup's base"))
     default: throw .invalid(field: "request kind")
     }
   }

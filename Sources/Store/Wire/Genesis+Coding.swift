@@ -8,9 +8,11 @@ import QuartetRaft
 /// | 8, 2 | created at (wall time), feature level |
 /// | list | nodes: six texts each, by name ascending |
 /// | list | groups, ascending: keyspace, group (4), the configuration's canonical form |
+/// | … | in version 2: the restoration |
 extension Genesis: WireForm {
-  /// The only format version known here.
+  /// The format of a cluster that began empty.
   public static let version: UInt16 = 1
+  static let restoredVersion: UInt16 = 2
 
   public func encode(into writer: inout ByteWriter) {
     writer.u16(formatVersion)
@@ -20,20 +22,22 @@ extension Genesis: WireForm {
     writer.u16(featureLevel)
     writer.list(nodes)
     writer.list(groups)
+    restoration?.write(to: &writer)
   }
 
   /// Reads and validates.
   public init(decoding bytes: [UInt8]) throws(DecodeError) {
     guard bytes.count <= Bounds.genesisBytesMax else { throw .tooLong(field: "genesis") }
     var reader = ByteReader(bytes)
-    try reader.version(Self.version, "genesis version")
-    formatVersion = Self.version
+    formatVersion = try reader.u16("genesis version")
+    guard [Self.version, Self.restoredVersion].contains(formatVersion) else { throw .unknownVersion(formatVersion) }
     cluster = try reader.identifier("genesis cluster")
     epoch = try reader.u32("genesis epoch")
     createdAt = WallTime(milliseconds: try reader.i64("genesis time"))
     featureLevel = try reader.u16("genesis feature level")
     nodes = try reader.list("genesis nodes", limit: Bounds.nodesMax, each: ClusterMap.Node.byteCountMin)
     groups = try reader.list("genesis groups", limit: Bounds.groupsMax, each: 18)
+    if formatVersion == Self.restoredVersion { restoration = try Restoration(from: &reader) }
     try reader.finish()
     try validate()
   }
@@ -46,7 +50,9 @@ extension Genesis: WireForm {
   /// with the same nation and supplier there, each node once, and one store for each node in all groups. Called by the
   /// decoder, and by whoever makes a record before it is sent out.
   public func validate() throws(DecodeError) {
-    guard formatVersion == Self.version else { throw .unknownVersion(formatVersion) }
+    guard formatVersion == (restoration == nil ? Self.version : Self.restoredVersion) else {
+      throw .unknownVersion(formatVersion)
+    }
     guard !cluster.isZero else { throw .invalid(field: "genesis cluster") }
     guard !nodes.isEmpty, nodes.count <= Bounds.nodesMax else { throw .invalid(field: "genesis nodes") }
     guard !groups.isEmpty, groups.count <= Bounds.groupsMax else { throw .invalid(field: "genesis groups") }
@@ -61,6 +67,14 @@ extension Genesis: WireForm {
     // The store of `nodes[i]`, once a configuration has named it.
     var stores = [Identifier?](repeating: nil, count: nodes.count)
     for group in groups { try validate(group, stores: &stores) }
+    guard let restoration else { return }
+    let isHeld = groups.allSatisfy { group in
+      let voters = group.configuration.members.filter(\.votes)
+      return voters.count { restoration.holders.contains($0.store) } > voters.count / 2
+    }
+    guard isHeld, featureLevel >= 2, restoration.starts.map(\.keyspace) == keyspaces else {
+      throw .invalid(field: "genesis restoration")
+    }
   }
 
   private func validateNodes() throws(DecodeError) {

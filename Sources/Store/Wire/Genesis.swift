@@ -12,6 +12,10 @@ public struct Genesis: Hashable, Sendable {
   public var nodes: [ClusterMap.Node]
   /// Each group with its name and its configuration at index 1, ascending by group.
   public var groups: [Group]
+  /// It is nil if the cluster began empty.
+  package var restoration: Restoration? {
+    didSet { formatVersion = restoration == nil ? Self.version : Self.restoredVersion }
+  }
   public struct Group: Hashable, Sendable {
     public var keyspace: String
     public var group: GroupID

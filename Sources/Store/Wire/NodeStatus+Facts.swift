@@ -16,6 +16,10 @@ extension NodeStatus {
     package var rows = ControlCopy()
     package var replicas: [ReplicaFacts] = []
     package var tlsFailures: [TLSFailure] = []
+    /// It is nil if the node writes no backups.
+    package var backup: BackupStatus?
+    /// The restored states that a blank node has found in its data directory, ascending by name.
+    package var restored: [Restoration.Start] = []
 
     package init() {}
   }
@@ -71,6 +75,9 @@ extension ClientReply {
       guard case .history(let items, let more) = result.value else { break }
       result.value = .history(items.map { HistoryItem(item: $0.item, isDeletion: $0.isDeletion) }, more: more)
       reply.body = .read(result)
+    case .failed(var failure):
+      failure.isUndone = false
+      reply.body = .failed(failure)
     default: break
     }
     return reply
@@ -78,7 +85,8 @@ extension ClientReply {
 }
 
 /// Disk full (1), refused by a cluster (1), control rows, replicas (a list), failures of TLS (a list), lacks
-/// grants (1), refusals (8), has a forecast (1), time until the disk is full (8, if it has).
+/// grants (1), refusals (8), has a forecast (1), time until the disk is full (8, if it has), writes
+/// backups (1), their status (if it does), restored states (a list).
 extension NodeStatus.Facts: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.bool(isDiskFull)
@@ -90,6 +98,9 @@ extension NodeStatus.Facts: WirePart {
     writer.u64(refusals)
     writer.bool(diskFullIn != nil)
     if let diskFullIn { writer.interval(diskFullIn) }
+    writer.bool(backup != nil)
+    backup?.write(to: &writer)
+    writer.list(restored)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -101,6 +112,8 @@ extension NodeStatus.Facts: WirePart {
     lacksGrants = try reader.bool("facts' lack of grants")
     refusals = try reader.counter("facts' refusals")
     if try reader.bool("facts' forecast") { diskFullIn = try reader.interval("facts' time until the disk is full") }
+    if try reader.bool("facts' backups") { backup = try BackupStatus(from: &reader) }
+    restored = try reader.list("facts' restored states", limit: Bounds.groupsMax, each: 52)
   }
 }
 

@@ -80,7 +80,10 @@ import Testing
       for child in spec.children { visit(child) }
     }
     visit(CommandTree.root)
-    #expect(contradictions.isEmpty)
+    #expect(contradictions == ["--restored"])
+    guard case .run(let founding)? = try? ArgumentParser(root: CommandTree.root).parse(["cluster", "init", "--restored", "--json"])
+    else { return #expect(Bool(false), "--restored has taken a value") }
+    #expect(founding.options == ["--restored": "", "--json": ""])
   }
 
   @Test("Every command teaches: a summary, an example that begins with its own words, and a doc for every word")

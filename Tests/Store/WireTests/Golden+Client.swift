@@ -11,6 +11,7 @@ extension Golden {
       .changes(
         keyspace: "wales", ChangeQuery(range: KeyRange(prefix: "q/"), after: Revision(40), through: Revision(99)),
         .linearizable)),
+    request("backup", .backup(wantsBase: true)),
     request("cut", .cut(SupplierCut(supplier: "b", purpose: .drill))),
     request("propose", .propose(keyspace: "wales", command: [1, 2, 3])),
     request(
@@ -79,6 +80,7 @@ extension Golden {
 
   static let replies: [Sample] = [
     reply("changes", .changes(changes, nil)),
+    reply("undone", .failed(undone)),
     reply("cut", .cut(supplier: "b", keys: [digest])),
     reply("read-history-stamped", .read(ReadResult(value: .history([HistoryItem(deletion)], more: false), staleness: nil))),
     reply("hello", .hello(version: 1)),
@@ -139,6 +141,12 @@ extension Golden {
     return Sample(name, ClientReply(number: 0x0102_0304_0506_0708, header: header, body: body), version: version)
   }
 
+  private static var undone: Failure {
+    var failure = Failure(code: .requestReused, outcome: .notApplied, message: "undone")
+    failure.isUndone = true
+    return failure
+  }
+
   private static var detailedStatus: NodeStatus {
     var status = status
     status.detail = NodeStatus.Detail(
@@ -156,6 +164,10 @@ extension Golden {
     facts.replicas = [
       .init(group: GroupID(2), serves: true, hasLostEntries: false, configurationIndex: 12, heard: ["england-1"])
     ]
+    facts.backup = BackupStatus()
+    facts.backup?.keyspaces = [BackupStatus.Keyspace(name: "wales")]
+    facts.backup?.problem = "no space left"
+    facts.restored = Golden.restoredGenesis.restoration?.starts ?? []
     facts.tlsFailures = [.init(node: "scotland-1", cause: .revokedAuthority)]
     var status = detailedStatus
     status.detail?.facts = facts

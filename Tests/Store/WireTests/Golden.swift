@@ -87,6 +87,15 @@ enum Golden {
       http: ""),
   ]
 
+  static var restoredGenesis: Genesis {
+    var restored = genesis
+    restored.featureLevel = 2
+    restored.restoration = Restoration(
+      holders: configuration.members.map(\.store),
+      starts: genesis.groups.map { .init(keyspace: $0.keyspace, base: 1 << 32, logTime: LogTime(nanoseconds: 9), digest: digest) })
+    return restored
+  }
+
   static let genesis = Genesis(
     cluster: id, epoch: 1, createdAt: WallTime(milliseconds: 1_767_225_600_000), featureLevel: 1, nodes: nodes,
     groups: [
@@ -210,6 +219,7 @@ enum Golden {
 
   private static let records: [Sample] = [
     Sample("two-nodes", genesis),
+    Sample("restored", restoredGenesis, version: 2),
     Sample("before-genesis", NodeIdentity(
       node: "wales-1", nation: "wales", supplier: "borders", store: id, bootCount: 1, genesis: [])),
     Sample("file", snapshot),

@@ -35,7 +35,8 @@ extension ClusterView {
     guard silent.isEmpty else {
       return "the nodes that answer are blank. Start \(WriteProblem.list(silent)): the cluster's data may be there."
     }
-    return "no node belongs to a cluster. 'quartet cluster init' founds one."
+    let isRestored = nodes.contains { $0.status?.facts.restored.isEmpty == false }
+    return "no node belongs to a cluster. 'quartet cluster init\(isRestored ? " --restored" : "")' founds one."
   }
 
   private static func sentence(_ start: String, _ problem: WriteProblem) -> String {

@@ -23,6 +23,8 @@ package enum WriteProblem: Hashable {
     /// Those that answer have lost data, so they cannot go on without a disk that is away.
     var waitsWithoutEnd: Bool
 
+    fileprivate var isMajorityAbsent: Bool { voters - absent.count < Electorate.quorum(of: voters) }
+
     fileprivate var cause: String {
       let needed = Electorate.quorum(of: voters)
       var text = "\(able) of \(voters) voters can take them, \(needed) are needed"
@@ -56,6 +58,8 @@ package enum WriteProblem: Hashable {
   /// What callers can still do.
   var rest: String {
     switch self {
+    case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:
+      "Reads are answered where a stale answer will do. If the nodes are lost for good, see 'A lost majority' in RECOVERY.md."
     case .noMajority, .noLeader, .full: "Reads are answered where a stale answer will do."
     case .noRoom: "Reads, deletes and compaction go on."
     case .told: ""

@@ -1,6 +1,6 @@
 import QuartetBase
 package import QuartetClient
-import QuartetWire
+package import QuartetWire
 
 /// Keeps `cluster init` from founding a second cluster on blank nodes that were meant to join the first.
 package enum FoundingCheck {
@@ -20,6 +20,43 @@ package enum FoundingCheck {
     if let member = peers.first(where: { $0.status?.node == $0.name && $0.status?.cluster.isZero == false }) {
       throw refusal("the nodes' settings list \(member.name), which belongs to a cluster already")
     }
+  }
+
+  /// Compares the restored states of blank founders. Returns nil if they have none, or if one has a cluster already.
+  package static func restoration(of founders: [ClusterFile.Node], _ client: QuartetClient) async throws -> Restoration?
+  {
+    var statuses: [NodeStatus] = []
+    for node in founders { statuses.append(try await client.status(at: node.client)) }
+    return statuses.allSatisfy(\.cluster.isZero) ? try restoration(of: statuses) : nil
+  }
+
+  package static func restoration(of founders: [NodeStatus]) throws(OperatingError) -> Restoration? {
+    let holders = founders.filter { !$0.facts.restored.isEmpty }
+    guard let first = holders.first else { return nil }
+    func refuse(_ reason: String) -> OperatingError {
+      OperatingError(.notApplied, "restoredStates", "nothing was founded: \(reason)")
+    }
+    let mend = "Stop it, copy all files restored-*.db of one restore into its data directory, and start it"
+    for holder in holders {
+      let (names, wanted) = (holder.facts.restored.map(\.keyspace), ClusterFounder.keyspaces.map(\.name).sorted())
+      guard names == wanted else {
+        throw refuse(
+          "\(holder.node) has the restored states of \(WriteProblem.list(names)), not of all keyspaces. \(mend)")
+      }
+      if let other = holder.facts.restored.first(where: { !first.facts.restored.contains($0) }) {
+        throw refuse("\(holder.node) has another restored state of \(other.keyspace) than \(first.node). \(mend)")
+      }
+    }
+    guard holders.count > founders.count / 2 else {
+      let lacking = founders.filter(\.facts.restored.isEmpty).map(\.node)
+      throw refuse(
+        "\(holders.count) of \(founders.count) nodes have the restored states, and a majority must. Copy the files "
+          + "restored-*.db into the data directories of \(WriteProblem.list(lacking)), and start them again")
+    }
+    if let older = founders.first(where: { $0.detail?.featureLevel ?? 1 < 2 }) {
+      throw refuse("the program of \(older.node) is too old for a restored cluster")
+    }
+    return Restoration(holders: holders.map(\.store), starts: first.facts.restored)
   }
 
   private static func refusal(_ reason: String) -> OperatingError {

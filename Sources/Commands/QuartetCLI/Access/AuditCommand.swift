@@ -61,12 +61,15 @@ enum AuditCommand {
     return printer.finish()
   }
 
-  private static func time(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> WallTime? {
+  static func time(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> WallTime? {
     guard let text = invocation.text(option) else { return nil }
     if let ago = (try? ValueKind.duration.reading(text)).flatMap(Quantities.interval) {
       return WallTime(milliseconds: Clock.wall().milliseconds - ago.milliseconds)
     }
-    let wholeDay = (try? WrittenDay(text)).map { "\($0) \(option == "--since" ? "00:00" : "23:59:59")" }
+    // A restore needs a moment.
+    let wholeDay = (option == "--time" ? nil : try? WrittenDay(text)).map {
+      "\($0) \(option == "--since" ? "00:00" : "23:59:59")"
+    }
     do {
       return Instant(try ValueKind.moment.reading(wholeDay ?? text)).map { WallTime(milliseconds: $0.milliseconds) }
     } catch {

@@ -77,7 +77,7 @@ public struct ArgumentParser: Sendable {
       return
     }
     // The option may stand before the words that name its command, so every command's options are looked at; a name
-    // takes a value with all commands or with none.
+    // takes a value with all commands or with none. `--restored` does not, so it must follow its command.
     guard let option = line.spec.optionsOfTree.first(where: { $0.name == name }) else {
       throw unknownOption(name, line)
     }
@@ -101,7 +101,9 @@ public struct ArgumentParser: Sendable {
     for (name, value) in line.options {
       guard let option = line.spec.allOptions.first(where: { $0.name == name }) else { throw unknownOption(name, line) }
       let value = try reading(value, option.kind, of: name, line)
-      guard options.updateValue(value, forKey: name) == nil else { throw line.error("\(name) is given twice") }
+      guard options.updateValue(value, forKey: name) == nil || option.mayRepeat else {
+        throw line.error("\(name) is given twice")
+      }
     }
     guard line.spec.action != nil else {
       let names = line.spec.children.map(\.name).joined(separator: ", ")

@@ -39,6 +39,7 @@ enum ClusterCommands {
     options: [
       OptionSpec("--topology", "FILE", "A topology file that describes the nodes."),
       OptionSpec("--nodes", "ADDRESSES", "The nodes' client addresses, host:port, with commas between."),
+      OptionSpec("--restored", nil, "Begin with the files of 'quartet restore', which a majority of the nodes has."),
       OptionSpec("--write", "FILE", "Also write a cluster.json for other commands."),
       OptionSpec("--timeout", "TIME", "How long it may take. Default 30s.", .duration),
     ] + OptionSpec.tls,
@@ -106,7 +107,9 @@ enum ClusterCommands {
     let client = try invocation.client(nodes: cluster.nodes.map(\.client), tls: cluster.tls, timeout: timeout)
     defer { client.close() }
     try await FoundingCheck.run(cluster.nodes, client)
-    let founder = ClusterFounder(nodes: cluster.nodes.map(\.mapNode), timeout: timeout, tls: cluster.tls)
+    var founder = ClusterFounder(nodes: cluster.nodes.map(\.mapNode), timeout: timeout, tls: cluster.tls)
+    founder.restoration = try await FoundingCheck.restoration(of: cluster.nodes, client)
+    try await checkRestored(invocation.has("--restored"), founder, client)
     let genesis = try await founder.found()
     if let path = invocation.text("--write") { try cluster.write(to: path) }
     if let path = invocation.text("--topology"), (try? TopologyFile(reading: path))?.goals?.isEmpty == false {
@@ -123,6 +126,22 @@ enum ClusterCommands {
         "cluster \(genesis.cluster) has \(genesis.nodes.count) nodes and \(genesis.groups.count) keyspaces")
     }
     return .ok
+  }
+
+  /// Nobody must get an empty cluster in place of a restored one, nor the reverse.
+  private static func checkRestored(_ isWanted: Bool, _ founder: ClusterFounder, _ client: QuartetClient) async throws {
+    func refusal(_ reason: String) -> CommandFailure {
+      CommandFailure(.notApplied, "restoredStates", "nothing was founded: \(reason)")
+    }
+    guard isWanted != (founder.restoration != nil) else { return }
+    guard isWanted else { throw refusal("the nodes have restored states. Give --restored, or remove the files restored-*.db") }
+    for node in founder.nodes {
+      guard case let record = try await client.identity(at: node.client).genesis, !record.isEmpty else { continue }
+      // The founding is being repeated.
+      if (try? Genesis(decoding: record))?.restoration != nil { return }
+      throw refusal("\(node.name) belongs to a cluster. Stop it, move its data directory away, and start it with the restored files")
+    }
+    throw refusal("no node has restored states. Copy the files restored-*.db into their data directories, and start them again")
   }
 
   private static func founders(_ invocation: Invocation, _ timeout: Interval) async throws -> ClusterFile {

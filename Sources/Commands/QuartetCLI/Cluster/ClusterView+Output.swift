@@ -8,7 +8,8 @@ import QuartetWire
 extension ClusterView {
   /// For people.
   var text: String {
-    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + supplierLines + spaceLines + [""]
+    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + supplierLines + spaceLines
+    lines += backupLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Members are being changed:"] + changes.map { "  \($0)" } + [""] }
@@ -137,6 +138,7 @@ extension ClusterView {
       JSONMember("memory_bytes", .integer(status.memory)), JSONMember("disk_free_bytes", .integer(status.diskFree)),
       JSONMember("disk_used_bytes", .integer(status.diskUsed)),
       JSONMember("disk_full_in_ms", status.facts.diskFullIn.map { .integer($0.milliseconds) } ?? .null),
+      JSONMember("backup", status.facts.backup?.json ?? .null),
       JSONMember("disk_low", .bool(status.isLowOnSpace)),
       JSONMember("fsync_age_us", .integer(status.fsyncAge.nanoseconds / 1_000)),
       JSONMember("fsync_worst_us", .integer(status.fsyncWorst.nanoseconds / 1_000)),
@@ -204,5 +206,17 @@ extension ClusterView {
           ]
         }),
     ]
+  }
+}
+
+extension BackupStatus {
+  var json: JSONValue {
+    let all = keyspaces.map { one -> JSONValue in
+      [
+        "name": .string(one.name), "revision": .integer(one.revision.rawValue), "lag_ms": .integer(one.lag.milliseconds),
+        "copying": .bool(one.isCopying),
+      ]
+    }
+    return ["lag_ms": .integer(lag.milliseconds), "problem": .string(problem), "keyspaces": .array(all)]
   }
 }

@@ -35,6 +35,8 @@ enum DevCommands {
         "--power-loss-vfs", nil, "Nodes keep what is not synced in memory only, so that kill -9 is a power loss."),
       OptionSpec("--topology", "FILE", "The nodes of this file instead."),
       OptionSpec("--tls", nil, "Use TLS, with certificates that are made in DIR/tls. --fresh keeps their keys."),
+      OptionSpec("--backup", "REPO", "Two nodes write backups there. The private key is left as DIR/backup.key."),
+      OptionSpec("--restored", "DIR", "Begin with the states that 'quartet restore' has made, and load no encounters."),
       IndexKeyFile.option,
       OptionSpec("--supplier", "NAME", "With kill and restart: all nodes of this supplier."),
       OptionSpec("--cluster", "FILE", "With kill, restart and stop: the cluster.json of the one that is meant."),
@@ -122,12 +124,15 @@ enum DevCommands {
       try checkSame(previous, plan)
     }
     try checkPorts(plan.topology.cluster)
+    try plan.backups.prepare(for: plan.topology.cluster.nodes)
+    if let repository = plan.backups.repository { console.say("backups go to \(repository); their key is \(plan.backups.key)") }
     try plan.certificates?.issue(for: plan.topology.cluster.nodes)
     for node in plan.topology.cluster.nodes {
       guard var settings = plan.topology.nodeSettings(of: node.id) else {
         preconditionFailure("a topology without its own node \(node.id)")
       }
       settings += plan.certificates?.settings(of: node) ?? ""
+      settings += plan.backups.settings(of: node, among: plan.topology.cluster.nodes)
       try LocalFiles.replace(layout.settings(node.id.name), with: Array(settings.utf8))
     }
   }

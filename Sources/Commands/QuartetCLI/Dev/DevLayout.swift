@@ -56,6 +56,7 @@ struct DevPlan: Sendable {
   var usesPowerLoss: Bool
   /// nil: plaintext.
   var certificates: DevCertificates?
+  var backups: DevBackups
   /// For the encounters that are loaded.
   var indexKeys: IndexKeys
   /// The path of their file from the root. Nil for the development keys.
@@ -72,7 +73,7 @@ struct DevPlan: Sendable {
   ]
 
   init(_ invocation: Invocation) throws {
-    encounters = try invocation.integer("--encounters", in: 0...10_000_000) ?? 1_000
+    encounters = try invocation.integer("--encounters", in: 0...10_000_000) ?? (invocation.has("--restored") ? 0 : 1_000)
     loadsAllFirst = invocation.isJSON || invocation.has("--encounters")
     isFresh = invocation.has("--fresh")
     usesPowerLoss = invocation.has("--power-loss-vfs")
@@ -102,6 +103,7 @@ struct DevPlan: Sendable {
       directory = try data ?? LocalFiles.absolute(".quartet")
     }
     layout = DevLayout(directory: directory)
+    backups = try DevBackups(invocation, layout)
     certificates = invocation.has("--tls") ? DevCertificates(layout) : nil
     let text = Self.text(
       description, data: directory, basePort: invocation.has("--topology") ? basePort : basePort ?? 7_400)

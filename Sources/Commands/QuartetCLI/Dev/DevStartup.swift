@@ -88,7 +88,9 @@ struct DevStartup: Sendable {
         throw CommandFailure(
           .unavailable, "nodeMissing", "the cluster cannot be founded without \(missing.name), which ended; see its log")
       }
-      let genesis = try await ClusterFounder(nodes: nodes.map(\.mapNode), tls: plan.certificates?.person).found()
+      var founder = ClusterFounder(nodes: nodes.map(\.mapNode), tls: plan.certificates?.person)
+      founder.restoration = try await FoundingCheck.restoration(of: nodes, client)
+      let genesis = try await founder.found()
       console.progress("cluster \(genesis.cluster) is founded", isMilestone: true)
     } catch {
       // A founding that was interrupted is completed above. A node that has lost its data since takes no part, and that is

@@ -112,6 +112,12 @@ enum HelpCommand {
                         remove and apply. "state" is planned, recorded or done.
       cluster upgrade   {"feature_level", "raised", "margin",
                         "nodes": [{"name", "version", "feature_level", "may_stop"}]}
+      backup create     {"writers": […], "at", "revisions"}
+      backup list       {"clusters": [{"cluster", "directory", "series": […], "warnings": […]}]}
+      backup verify     {"ok", "files", "restored_rows", "took_ms", "notes": […], "faults": [{"kind", "message"}]}
+      backup prune      {"removed", "series": […]}
+      restore           {"cluster", "rows", "undone_requests", "undone", "warnings": […], "keyspaces": [{"name",
+                        "revision", "certain_through", "known_through", "complete_until", "statement", …}]}
       simulate          {"seeds", "failures": [{"seed", "violation", "replay"}], …}
 
     Every change by 'quartet encounter', 'patient', 'dispatch', 'callback', 'appointment', 'prescription':

@@ -242,6 +242,8 @@ struct KVReads {
     switch outcome {
     case .applied(let revision, let succeeded, _, _):
       "applied in \(keyspace) at revision \(revision)" + (succeeded ? "" : ", its compares did not hold")
+    case .notApplied(.undone, let revision, _):
+      "applied in \(keyspace) at revision \(revision), and undone by a restore: it does not run again"
     case .notApplied(let reason, let revision, _):
       "refused in \(keyspace) at revision \(revision) (\(reason)): it changed nothing"
     case .notRemembered:

@@ -103,6 +103,9 @@ enum NodeCommand {
         configuration.storage.faultFile = try LocalFiles.absolute(named)
       }
       configuration.dataDirectory = try LocalFiles.absolute(configuration.dataDirectory)
+      if let directory = configuration.backup?.directory {
+        configuration.backup?.directory = try LocalFiles.absolute(directory)
+      }
       return configuration
     } catch let error as SettingsError {
       let count = error.problems.count

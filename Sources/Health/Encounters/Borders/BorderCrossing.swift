@@ -110,7 +110,9 @@ struct BorderCrossing: Sendable {
     case .takingBack:
       let reason = EncounterError(.conflict, "it was taken back, and nothing was changed: ask anew")
       phase = .givingUp(reason)
-      demand = .perform(plan.giveUp, as: Self.whole(request))
+      var whole = Self.whole(request)
+      whole.replacesUndone = true
+      demand = .perform(plan.giveUp, as: whole)
     }
   }
 
@@ -170,6 +172,12 @@ struct BorderCrossing: Sendable {
 
   private mutating func go(_ next: Phase, _ operation: any EncounterOperation, as request: Request) {
     phase = next
+    var request = request
+    switch next {
+    // A restore may have cut the request in two. Its resources would stay held for ever if these steps were refused.
+    case .givingUp, .forgoing, .undoing, .freeing: request.replacesUndone = true
+    case .marking, .preparing, .ending, .endingAgain: break
+    }
     demand = .perform(operation, as: request)
   }
 

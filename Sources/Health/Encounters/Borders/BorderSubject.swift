@@ -55,6 +55,7 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
     guard let record = RequestRecord(bytes, request: whole, home: view.home) else {
       throw .refused(.damaged("a request's record cannot be read"))
     }
+    if let revision = record.undone { throw .refused(.undone(at: revision)) }
     guard [Subject.ending, GiveUp<Subject>.name].contains(record.operation),
       VersionedID(recorded: record.result, home: view.home)?.id == subject
     else {

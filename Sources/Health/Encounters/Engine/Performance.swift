@@ -171,7 +171,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       guard let record = RequestRecord(bytes, request: view.request.id, home: view.home) else {
         throw .refused(.damaged("a request's record cannot be read"))
       }
-      return .repeated(record)
+      if record.undone == nil || !view.request.replacesUndone { return .repeated(record) }
     }
     let result = try work.decide(&view)
     let writes = try view.writeStaged()
@@ -333,14 +333,15 @@ struct Performance<Work: EncounterOperation>: Sendable {
 
   // MARK: Ends
 
-  private func end(recorded bytes: [UInt8], isRepeat: Bool) -> Demand {
+  private mutating func end(recorded bytes: [UInt8], isRepeat: Bool) -> Demand {
     guard let record = RequestRecord(bytes, request: view.request.id, home: view.home) else {
       return .done(.failure(.damaged("a request's record cannot be read")))
     }
-    return end(record, isRepeat: isRepeat)
+    return record.undone != nil && view.request.replacesUndone ? again() : end(record, isRepeat: isRepeat)
   }
 
   private func end(_ record: RequestRecord, isRepeat: Bool) -> Demand {
+    if let revision = record.undone { return .done(.failure(.undone(at: revision))) }
     guard record.operation == Work.name, record.arguments == arguments else {
       return .done(
         .failure(

@@ -22,6 +22,8 @@ struct RequestRecord: Hashable {
   var warnings: [EncounterWarning] = []
   var patient: ResourceID?
   var encounter: ResourceID?
+  /// The revision at which the request was carried out, if a restore has undone it.
+  var undone: UInt64?
 
   var bytes: [UInt8] {
     JSONValue.object(present: [
@@ -33,6 +35,7 @@ struct RequestRecord: Hashable {
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
       "paper": isFromPaper ? true : nil, "warnings": warnings.isEmpty ? nil : .array(warnings.map(\.json)),
+      "undone": undone.map { .integer($0) },
     ]).serialized()
   }
 
@@ -75,6 +78,7 @@ struct RequestRecord: Hashable {
       encounter: json["encounter"]?.string.flatMap { ResourceID($0, at: home) })
     clusterTime = json["cluster"]?.int64.flatMap { Instant(milliseconds: $0) }
     statedTime = json["stated"]?.int64.flatMap { Instant(milliseconds: $0) }
+    undone = json["undone"]?.uint64
     isFromPaper = json["paper"]?.bool ?? false
     warnings = (json["warnings"]?.array ?? []).compactMap { EncounterWarning($0) }
   }

@@ -49,6 +49,9 @@ extension PrometheusText {
     if let left = detail.facts?.diskFullIn {
       single("disk_full_in_seconds", .gauge, "How long the free space lasts at the pace of the last day.", left.seconds)
     }
+    if let backup = detail.facts?.backup {
+      single("backup_lag_seconds", .gauge, "Writes of so long ago are in this node's backup.", backup.lag.seconds)
+    }
     single("node_warnings", .gauge, "Warnings in the node's status; 'quartet cluster status' shows them.", detail.warnings.count)
   }
 

@@ -78,9 +78,13 @@ extension NodeLoop {
     if revocationWait != nil, record.genesis != nil, RevocationWait.holdsBack(request) {
       return (.unavailable, "this node does not know yet which certificates are revoked")
     }
-    guard case .genesis = request,
-      let refusal = replicas.controlView.access.refusal(of: .steer("found a cluster"), in: "", by: caller)
-    else { return nil }
+    let act: String
+    switch request {
+    case .genesis: act = "found a cluster"
+    case .backup: act = "ask for a backup"
+    default: return nil
+    }
+    guard let refusal = replicas.controlView.access.refusal(of: .steer(act), in: "", by: caller) else { return nil }
     tls.noteRefusal(refusal.message)
     return (refusal.code, refusal.message)
   }

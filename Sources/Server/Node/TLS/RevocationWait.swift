@@ -36,7 +36,7 @@ struct RevocationWait {
   /// Status and routing are answered meanwhile, so that an administrator sees the node.
   static func holdsBack(_ request: ClientRequest.Body) -> Bool {
     switch request {
-    case .propose, .read, .changes, .digest, .transfer: true
+    case .propose, .read, .changes, .digest, .transfer, .backup: true
     // A cut must not wait for `system`, which the supplier may hold up.
     case .hello, .cluster, .status, .identity, .genesis, .cut: false
     }

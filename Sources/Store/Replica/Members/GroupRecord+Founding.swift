@@ -1,4 +1,4 @@
-import QuartetBase
+public import QuartetBase
 public import QuartetModel
 public import QuartetRaft
 public import QuartetWire
@@ -9,14 +9,23 @@ extension GroupRecord {
 
   /// A group as genesis makes it: a snapshot at index 1 and nothing else. What a store finds when it is opened after
   /// ``LogOperation/genesis(_:)``.
-  public init(founding group: Genesis.Group, of genesis: Genesis) {
+  ///
+  /// A store with a restored state begins at index 2. No log has that entry, so every other store needs a snapshot.
+  public init(founding group: Genesis.Group, of genesis: Genesis, on store: Identifier = .zero) {
+    let start = genesis.restoration.flatMap { $0.holders.contains(store) ? $0[group.keyspace] : nil }
+    var mark = LogMark.genesis(of: genesis)
+    if let start { (mark.index, mark.logTime) = (mark.index + 1, start.logTime) }
     self.init(
       group: group.group, hardState: HardState(term: Term(1), votedFor: nil, suspended: false),
-      snapshot: SnapshotMark(
-        mark: .genesis(of: genesis), configuration: group.configuration, configurationIndex: .genesis),
-      base: 0, stateFile: Self.foundingFile(group), tail: [], trail: [], configurations: [],
-      last: .genesis(of: genesis))
+      snapshot: SnapshotMark(mark: mark, configuration: group.configuration, configurationIndex: .genesis),
+      base: start?.base ?? 0, stateFile: start?.stateFile ?? Self.foundingFile(group), tail: [], trail: [],
+      configurations: [], last: mark)
   }
+}
+
+extension Restoration.Start {
+  /// The name that the restored file has once it is in force.
+  package var stateFile: String { "state-restored-\(keyspace).db" }
 }
 
 extension LogMark {

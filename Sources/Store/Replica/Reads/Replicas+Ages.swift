@@ -78,7 +78,8 @@ extension Replicas {
       index = index - 1
     }
     // Log time passes only while the group has a leader, so this date is early rather than late.
-    let lived = groups[slot].header.logTime.nanoseconds / 1_000_000
+    let born = genesis.restoration?[groups[slot].keyspace]?.logTime ?? .zero
+    let lived = (groups[slot].header.logTime - born).milliseconds
     return WallTime(milliseconds: genesis.createdAt.milliseconds &+ lived)
   }
 

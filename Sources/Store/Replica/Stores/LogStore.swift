@@ -49,6 +49,8 @@ public struct NodeRecord: Sendable {
   /// Why this store may not vote until caught up; empty when it may.
   public var damage: String
   public var control = ControlCopy()
+  /// The restored states that wait in the directory of a blank store, ascending by name.
+  package var restored: [Restoration.Start] = []
   public init(
     store: Identifier, bootCount: UInt64, nonce: Identifier, genesis: Genesis?, peers: [PeerRecord],
     groups: [GroupRecord], damage: String

@@ -26,6 +26,8 @@ public protocol StateStore: StateView {
   var wantsCheckpoint: Bool { get }
   /// Deletes some of what was compacted, a bounded slice; false when nothing is left to delete.
   func deleteCompacted() throws(StorageError) -> Bool
+  /// The same, but the changes after `limit` stay, because a backup still needs them.
+  func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool
 
   /// Copies some more of the state into the named snapshot file; nil while more is left. What is copied is one
   /// consistent state: that of the header at the moment of the last step.
@@ -41,6 +43,9 @@ extension StateStore {
   public func run(_ batch: ApplyBatch, digestInterval: UInt64) throws(ApplyError) -> ApplyReport {
     try Applier.apply(batch, to: self, digestInterval: digestInterval)
   }
+
+  /// For stores that cannot be backed up.
+  public func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool { try deleteCompacted() }
 }
 
 /// A finished snapshot file.

@@ -14,6 +14,8 @@ public final class StateWorker {
 
   /// How often replicas compare their digests, in entries: the same on all nodes.
   public var digestInterval = Limits.digestInterval
+  /// For each group that is being backed up, the revision after which no compacted row may be deleted yet.
+  public var backedUp: [GroupID: Revision] = [:]
 
   public init(_ stores: any NodeStore, states: [(group: GroupID, file: String, store: any StateStore)]) {
     self.stores = stores
@@ -215,7 +217,7 @@ public final class StateWorker {
       reportedDurable[slot] = store.durableApplied
       done.append(.durable(group, store.durableApplied))
     }
-    var more = try store.deleteCompacted()
+    var more = try store.deleteCompacted(through: backedUp[group] ?? Revision(.max))
     if let position = exports.firstIndex(where: { $0.group == group }) {
       let snapshot: StateSnapshot?
       do throws(StorageError) {

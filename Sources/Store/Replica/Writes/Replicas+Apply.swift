@@ -140,7 +140,9 @@ extension Replicas {
     }
     switch fate {
     case .applied(let applied):
-      if case .refused(let refusal) = applied.result {
+      if case .refused(.requestReused) = applied.result, applied.revision.rawValue <= groups[slot].header.base {
+        answer(slot, client, revision: applied.revision, .failed(.undone(at: applied.revision)), into: &effects)
+      } else if case .refused(let refusal) = applied.result {
         answer(slot, client, revision: applied.revision, .failed(failure(refusal)), into: &effects)
       } else {
         answer(
@@ -203,5 +205,17 @@ extension Replicas {
       case .resultTooLarge: (.tooLarge, "the transaction's result is larger than \(Limits.rangeBytesMax) bytes")
       }
     return Failure(code: code, outcome: refusal.outcome, message: message)
+  }
+}
+
+extension Failure {
+  /// The answer to a request that is remembered from before the restore, as `Remembered.undone`.
+  fileprivate static func undone(at revision: Revision) -> Failure {
+    var failure = Failure(
+      code: .requestReused, outcome: .notApplied,
+      message: "the request was applied at revision \(revision), and a restore has undone it. It does not run again: "
+        + "find out what came of it before you send it under a new id")
+    failure.isUndone = true
+    return failure
   }
 }

@@ -264,7 +264,7 @@ public final class SQLiteLogStore: LogStore {
     try storing("found the cluster") { () throws(SQLiteError) in
       try LogFile.save(genesis, connection)
       for group in genesis.groups {
-        let shape = GroupShape(GroupRecord(founding: group, of: genesis))
+        let shape = GroupShape(GroupRecord(founding: group, of: genesis, on: identity.store))
         try GroupTable.create(shape, connection)
         shapes.append(shape)
         tables.append(try GroupTable(shape.group, connection, sweptFrom: shape.first))

@@ -18,7 +18,7 @@ package struct ChangeGathering {
 
   /// - Throws: `compacted` unless the query takes that. Compaction also removes deletions, so a gap would not show.
   package init(_ query: ChangeQuery, _ header: StateHeader) throws(ReadError) {
-    guard query.takesCompacted || query.after >= header.compacted else { throw .compacted(header.compacted) }
+    if !query.takesCompacted, let known = header.replacement(for: query.after) { throw .compacted(known) }
     self.query = query
     let end = query.through == .zero ? header.revision : min(query.through, header.revision)
     page = ChangePage(through: max(end, query.after), compacted: header.compacted)

@@ -5,7 +5,7 @@ package import QuartetBase
 ///
 /// 48 bits of revision (a million entries a second for nine years), 14 of ordinal (an entry of 10,000 deleted keys and
 /// all other operations of its transaction), 1 for deletions. Numbers rise as changes were made.
-package struct RowID: Hashable, Comparable {
+package struct RowID: Hashable, Comparable, Sendable {
   package static let ordinalMax: UInt32 = 1 << 14 - 1
   package static let revisionMax: UInt64 = 1 << 48 - 1
   private static let revisionShift: Int64 = 15

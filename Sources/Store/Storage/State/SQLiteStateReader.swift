@@ -21,9 +21,9 @@ final class SQLiteStateReader: StateReader {
   /// How often a read that its writer has stopped is tried again.
   private static let attemptsMax = 16
 
-  private let connection: Connection
-  private let meta: MetaTable
-  private let rows: RowTable
+  let connection: Connection
+  let meta: MetaTable
+  let rows: RowTable
   private let results: ResultTable
   private let requests: RequestTable
   private let interrupts: ReaderInterrupts
@@ -51,7 +51,7 @@ final class SQLiteStateReader: StateReader {
 
   /// Runs `body` in one read transaction on a state that still knows `revision` (zero: now). It may run several times;
   /// only what it returns counts.
-  private func slice<Result>(
+  func slice<Result>(
     _ what: StaticText, asOf revision: Revision = .zero, _ body: (StateHeader) throws(SQLiteError) -> Result
   ) throws(ReadError) -> Result {
     for _ in 0..<Self.attemptsMax {
@@ -79,8 +79,8 @@ final class SQLiteStateReader: StateReader {
       refusal = .futureRevision(header.revision)
       return nil
     }
-    guard revision >= header.compacted else {
-      refusal = .compacted(header.compacted)
+    if let known = header.replacement(for: revision) {
+      refusal = .compacted(known)
       return nil
     }
     return try body(header)

@@ -260,11 +260,14 @@ public final class SQLiteStateStore: StateStore {
   /// Free pages that are kept for what comes next, besides an eighth of the file.
   private static let freePagesKept: Int64 = 1_024
 
-  public func deleteCompacted() throws(StorageError) -> Bool {
+  public func deleteCompacted() throws(StorageError) -> Bool { try deleteCompacted(through: header.compacted) }
+
+  public func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool {
     precondition(!isInTransaction, "a sweep in a batch")
-    let bound = RowID(lastOf: header.compacted)
+    let end = min(header.compacted, limit)
+    let bound = RowID(lastOf: end)
     let isMore = try guarded("deleting compacted rows") { (tables) throws(SQLiteError) in
-      guard header.compacted > .zero, try tables.meta.swept() < bound else { return try vacuum(tables) }
+      guard end > .zero, try tables.meta.swept() < bound else { return try vacuum(tables) }
       try tables.connection.transaction { () throws(SQLiteError) in try Self.sweep(tables, through: bound) }
       return true
     }

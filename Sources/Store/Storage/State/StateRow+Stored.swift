@@ -1,5 +1,5 @@
-internal import QuartetBase
-internal import QuartetModel
+package import QuartetBase
+package import QuartetModel
 
 extension StateRow {
   /// The number under which the row stands in the file.
@@ -32,9 +32,9 @@ extension StateRow {
 
 extension Value {
   /// Format, codec and key id as one column.
-  var form: UInt64 { UInt64(format) | UInt64(codec) << 8 | UInt64(keyID) << 16 }
+  package var form: UInt64 { UInt64(format) | UInt64(codec) << 8 | UInt64(keyID) << 16 }
 
-  init(form: UInt64, digest: Digest, bytes: [UInt8]) {
+  package init(form: UInt64, digest: Digest, bytes: [UInt8]) {
     self.init(
       format: UInt8(truncatingIfNeeded: form), codec: UInt8(truncatingIfNeeded: form >> 8),
       keyID: UInt32(truncatingIfNeeded: form >> 16), digest: digest, bytes: bytes)

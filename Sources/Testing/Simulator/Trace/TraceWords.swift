@@ -224,6 +224,7 @@ struct TraceWords {
     case .transfer(let keyspace, let to): "\(keyspace) transfer to \(to.isEmpty ? "the best" : to)"
     case .changes(let keyspace, let query, _): "\(keyspace) changes after \(query.after)?"
     case .cut(let cut): "cut \(cut.supplier): \(cut.purpose)"
+    case .backup: "backup"
     }
   }
 

@@ -1,0 +1,38 @@
+import QuartetBase
+package import QuartetWire
+
+/// What status says of backups.
+extension ClusterView {
+  private static let lagMax = Interval.seconds(60)
+
+  /// The nodes that answer and have a `[backup]` table.
+  package var writers: [(node: NodeAnswer, backup: BackupStatus)] {
+    nodes.compactMap { node in
+      guard let backup = node.status?.facts.backup, !backup.keyspaces.isEmpty else { return nil }
+      return (node, backup)
+    }
+  }
+
+  package var backupLines: [String] {
+    guard !keyspaces.isEmpty else { return [] }
+    guard !writers.isEmpty else {
+      return ["No node \(nodes.allSatisfy { $0.status != nil } ? "" : "that answers ")writes backups."]
+    }
+    let lags = writers.map { node, backup in
+      backup.keyspaces.contains { $0.revision == .zero }
+        ? "\(node.name) has no full copy yet" : "\(node.name) is \(Quantities.text(backup.lag)) behind"
+    }
+    return ["Backups: \(lags.joined(separator: ", "))."]
+  }
+
+  var backupWarnings: [String] {
+    writers.compactMap { node, backup in
+      if !backup.problem.isEmpty { return "\(node.name) cannot write its backups: \(backup.problem)" }
+      guard backup.lag > Self.lagMax else { return nil }
+      let cause = backup.keyspaces.contains(where: \.isCopying) ? "a full copy is being written, or " : ""
+      return
+        "the backups of \(node.name) are \(Quantities.text(backup.lag)) behind: \(cause)its storage is slow or hangs, "
+        + "or the node hears no leader"
+    }
+  }
+}

@@ -1,0 +1,60 @@
+package import QuartetBase
+package import QuartetClient
+import QuartetNetwork
+import QuartetWire
+
+/// Makes every writer back up all that has been written until now.
+package struct ImmediateBackup: Sendable {
+  /// The revision of each keyspace that the backups reach.
+  package private(set) var revisions: [(keyspace: String, revision: Revision)] = []
+  /// The writers that have them, and why the others do not.
+  package private(set) var done: [String] = []
+  package private(set) var failed: [(node: String, reason: String)] = []
+
+  /// - Parameter patience: a writer that gets no further for so long has failed. A full copy may take any time.
+  package init(
+    _ client: QuartetClient, _ cluster: ClusterFile, wantsBase: Bool, patience: Interval, progress: (String) -> Void
+  ) async throws {
+    let view = await ClusterView.ask(client, cluster)
+    for keyspace in ClusterFounder.keyspaces.map(\.name) {
+      revisions.append((keyspace, try await client.keyspace(keyspace).get("?").revision))
+    }
+    guard !view.writers.isEmpty else {
+      throw OperatingError(.notApplied, "noWriter", "no node that answers has a [backup] table in its settings")
+    }
+    for (node, _) in view.writers { try await client.hurryBackup(at: node.file.client, wantsBase: wantsBase) }
+    progress("waiting for \(WriteProblem.list(view.writers.map(\.node.name)))")
+    let waits = view.writers.map { [self] node, _ in
+      (node.name, Task { try await wait(for: node.file.client, client, wantsBase: wantsBase, patience: patience) })
+    }
+    for (name, task) in waits {
+      do {
+        try await task.value
+        done.append(name)
+      } catch let error as QuartetError {
+        failed.append((name, error.message))
+      } catch let error as OperatingError {
+        failed.append((name, error.message))
+      }
+    }
+  }
+
+  private func wait(for address: String, _ client: QuartetClient, wantsBase: Bool, patience: Interval) async throws {
+    var (seen, deadline): ([Revision], Moment) = ([], Clock.now() + patience)
+    while true {
+      try await Task.sleep(nanoseconds: 200_000_000)
+      let backup = try await client.status(at: address).facts.backup ?? BackupStatus()
+      let isReached = revisions.allSatisfy { backup[$0.keyspace]?.revision ?? .zero >= $0.revision }
+      if isReached, !(wantsBase && backup.keyspaces.contains(where: \.isCopying)) { return }
+      if case let copied = backup.keyspaces.map(\.copied), copied != seen {
+        (seen, deadline) = (copied, Clock.now() + patience)
+      }
+      guard Clock.now() < deadline else {
+        throw OperatingError(
+          .unavailable, "backupStalled", backup.problem.isEmpty ? "its storage does not answer" : backup.problem)
+      }
+      // A follower may not have applied the revisions when it was asked.
+      if !isReached { try await client.hurryBackup(at: address, wantsBase: false) }
+    }
+  }
+}

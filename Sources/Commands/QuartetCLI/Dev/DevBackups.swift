@@ -1,0 +1,55 @@
+import QuartetBase
+import QuartetNetwork
+import QuartetRestore
+import QuartetSystem
+import QuartetTopology
+
+/// What `--backup` and `--restored` add to `quartet dev`.
+struct DevBackups: Sendable {
+  /// Both paths are from the root.
+  let repository: String?
+  let restored: String?
+  private let layout: DevLayout
+
+  init(_ invocation: Invocation, _ layout: DevLayout) throws {
+    self.layout = layout
+    repository = try invocation.text("--backup").map(LocalFiles.absolute)
+    restored = try invocation.text("--restored").map(LocalFiles.absolute)
+    if let restored,
+      let missing = Restoring.keyspaces.map(Restoring.fileName).first(where: { !LocalFiles.exists("\(restored)/\($0)") }
+      )
+    {
+      throw CommandFailure.badData(
+        "'\(restored)' has no \(missing): name the directory that 'quartet restore --into' has made")
+    }
+  }
+
+  var key: String { "\(layout.directory)/backup.key" }
+  private var certificate: String { "\(layout.directory)/backup.pem" }
+
+  /// The table for a node's settings file. One node of each of the first two suppliers writes.
+  func settings(of node: NodeDescription, among nodes: [NodeDescription]) -> String {
+    let writers = [nodes.first, nodes.first { $0.supplier != nodes.first?.supplier }]
+    guard let repository, writers.contains(node) else { return "" }
+    return
+      "\n[backup]\ndirectory = \(SettingsValue.text(repository))\ncertificate = \(SettingsValue.text(certificate))\n"
+  }
+
+  /// A key that is there is kept, because earlier backups need it.
+  func prepare(for nodes: [NodeDescription]) throws {
+    if let restored {
+      if let used = nodes.map({ layout.data($0.id.name) }).first(where: Restoring.isNodeDirectory) {
+        throw CommandFailure.usage(
+          "'\(used)' has data already: take another --data, remove it with --fresh, or go on with it without --restored"
+        )
+      }
+      for node in nodes { try Restoring.copyStates(from: restored, to: layout.data(node.id.name)) }
+    }
+    guard let repository else { return }
+    try LocalFiles.makeDirectory(repository)
+    guard !LocalFiles.exists(key) || !LocalFiles.exists(certificate) else { return }
+    let pair = try Recipients.makePair(key: LocalFiles.exists(key) ? try PrivateKey(path: key) : nil)
+    if !LocalFiles.exists(key) { try LocalFiles.createSecret(key, with: pair.key.pem) }
+    try LocalFiles.replace(certificate, with: pair.certificate.pem)
+  }
+}

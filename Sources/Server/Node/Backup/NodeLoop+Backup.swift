@@ -1,0 +1,74 @@
+import QuartetBase
+import QuartetModel
+import QuartetNetwork
+import QuartetReplica
+import QuartetWire
+
+/// What the reactor knows of this node's backups.
+struct BackupWork {
+  var pace: BackupPace
+  /// What the state thread was told last about the rows that it must keep.
+  var kept: [GroupID: Revision]?
+  var wasLow = false
+  var problem = ""
+  var isLastStepBegun = false
+}
+
+extension NodeLoop {
+  /// No client's connection has this number.
+  private static let retentionToken = ClientToken(connection: .max, number: 1)
+
+  func tendBackups(at now: Moment) {
+    guard let cluster = record.genesis?.cluster, backups != nil else { return }
+    if backups?.wasLow != replicas.isLowOnSpace { keepRowsForBackups() }
+    guard backups?.pace.hasWork(at: now) == true,
+      let tasks = backups?.pace.begin(replicas.backupSources(at: now), at: now)
+    else { return }
+    context.backupQueue.put(BackupThread.Job(cluster: cluster, tasks: tasks))
+  }
+
+  func backedUp(_ progress: [GroupID: BackupPace.Progress], problem: String) {
+    backups?.pace.finish(progress, problem: problem)
+    if problem != backups?.problem {
+      if problem.isEmpty {
+        context.log.info("writes backups again")
+      } else {
+        context.log.warning("no backup is written: \(problem)")
+      }
+      backups?.problem = problem
+    }
+    keepRowsForBackups()
+  }
+
+  /// Compaction deletes no row that is not backed up, unless the disk is low. Then a new full copy follows.
+  private func keepRowsForBackups() {
+    guard let pace = backups?.pace else { return }
+    let isLow = replicas.isLowOnSpace
+    let kept = isLow ? [:] : Dictionary(uniqueKeysWithValues: record.groups.map { ($0.group, pace.copied($0.group)) })
+    if kept != backups?.kept { context.stateQueue.put(.keep(kept)) }
+    backups?.kept = kept
+    backups?.wasLow = isLow
+  }
+
+  func hurryBackups(_ token: ClientToken, wantsBase: Bool) {
+    guard backups != nil else { return refuse(token, .unsupported, "this node's settings have no [backup] table") }
+    backups?.pace.hurry(renewing: wantsBase ? record.groups.map(\.group) : [])
+    answer(token, .done)
+  }
+
+  /// Begins a last step for a node that stops. Returns whether it is done.
+  func finishBackups(at now: Moment) -> Bool {
+    guard record.genesis != nil, backups != nil else { return true }
+    if backups?.isLastStepBegun == false { backups?.pace.hurry() }
+    backups?.isLastStepBegun = true
+    tendBackups(at: now)
+    return backups?.pace.isSettled == true
+  }
+
+  /// A refusal needs no answer, because the rule is applied again.
+  func compactByRule(_ keyspace: String, through revision: Revision) {
+    context.log.info("compacts '\(keyspace)' through revision \(revision), as [retention] history says")
+    let command = Command(envelope: Envelope(), body: .compact(revision))
+    events.append(.client(Self.retentionToken, .propose(keyspace: keyspace, command: command.bytes), nil))
+  }
+}

@@ -1,0 +1,65 @@
+import QuartetBase
+import QuartetClient
+import QuartetModel
+import QuartetNetwork
+import QuartetWire
+
+/// Compacts the nations' keyspaces that this node leads, as `[retention] history` says. It asks as a client does.
+struct Retention: Sendable {
+  let history: Interval
+  let node: String
+  let client: QuartetClient
+  let mailbox: Mailbox<ReactorMessage>
+
+  /// Runs until its task is cancelled.
+  func run() async {
+    let pause = min(history / 4, .seconds(3_600))
+    while (try? await Task.sleep(nanoseconds: UInt64(pause.nanoseconds))) != nil {
+      var problem = ""
+      do { try await apply(&problem) } catch { problem = error.message }
+      mailbox.put(.retention(problem: problem))
+    }
+  }
+
+  private func apply(_ problem: inout String) async throws(QuartetError) {
+    let map = try await client.cluster()
+    let led = map.keyspaces.filter { $0.leader == node && Nation($0.name) != nil }.map(\.name)
+    guard !led.isEmpty else { return }
+    var writers: [BackupStatus] = []
+    for member in map.nodes {
+      if let backup = try? await client.status(of: member.name, timeout: .seconds(2)).facts.backup {
+        writers.append(backup)
+      }
+    }
+    for keyspace in led {
+      // One supplier's storage may be lost, so the second of several writers decides.
+      let safe = writers.compactMap { $0[keyspace]?.revision }.sorted().suffix(2).first ?? .zero
+      if safe == .zero {
+        problem = "no complete backup is known"
+      } else if let revision = try await lastOldRevision(of: keyspace, through: safe) {
+        mailbox.put(.compact(keyspace, through: revision))
+      }
+    }
+  }
+
+  /// Finds the last change that is old enough, by bisection. Returns nil if it is compacted already, or has no time.
+  private func lastOldRevision(of keyspace: String, through end: Revision) async throws(QuartetError) -> Revision? {
+    var query = ChangeQuery(after: .zero, through: end)
+    (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)
+    var (low, high) = (UInt64(0), end.rawValue)
+    var found: Revision?
+    while low < high {
+      query.after = Revision((low + high) / 2)
+      let reply = try await client.changes(of: keyspace, query)
+      guard let now = reply.origin.clusterTime, let next = reply.value.rows.first,
+        next.stamp?.time.milliseconds ?? 0 <= now.milliseconds - history.milliseconds
+      else {
+        high = query.after.rawValue
+        continue
+      }
+      low = next.revision.rawValue
+      found = next.stamp != nil && next.revision > reply.value.compacted ? next.revision : nil
+    }
+    return found
+  }
+}

@@ -1,0 +1,25 @@
+/// Why a backup cannot be written, read or restored.
+package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
+  package enum Code: String, Sendable {
+    /// A file lacks its end. Its writer was interrupted, or it was cut later.
+    case unfinished
+    case damaged
+    /// Some revisions are in no file.
+    case gap
+    case wrongKey
+    /// Two sources, or a source and its own digests, contradict each other.
+    case contradiction
+    /// What was asked for is not in the sources.
+    case notThere
+    case refused
+  }
+
+  package let code: Code
+  /// It says what is wrong and what to do, and never holds a key or a value.
+  package let description: String
+
+  package init(_ code: Code, _ description: String) {
+    self.code = code
+    self.description = description
+  }
+}

@@ -1,0 +1,159 @@
+package import QuartetBase
+package import QuartetModel
+import QuartetRaft
+import QuartetReplica
+import QuartetSQLite
+import QuartetWire
+
+/// Builds a state file from the rows of a backup. A new cluster can be founded on it.
+package final class RestoredStateFile {
+  private static let prefix = "restored-"
+  /// It bounds the memory of a restore. The index is filled row by row, because SQLite would sort it in memory.
+  private static let cacheBytes = 24 << 20
+
+  /// The name under which a node finds the file in its data directory.
+  package static func name(_ keyspace: String) -> String { "\(prefix)\(keyspace).db" }
+
+  private let path: String
+  private let files: any Files
+  private var tables: (connection: Connection, rows: RowTable, requests: RequestTable)?
+  private var last = RowID(rawValue: 0)
+  private var content = Checksum(seed: 0)
+  /// Its sums follow the rows that are added. The builder sets the rest before ``finish()``.
+  package var header = StateHeader(
+    applied: 1, appliedTerm: 1, base: 0, logTime: .zero, compacted: .zero, chainHead: .zero, setHash: .zero,
+    liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0, featureLevel: 2, configuration: [], configurationIndex: 1,
+    entryHash: .zero)
+
+  package init(of keyspace: String, in directory: String, files: any Files) throws(StorageError) {
+    path = "\(directory)/\(Self.name(keyspace))"
+    self.files = files
+    let vfs = try VFS.sealing(files)
+    try StateFile.create(path: path, header: header, files: files, vfs: vfs)
+    let connection = try StateFile.connect(path, files: files, vfs: vfs, mode: .readWrite, cacheBytes: Self.cacheBytes)
+    tables = try StateFile.preparing { () throws(SQLiteError) in
+      // Nobody uses the file before it is whole and synced.
+      try connection.execute("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")
+      try connection.begin()
+      return (connection, try RowTable(connection, isWritable: true), try RequestTable(connection, isWritable: true))
+    }
+  }
+
+  /// Closes a file that is given up, so that another can take its name.
+  package func abandon() { tables = nil }
+
+  private func writing<Result>(
+    _ body: (Connection, RowTable, RequestTable) throws(SQLiteError) -> Result
+  ) throws(StorageError) -> Result {
+    guard let tables else { preconditionFailure("a restored state is used after it was finished") }
+    return try storing("writing a restored state") { () throws(SQLiteError) in
+      try body(tables.connection, tables.rows, tables.requests)
+    }
+  }
+
+  /// Rows come in the order of their changes.
+  package func add(_ row: StateRow) throws(StorageError) {
+    guard row.id > last else { throw .corrupt(what: "the order of restored rows") }
+    last = row.id
+    content.update(row)
+    let replaced = try writing { (_, rows, _) throws(SQLiteError) in
+      let replaced = row.version == 1 ? nil : try rows.head(row.key, upTo: .last)
+      try rows.insert(row, try row.stamp.map(rows.stamps.pack))
+      return replaced
+    }
+    let effect: StateEffect? =
+      row.value.map {
+        .put(
+          ordinal: row.ordinal, key: row.key, value: $0, createRevision: row.createRevision, version: row.version,
+          replaced: replaced)
+      } ?? replaced.map { .delete(ordinal: row.ordinal, key: row.key, replaced: $0) }
+    if let effect { header.absorb([effect], revision: row.revision) }
+  }
+
+  package func head(_ key: Key) throws(StorageError) -> RowHead? {
+    try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key, upTo: .last) }
+  }
+
+  /// Requests come in the order of their revisions.
+  package func remember(_ request: Identifier, _ remembered: Remembered) throws(StorageError) {
+    content.update(request.bytes + remembered.bytes)
+    try writing { (_, _, requests) throws(SQLiteError) in try requests.remember(request, remembered) }
+  }
+
+  package func record(_ compaction: Compaction) throws(StorageError) {
+    content.update(compaction.revision.rawValue)
+    try writing { (_, rows, _) throws(SQLiteError) in try rows.stamps.record(compaction) }
+  }
+
+  /// Makes the file durable.
+  /// - Parameter floor: compaction had thinned the rows through this revision. Later backups must not claim them.
+  package func finish(floor: Revision) throws(StorageError) {
+    let connection = try writing { (connection, _, _) throws(SQLiteError) in
+      let count = try connection.prepare("SELECT count(*) FROM requests")
+      header.remembered = try count.step() ? UInt64(count.int64(0)) : 0
+      count.reset()
+      header.chainHead = Digest(content.value, 0, 0, 0)
+      header.chainHead = Digest(of: header.bytes)
+      try MetaTable(connection).set(.header, header.bytes)
+      try MetaTable(connection).setSwept(RowID(firstOf: floor))
+      try connection.commit()
+      try connection.execute("PRAGMA journal_mode = WAL")
+      return connection
+    }
+    tables = nil
+    connection.close()
+    try StateFile.sync(path, files: files)
+  }
+
+  // MARK: In a node's data directory
+
+  /// Describes the restored states in a directory, ascending by name.
+  static func all(in directory: String, files: any Files, vfs: VFS) throws(StorageError) -> [Restoration.Start] {
+    var starts: [Restoration.Start] = []
+    for name in try files.list(directory) where name.hasPrefix(prefix) && name.hasSuffix(".db") {
+      let keyspace = String(name.dropFirst(prefix.count).dropLast(3))
+      guard NodeID(keyspace) != nil else { continue }
+      let header: StateHeader
+      do throws(StorageError) {
+        let state = try SQLiteStateStore.open(path: "\(directory)/\(name)", files: files, vfs: vfs)
+        header = state.header
+        state.close()
+      } catch {
+        guard case .corrupt = error else { throw error }
+        throw .corrupt(what: "a file restored-….db is cut or damaged; copy the files of 'quartet restore' again")
+      }
+      guard header.applied <= 2, !header.skipped.isEmpty else {
+        throw .corrupt(what: "a file restored-….db is not as 'quartet restore' made it")
+      }
+      starts.append(
+        Restoration.Start(keyspace: keyspace, base: header.base, logTime: header.logTime, digest: header.chainHead))
+    }
+    return starts
+  }
+
+  /// Makes the file the beginning of the log of `record`. It keeps its name and digest, so this may be repeated.
+  static func bind(
+    _ start: Restoration.Start, to record: GroupRecord, in directory: String, files: any Files, vfs: VFS
+  ) throws(StorageError) {
+    let state = try SQLiteStateStore.open(path: "\(directory)/\(name(start.keyspace))", files: files, vfs: vfs)
+    defer { state.close() }
+    var header = state.header
+    guard header.chainHead == start.digest else { throw .corrupt(what: "a restored file has changed since the start") }
+    (header.applied, header.entryHash) = (record.last.index.rawValue, record.last.hash)
+    header.configuration = record.snapshot.configuration.bytes
+    try state.begin()
+    try state.commit(header)
+    guard try state.checkpoint() == record.last.index else { throw .locked(holder: nil) }
+  }
+
+  /// Gives a bound file the name by which the log knows it. Until genesis is durable, a file of that name would be removed.
+  static func adopt(as file: String, in directory: String, files: any Files) throws(StorageError) {
+    let waiting = String(file.dropFirst("state-".utf8.count))
+    guard waiting.hasPrefix(prefix), try !files.exists("\(directory)/\(file)"),
+      try files.exists("\(directory)/\(waiting)")
+    else { return }
+    try files.rename("\(directory)/\(waiting)", to: "\(directory)/\(file)")
+    try StateFile.remove("\(directory)/\(waiting)", files: files)
+    try files.syncDirectory(directory)
+  }
+}

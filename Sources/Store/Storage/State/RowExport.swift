@@ -1,0 +1,141 @@
+package import QuartetBase
+package import QuartetModel
+package import QuartetReplica
+import QuartetSQLite
+
+/// Everything that a state keeps of the revisions after `after` through `through`, in order. Sessions are left out.
+package struct RowBatch: Sendable {
+  package var after: Revision
+  package var through: Revision
+  package var rows: [StateRow] = []
+  package var requests: [(id: Identifier, remembered: Remembered)] = []
+  package var compactions: [Compaction] = []
+
+  package init(after: Revision, through: Revision) {
+    self.after = after
+    self.through = through
+  }
+
+  /// About what it takes in memory.
+  package var byteCount: Int {
+    rows.reduce(0) { $0 + 200 + $1.key.bytes.count + ($1.value?.bytes.count ?? 0) }
+      + requests.reduce(0) { $0 + 100 + $1.remembered.result.count }
+  }
+
+  package mutating func append(_ next: RowBatch) {
+    through = next.through
+    rows += next.rows
+    requests += next.requests
+    compactions += next.compactions
+  }
+
+  /// The part after `start` through `end`.
+  package func part(after start: Revision, through end: Revision) -> RowBatch {
+    guard start > after || end < through else { return self }
+    var part = RowBatch(after: max(after, start), through: min(through, end))
+    part.rows = rows.filter { $0.revision > start && $0.revision <= end }
+    part.requests = requests.filter { $0.remembered.revision > start && $0.remembered.revision <= end }
+    part.compactions = compactions.filter { $0.revision > start && $0.revision <= end }
+    return part
+  }
+}
+
+/// What one read transaction gives to a backup.
+package struct RowExport {
+  /// Names the newest row at or before a revision. Another history has another such row.
+  package struct Anchor: Hashable, Sendable {
+    package var id = RowID(rawValue: 0)
+    package var checksum: UInt64 = 0
+
+    package init() {}
+  }
+
+  package var batch: RowBatch
+  package var header: StateHeader
+  /// Compaction has deleted rows through this one. All later rows are there.
+  package var swept: RowID
+  /// The anchors at the two ends of the batch.
+  package var start: Anchor
+  package var end: Anchor
+}
+
+/// A reader of a state that can be backed up.
+package protocol RowExporter: StateReader {
+  /// Gives whole revisions, as many as fit a short transaction. The batch is empty if the state has no later revision.
+  func export(after revision: Revision) throws(ReadError) -> RowExport
+}
+
+extension SQLiteStateReader: RowExporter {
+  func export(after revision: Revision) throws(ReadError) -> RowExport {
+    try slice("rows for a backup") { (header) throws(SQLiteError) in
+      var batch = RowBatch(after: revision, through: max(header.revision, revision))
+      batch.requests = try requests(after: revision)
+      if batch.requests.count == Slice.rowsMax, let last = batch.requests.last {
+        batch.through = last.remembered.revision
+      }
+      var bytes = 0
+      try rows.rows(after: RowID(lastOf: revision), limit: .max) { (id, _, row) throws(SQLiteError) in
+        guard let row else { throw .damaged }
+        if batch.rows.count >= Slice.rowsMax || bytes >= Slice.bytesMax / 2, let last = batch.rows.last {
+          batch.through = last.revision
+        }
+        guard id.revision <= batch.through else { return false }
+        batch.rows.append(row)
+        bytes += row.value?.bytes.count ?? 0
+        return true
+      }
+      let through = batch.through
+      batch.requests.removeAll { $0.remembered.revision > through }
+      batch.compactions = try rows.stamps.compactions(after: revision, through: through)
+      return RowExport(
+        batch: batch, header: header, swept: try meta.swept(), start: try anchor(at: revision),
+        end: try anchor(at: through))
+    }
+  }
+
+  private func anchor(at revision: Revision) throws(SQLiteError) -> RowExport.Anchor {
+    let newest = try connection.prepare("SELECT id FROM rows WHERE id <= ?1 ORDER BY id DESC LIMIT 1")
+    try newest.bind(1, RowID(lastOf: revision).rawValue)
+    var anchor = RowExport.Anchor()
+    guard try newest.step() else { return anchor }
+    anchor.id = RowID(rawValue: newest.int64(0))
+    var checksum = Checksum(seed: 0)
+    checksum.update(try rows.row(anchor.id))
+    anchor.checksum = checksum.value
+    return anchor
+  }
+
+  /// SQLite gives a new row a higher number than all others, so the table is in the order of revisions.
+  private func requests(after revision: Revision) throws(SQLiteError) -> [(id: Identifier, remembered: Remembered)] {
+    let select = try connection.prepare(
+      "SELECT rowid, request, until, content, seal FROM requests WHERE rowid > ?1 ORDER BY rowid")
+    func next() throws(SQLiteError) -> (number: Int64, id: Identifier, remembered: Remembered)? {
+      guard try select.step() else { return nil }
+      guard let id = Identifier(bytes: select.bytes(1)) else { throw .damaged }
+      let content = select.bytes(3)
+      let seal = RequestTable.seal(id, select.int64(2), content)
+      return (select.int64(0), id, try Remembered(sealed: content, select.int64(4), seal))
+    }
+    var (low, high) = (Int64(0), Int64(1) << 48)
+    while low < high {
+      let middle = (low + high) / 2
+      try select.bind(1, middle)
+      if let found = try next(), found.remembered.revision <= revision { low = found.number } else { high = middle }
+      select.reset()
+    }
+    try select.bind(1, low)
+    var found: [(id: Identifier, remembered: Remembered)] = []
+    while found.count < Slice.rowsMax, let request = try next() { found.append((request.id, request.remembered)) }
+    return found
+  }
+}
+
+extension Checksum {
+  /// Takes in what is the same of a row on every replica. A seal is not, because it covers a writer's number.
+  mutating func update(_ row: StateRow) {
+    update(UInt64(bitPattern: row.id.rawValue))
+    update(row.key.bytes)
+    update(row.value?.digest ?? .zero)
+    update(UInt64(bitPattern: row.stamp?.time.milliseconds ?? 0))
+  }
+}

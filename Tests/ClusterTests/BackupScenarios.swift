@@ -1,0 +1,271 @@
+import Glibc
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+import QuartetNetwork
+import QuartetWire
+import Synchronization
+import Testing
+
+/// What a task has done so far.
+final class Collected<Item: Sendable>: Sendable {
+  private let items = Mutex<[Item]>([])
+  var all: [Item] { items.withLock { $0 } }
+  func add(_ item: Item) { items.withLock { $0.append(item) } }
+}
+
+extension LabCluster.Options {
+  /// Every node writes to `directory`/backups, which this makes with a key.
+  static func backingUp(to directory: String) throws -> LabCluster.Options {
+    let pair = try Recipients.makePair()
+    try LabFiles.run("mkdir", "\(directory)/backups")
+    try LabFiles.write(pair.certificate.pem, to: "\(directory)/backup.pem")
+    try LabFiles.write(pair.key.pem, to: "\(directory)/backup.key")
+    chmod("\(directory)/backup.key", 0o600)
+    return LabCluster.Options(settings: [
+      "backup.directory": "\"\(directory)/backups\"", "backup.certificate": "\"\(directory)/backup.pem\"",
+      "backup.interval": Lab.isLong ? "10s" : "500ms",
+    ])
+  }
+}
+
+extension LabCluster {
+  /// Destroys all nodes, and founds a new cluster in their place. Returns a client of it.
+  func refound(on restored: String, holders: Int) async throws -> QuartetClient {
+    try await kill(nodes.map(\.name).filter(isRunning))
+    for (place, node) in nodes.enumerated() {
+      try LabFiles.remove(data(node.name))
+      if place < holders { try LabFiles.copy(restored, to: data(node.name)) }
+    }
+    try startAll()
+    let words = ["cluster", "init", "--nodes", nodes.map(\.client).joined(separator: ",")]
+    let all = words + (certificates.map { ["--tls-certificate", $0.person.certificate] } ?? [])
+    let plain = try await quartet(words: all)
+    #expect(plain.code == 2 && plain.errors.contains("Give --restored"), "\(plain.errors)")
+    for _ in 0..<2 {
+      let result = try await quartet(words: all + ["--restored"])
+      guard result.code == 0 else { throw LabFailure(result.errors) }
+    }
+    _ = try await eventually("all nodes have the restored states", within: .seconds(60), every: .milliseconds(300)) {
+      try await self.quartet("cluster", "verify").code == 0 ? true : nil
+    }
+    return try QuartetClient(nodes: nodes.map(\.client), options: .init(tls: certificates?.person))
+  }
+}
+
+extension ClusterScenarios {
+  @Suite("Backups are written and restored", .serialized, .timeLimit(.minutes(10)))
+  struct Backups {
+    private struct Sent: Sendable {
+      let work: AllocateUnit
+      let request: Request
+      let revision: Revision
+      let acknowledged: WallTime
+    }
+
+    /// Sends units to calls until the cluster is gone.
+    private func dispatch(_ client: QuartetClient, sent: @Sendable (Sent) -> Void) async throws {
+      let store = EncounterStore(client)
+      for number in 0... where !Task.isCancelled {
+        let call = try await store.openCall(at: EncounterLab.services[0])
+        let priority = try #require(Priority(.england, "C2"))
+        let asked = try await store.settle(
+          RequestAmbulance(for: call, from: EncounterLab.ambulance, priority, at: R4.Location("here")))
+        let task = try #require(asked.result.task)
+        let lease = try await store.settle(ClaimTask(task, holder: "desk")).result.lease
+        let (work, request) = (
+          AllocateUnit(EncounterLab.unit("U\(number)"), to: task, lease: lease), EncounterLab.request()
+        )
+        guard let revision = try await store.settle(work, as: request).revision else { continue }
+        sent(Sent(work: work, request: request, revision: revision, acknowledged: Clock.wall()))
+        guard !Task.isCancelled else { return }
+      }
+    }
+
+    @Test("All nodes are destroyed under load, and restored to three moments")
+    func threeMoments() async throws {
+      let place = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(place) }
+      var options = try LabCluster.Options.backingUp(to: place)
+      options.usesTLS = true
+      try await LabCluster.with(options) { lab in
+        let pki = try #require(lab.certificates)
+        try await lab.untilCaughtUp()
+        try await lab.does("grant", "health/person/operator", "administrator")
+        for name in ["a/service/calls", "b/service/booking", "c/service/left"] {
+          try await lab.does("grant", name, "records")
+        }
+        let sent = Collected<Sent>()
+        let desk = Task { try await dispatch(lab.client) { sent.add($0) } }
+        func moment() async throws -> WallTime {
+          let count = sent.all.count + (Lab.isLong ? 300 : 5)
+          _ = try await eventually("more units are sent", within: .seconds(120)) {
+            sent.all.count >= count ? true : nil
+          }
+          return Clock.wall()
+        }
+        func put(_ id: UInt64, _ client: QuartetClient) async throws(QuartetError) -> Revision {
+          let options = WriteOptions(request: Identifier(high: 1, low: id), keepFor: .seconds(3_600))
+          return try await client.keyspace("system").put(Key("plain/\(id)"), "x", options: options).revision
+        }
+        let early = try await put(1, lab.client)
+        let first = try await moment()
+        _ = try await put(2, lab.client)
+        try await lab.does("cert", "revoke", "b/service/booking", "--reason", "stolen")
+        try await lab.does("grant", "c/service/left", "records", "--undo")
+        let second = try await moment()
+        try await lab.does("backup", "create")
+        #expect(try await lab.does("cluster", "status").contains("Backups: england-1 is "))
+        _ = try await moment()
+        desk.cancel()
+        try await lab.kill(lab.nodes.map(\.name))
+        let (killed, all) = (Clock.wall(), sent.all)
+        let sources = ["restore", place + "/backups", "--key", place + "/backup.key", "--json", "--into"]
+        var reports: [JSONValue] = []
+        for (number, time) in [first, second, nil].enumerated() {
+          let point = time.map { ["--time", UTCText.time(milliseconds: $0.milliseconds, showsFraction: true)] } ?? []
+          let result = try await lab.quartet(words: sources + ["\(place)/\(number)"] + point)
+          try #require(result.code == 0, "\(result.errors)")
+          reports.append(try JSONValue(parsing: result.output))
+        }
+        for (number, time) in [first, second, nil].enumerated() where Lab.isLong || number != 1 {
+          let client = try await lab.refound(on: "\(place)/\(number)", holders: number == 0 ? 3 : 5)
+          defer { client.close() }
+          try await lab.does("encounters", "check")
+          let england = reports[number]["keyspaces"]?[0]
+          let (point, known) = (
+            Revision(england?["revision"]?.uint64 ?? 0), Revision(england?["known_through"]?.uint64 ?? 0)
+          )
+          let limit = time?.milliseconds ?? killed.milliseconds - 15_000
+          #expect(all.allSatisfy { $0.revision <= point || $0.acknowledged.milliseconds >= limit })
+          try await repeatRequests(
+            all.filter { $0.revision <= known }, point, client, LabFiles.text(of: "\(place)/\(number)/undone.csv"))
+          #expect(try await put(1, client) == early)
+          if number == 0 {
+            let error = await #expect(throws: QuartetError.self) { try await put(2, client) }
+            #expect(error?.code == .undone && error?.outcome == .notApplied)
+            #expect(try await client.keyspace("system").get("plain/2").value == nil)
+            for (supplier, name, mayRead) in [("a", "calls", true), ("b", "booking", false), ("c", "left", false)] {
+              let files = try pki.issue(supplier, "service/\(name)")
+              let result = try await lab.quartet(
+                "kv", "get", "none", "--tls-certificate", files.certificate, "--timeout", "2s")
+              #expect((result.code == 1) == mayRead, "\(name): \(result.errors)")
+            }
+            try await livesOn(lab, place)
+          }
+        }
+      }
+    }
+
+    private func repeatRequests(_ sent: [Sent], _ point: Revision, _ client: QuartetClient, _ list: String) async throws
+    {
+      let (store, england) = (EncounterStore(client), client.keyspace("england"))
+      let units = try await england.range(RangeQuery(range: KeyRange(prefix: "u/"))).value
+      for one in sent {
+        if one.revision <= point {
+          #expect(try await store.settle(one.work, as: one.request).isRepeat)
+        } else {
+          let error = await #expect(throws: EncounterError.self) { try await store.settle(one.work, as: one.request) }
+          #expect(error?.code == .undone && list.contains("unit,england,\(one.revision),"))
+        }
+      }
+      #expect(try await england.range(RangeQuery(range: KeyRange(prefix: "u/"))).value == units && units.count > 0)
+      let error = await #expect(throws: QuartetError.self) {
+        try await england.asOf(Revision(point.rawValue + 1)).get("x")
+      }
+      #expect(try await england.put("quartet/none", "").revision.rawValue > 1 << 32 && error?.code == .compacted)
+      try await england.delete(KeyRange(only: "quartet/none"))
+    }
+
+    /// A restored cluster replaces a node, starts again, and can be restored in its turn.
+    private func livesOn(_ lab: LabCluster, _ place: String) async throws {
+      try await lab.kill("england-2")
+      try LabFiles.remove(lab.data("england-2"))
+      try lab.start("england-2")
+      try await lab.untilWriting()
+      try await lab.does("cluster", "replace", "england-2")
+      try await lab.kill(lab.nodes.map(\.name))
+      try lab.startAll()
+      _ = try await eventually("a backup of all", within: .seconds(60)) {
+        try await lab.quartet("backup", "create").code == 0 ? true : nil
+      }
+      try await lab.does("cluster", "verify")
+      try await lab.refuses(
+        "restore", place + "/backups", "--key", place + "/backup.key", "--into", place + "/x",
+        saying: "several clusters")
+      #expect(
+        try await lab.does("backup", "verify", place + "/backups", "--key", place + "/backup.key").contains(
+          "A trial has restored"))
+    }
+
+    @Test("Storage that is away or hangs disturbs no node, and compaction by rule waits for it")
+    func troubles() async throws {
+      let place = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(place) }
+      var options = try LabCluster.Options.backingUp(to: place)
+      options.settings["retention.history"] = "1s"
+      options.settings["backup.interval"] = "200ms"
+      try await LabCluster.with(options) { lab in
+        let (wales, repository) = (lab.client.keyspace("wales"), place + "/backups")
+        func compacted(through revision: Revision) async throws -> UInt64 {
+          try await eventually("compaction by rule") {
+            await lab.status("wales-1")?.groups.first { $0.keyspace == "wales" && $0.compacted >= revision.rawValue }?
+              .compacted
+          }
+        }
+        _ = try await compacted(through: try await wales.put("k", "1").revision)
+        let saved = try await wales.put("k", "2").revision
+        try await lab.does("backup", "create")
+        try LabFiles.run("mv", repository, repository + ".away")
+        try await wales.delete(KeyRange(only: "k"))
+        #expect(try await compacted(through: saved) == saved.rawValue)
+        _ = try await eventually("status warns") {
+          try await lab.does("cluster", "status").contains("is missing: mount") ? true : nil
+        }
+        #expect(try await lab.quartet("backup", "create", "--timeout", "1s").code == 4)
+        #expect(try await compacted(through: saved) == saved.rawValue)
+        try await wales.compact(try await wales.put("other", "3").revision)
+        try LabFiles.run("mv", repository + ".away", repository)
+        try await lab.does("backup", "create")
+        #expect(!lab.nodes.contains { lab.log($0.name).contains(" ends: ") })
+        try await lab.does("backup", "verify", repository, "--key", place + "/backup.key")
+        try await lab.does("backup", "create", "--base")
+        try await lab.does("backup", "create", "--base")
+        try await lab.does("backup", "verify", repository, "--key", place + "/backup.key")
+        #expect(!(try await lab.does("backup", "prune", repository, "--keep", "1ms").contains("Removed 0")))
+        try await lab.does("backup", "verify", repository, "--key", place + "/backup.key")
+        // Opening a pipe without a writer blocks, as a call to a dead file server does.
+        try LabFiles.run("sh", "-c", "cd \(place) && mkfifo pipe && mv pipe backup.pem")
+        try await wales.put("k", "4")
+        #expect(
+          try await lab.quartet("backup", "create", "--timeout", "1s").errors.contains("its storage does not answer"))
+        try await lab.put(200, in: "wales") { (Key("more/\($0)"), [1]) }
+        #expect(try await lab.stop("wales-1") == 0)
+      }
+    }
+
+    @Test("'quartet dev' writes backups and starts from them, and a restore that fails leaves nothing")
+    func dev() async throws {
+      let place = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(place) }
+      let old = try await DevProcess.start("--encounters", "20", "--backup", place + "/backups")
+      defer { old.destroy() }
+      #expect(try await old.run("kv", "put", "last", "word", "--keyspace", "system").code == 0)
+      #expect(try await old.run("backup", "create").code == 0)
+      #expect(try await old.run("dev", "stop").code == 0)
+      let key = old.directory + "/data/backup.key"
+      #expect(try await old.run("restore", place + "/backups", "--key", key, "--into", place + "/a").code == 0)
+      #expect(try await old.run("restore", place + "/backups", "--key", key, "--into", place + "/a").code == 2)
+      try LabFiles.run("sh", "-c", "rm \(place)/backups/*/wales/*/*/0000000.*")
+      let broken = try await old.run("restore", place + "/backups", "--key", key, "--into", place + "/b")
+      #expect(broken.code == 65 && LabFiles.names(in: place) == ["a", "backups"], "\(broken.errors)")
+      #expect(try await old.run("backup", "verify", place + "/backups").code == 1)
+      let new = try await DevProcess.start("--restored", place + "/a")
+      defer { new.destroy() }
+      #expect(try await new.run("kv", "get", "last", "--keyspace", "system").text == "word")
+      #expect(try await new.run("encounters", "check").code == 0)
+    }
+  }
+}

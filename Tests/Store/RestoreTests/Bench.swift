@@ -1,0 +1,157 @@
+import QuartetArchive
+import QuartetBase
+import QuartetModel
+import QuartetNetwork
+import QuartetRaft
+import QuartetReplica
+import QuartetRestore
+import QuartetRig
+import QuartetSQLite
+import QuartetStorage
+import QuartetSystem
+import QuartetTestSupport
+import Testing
+
+/// A real state of `wales`, a repository on a disk that can fail, and a key.
+final class Bench {
+  static let group = GroupID(4)
+  static let cluster = Identifier(high: 7, low: 7)
+  static let repository = "/repository"
+
+  let directory: TemporaryDirectory
+  let key: PrivateKey
+  var disk = MemoryFiles()
+  /// It moves on by a second with every entry.
+  var time: Int64 = 1_800_000_000_000
+  var notes: [String] = []
+  private var count = 0
+
+  init() throws {
+    directory = try TemporaryDirectory()
+    let pair = try Recipients.makePair()
+    key = pair.key
+    try LocalFiles.replace(directory.path + "/backup.pem", with: pair.certificate.pem)
+    try disk.createDirectory(Self.repository)
+  }
+
+  func newPath() -> String {
+    count += 1
+    return "\(directory.path)/\(count)"
+  }
+
+  /// One replica, with the thread that backs it up.
+  final class Node {
+    unowned let bench: Bench
+    let name: String
+    let level: UInt16
+    let store: SQLiteStateStore
+    let reader: any RowExporter
+    var writer: BackupWriter?
+    var progress = BackupPace.Progress()
+    var problem = ""
+    /// The set hash at each revision.
+    var hashes: [Revision: Digest] = [:]
+
+    init(_ name: String, level: UInt16 = 2, _ bench: Bench) throws {
+      (self.bench, self.name, self.level) = (bench, name, level)
+      let (path, files) = (bench.newPath(), PosixFiles())
+      let vfs = try VFS.sealing(files)
+      let header = StateHeader(
+        applied: 1, appliedTerm: 1, base: 0, logTime: .zero, compacted: .zero, chainHead: .zero, setHash: .zero,
+        liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0, featureLevel: level, configuration: [],
+        configurationIndex: 1, entryHash: .zero)
+      try StateFile.create(path: path, header: header, files: files, vfs: vfs)
+      store = try SQLiteStateStore.open(path: path, files: files, vfs: vfs)
+      reader = try #require(try store.makeReader() as? any RowExporter)
+    }
+
+    var revision: Revision { store.header.revision }
+
+    func apply(_ command: Command) throws {
+      let entry = Entry.after(store.header.mark, command, level: level, at: bench.time)
+      _ = try Applier.apply(ApplyBatch(group: Bench.group, entries: [entry], resultsFrom: nil), to: store)
+      hashes[revision] = store.header.setHash
+    }
+
+    /// Steps until there is no backlog, or a step fails.
+    func backUp(_ renewal: BackupPace.Renewal? = nil, steps: Int = .max, isDue: Bool = true) {
+      var setting = BackupWriter.Setting(repository: Bench.repository, cluster: Bench.cluster, writer: "\(name).0") {
+        [path = bench.directory.path] _ in [path + "/backup.pem"]
+      }
+      setting.fileBytes = 1
+      setting.clock = { [unowned bench] in (Moment(nanoseconds: bench.time), WallTime(milliseconds: bench.time)) }
+      setting.note = { [unowned bench] in bench.notes.append($0) }
+      let writer = writer ?? BackupWriter(setting, files: bench.disk)
+      self.writer = writer
+      var task = BackupPace.Task(BackupPace.Source(group: Bench.group, keyspace: "wales"))
+      (task.renewal, task.isDue) = (renewal, isDue)
+      for _ in 0..<steps {
+        bench.time += 1
+        task.source.asOf = Moment(nanoseconds: bench.time)
+        let result = writer.step([task]) { _ in reader }
+        (progress, problem, task.renewal) = (result.progress[Bench.group] ?? progress, result.problem, nil)
+        guard problem.isEmpty, progress.hasBacklog || progress.isCopying else { return }
+      }
+    }
+
+    func sweep(through limit: Revision = Revision(.max)) throws { while try store.deleteCompacted(through: limit) {} }
+  }
+
+  /// Applies one command on all nodes.
+  func write(_ body: CommandBody, as request: Identifier = .zero, on nodes: Node...) throws {
+    time += 1_000
+    let envelope = Envelope(request: request, keepFor: request.isZero ? .zero : .seconds(3_600))
+    for node in nodes { try node.apply(Command(envelope: envelope, body: body)) }
+  }
+
+  func open() throws -> Repository { try #require(try Repository.all(in: Self.repository, files: disk).first) }
+  func verify(keys: [PrivateKey] = []) throws -> Repository.Verdict {
+    try open().verify(["wales"], keys: keys) { _ in }
+  }
+  var rowFiles: [String] { disk.paths.filter { $0.hasSuffix(".rows") } }
+
+  func restore(_ point: Restoring.Point = .end, _ change: (inout Restoring) throws -> Void = { _ in }) throws -> (
+    report: Restoring.Report, state: SQLiteStateStore
+  ) {
+    var restoring = Restoring()
+    (restoring.keys, restoring.points) = ([key], ["wales": point])
+    try change(&restoring)
+    if restoring.nodeDirectories.isEmpty, restoring.repositories.isEmpty { restoring.repositories = [try open()] }
+    let (target, files) = (newPath(), PosixFiles())
+    try files.createDirectory(target)
+    let report = try #require(try restoring.run(in: target).reports.first { $0.keyspace == "wales" })
+    let path = "\(target)/\(Restoring.fileName("wales"))"
+    return (report, try SQLiteStateStore.open(path: path, files: files, vfs: try VFS.sealing(files)))
+  }
+
+  func refusal(_ point: Restoring.Point = .end, _ change: (inout Restoring) throws -> Void = { _ in }) -> ArchiveError?
+  {
+    do { _ = try restore(point, change) } catch { return error as? ArchiveError }
+    return nil
+  }
+}
+
+extension CommandBody {
+  static func put(_ keys: String..., value: String = "v") -> CommandBody {
+    .transaction(
+      Transaction(success: keys.map { .put(key: Key($0), value: Value(Array(value.utf8)), wantsPrevious: false) }))
+  }
+
+  static func delete(_ prefix: String) -> CommandBody {
+    .transaction(Transaction(success: [.delete(KeyRange(prefix: Key(prefix)), wantsPrevious: false)]))
+  }
+}
+
+extension StateHeader {
+  var mark: LogMark { LogMark(index: LogIndex(applied), term: Term(appliedTerm), hash: entryHash, logTime: logTime) }
+}
+
+extension Entry {
+  static func after(_ mark: LogMark, _ command: Command, term: UInt64 = 1, level: UInt16 = 2, at time: Int64) -> Entry {
+    let header = EntryHeader(
+      epoch: 1, group: Bench.group, term: Term(term), index: mark.index + 1, kind: .command,
+      logTime: mark.logTime + .seconds(1), wallTime: WallTime(milliseconds: time), previousHash: mark.hash,
+      featureLevel: level)
+    return Entry(header: header, payload: command.bytes)
+  }
+}
