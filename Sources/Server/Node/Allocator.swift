@@ -11,6 +11,8 @@ public enum Allocator {
   public static func keepMemory() {
     _ = mallopt(M_MMAP_THRESHOLD, 32 << 20)
     _ = mallopt(M_TRIM_THRESHOLD, 64 << 20)
+    // A thread's arena would otherwise grow by one system call for each page.
+    _ = mallopt(M_TOP_PAD, 32 << 20)
   }
 
   /// Keeps the allocator within a limit on address space (`ulimit -v`, `LimitAS=`). It would otherwise reserve 64 MiB for

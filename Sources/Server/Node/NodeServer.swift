@@ -197,7 +197,7 @@ public final class NodeServer: Sendable {
       let stateThread = Handover(
         value: StateThread(
           queue: context.stateQueue, mailbox: mailbox, readers: context.readers, gauge: context.gauge,
-          received: context.snapshotQueue))
+          received: context.snapshotQueue, lowSpaceBytes: UInt64(context.configuration.storage.lowSpaceBytes)))
       workers.append(try WorkerThread(name: "state") { stateThread.value.run() })
       let snapshotThread = Handover(
         value: SnapshotThread(stores: stores, queue: context.snapshotQueue, mailbox: mailbox))

@@ -165,6 +165,7 @@ struct StateThread {
   let gauge: DiskGauge
   /// Received snapshots for ``SnapshotThread``.
   let received: BlockingQueue<SnapshotThread.Request>
+  var lowSpaceBytes: UInt64 = 0
 
   func run() {
     var batch: [Request] = []
@@ -176,6 +177,8 @@ struct StateThread {
         switch request {
         case .begin(let handed, let groups):
           worker = handed.value
+          // The margin keeps a conversion from taking the node to the point where it refuses writes.
+          worker?.bytesFreeToConvert = lowSpaceBytes + min(lowSpaceBytes, 256 << 20)
           if readers.hasSpare { worker?.backedUp = Dictionary(uniqueKeysWithValues: groups.map { ($0, .zero) }) }
           for group in groups { refreshReaders(handed.value, group, &hasFailed) }
         case .operation(.verify(let group, let transfer, let name, let description)):

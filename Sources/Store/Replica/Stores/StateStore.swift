@@ -28,6 +28,10 @@ public protocol StateStore: StateView {
   func deleteCompacted() throws(StorageError) -> Bool
   /// The same, but the changes after `limit` stay, because a backup still needs them.
   func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool
+  /// Whether the store has an older form than its feature level allows.
+  var wantsConversion: Bool { get }
+  /// Converts a bounded slice. Answers do not change.
+  func convert() throws(StorageError)
 
   /// Copies some more of the state into the named snapshot file; nil while more is left. What is copied is one
   /// consistent state: that of the header at the moment of the last step.
@@ -46,6 +50,10 @@ extension StateStore {
 
   /// For stores that cannot be backed up.
   public func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool { try deleteCompacted() }
+
+  /// For stores that have one form.
+  public var wantsConversion: Bool { false }
+  public func convert() throws(StorageError) {}
 }
 
 /// A finished snapshot file.

@@ -16,6 +16,8 @@ public final class StateWorker {
   public var digestInterval = Limits.digestInterval
   /// For each group that is being backed up, the revision after which no compacted row may be deleted yet.
   public var backedUp: [GroupID: Revision] = [:]
+  /// A conversion waits until this much of the disk is free.
+  public var bytesFreeToConvert: UInt64 = 0
 
   public init(_ stores: any NodeStore, states: [(group: GroupID, file: String, store: any StateStore)]) {
     self.stores = stores
@@ -218,6 +220,15 @@ public final class StateWorker {
       done.append(.durable(group, store.durableApplied))
     }
     var more = try store.deleteCompacted(through: backedUp[group] ?? Revision(.max))
+    if store.wantsConversion, let disk = try? stores.diskUsage(), disk.free >= bytesFreeToConvert {
+      // A snapshot must go on although the conversion finds no space.
+      do throws(StorageError) {
+        try store.convert()
+        more = more || store.wantsConversion
+      } catch {
+        guard case .full = error else { throw error }
+      }
+    }
     if let position = exports.firstIndex(where: { $0.group == group }) {
       let snapshot: StateSnapshot?
       do throws(StorageError) {

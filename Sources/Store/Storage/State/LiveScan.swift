@@ -5,12 +5,12 @@ internal import QuartetSQLite
 /// A walk over the keys of a range that were alive as of a bound, by the index alone.
 ///
 /// Deep histories cost nothing per version: after a few entries of one key the walk seeks past the others. One walk at
-/// a time may use a table's statements.
+/// a time may use an index's statements.
 struct LiveScan {
   /// Entries of one key that are stepped over before a seek is cheaper.
   private static let stepsPerKeyMax = 8
 
-  private let table: RowTable
+  private let index: KeyIndex
   private let bound: RowID
   private let reverse: Bool
   /// Index entries that may still be looked at.
@@ -23,14 +23,14 @@ struct LiveScan {
   private var hasEntry: Bool
 
   init(
-    _ table: RowTable, _ range: KeyRange, upTo bound: RowID, reverse: Bool, budget: Int = .max
+    _ index: KeyIndex, _ range: KeyRange, upTo bound: RowID, reverse: Bool, budget: Int = .max
   ) throws(SQLiteError) {
-    self.table = table
+    self.index = index
     self.bound = bound
     self.reverse = reverse
     self.budget = budget
     rest = range
-    entries = try table.entries(range, reverse: reverse)
+    entries = try index.entries(range, upTo: bound, reverse: reverse)
     hasEntry = range.isEmpty ? false : try entries.step()
   }
 
@@ -60,19 +60,20 @@ struct LiveScan {
   private mutating func newest(of key: Key) throws(SQLiteError) -> RowID? {
     var found: RowID?
     var steps = 0
+    var hasChanged = false
     repeat {
       let id = RowID(rawValue: entries.int64(1))
       if id <= bound, !reverse || found == nil { found = id }
+      if id > bound { hasChanged = true }
       steps += 1
       budget -= 1
       if steps > Self.stepsPerKeyMax {
-        found = try table.newest(key, upTo: bound)
         try seek(past: key)
-        break
+        return try index.newest(key, upTo: bound)
       }
       hasEntry = try entries.step()
     } while hasEntry && isAt(key)
-    return found
+    return hasChanged && index.form == .live ? try index.newest(key, upTo: bound) : found
   }
 
   private func isAt(_ key: Key) -> Bool {
@@ -91,7 +92,7 @@ struct LiveScan {
     // Another statement may take over, and one that was left standing would keep its read transaction open.
     entries.reset()
     let range = reverse ? KeyRange(start: rest.start, end: key) : KeyRange(start: key.successor, end: rest.end)
-    entries = try table.entries(range, reverse: reverse)
+    entries = try index.entries(range, upTo: bound, reverse: reverse)
     hasEntry = range.isEmpty ? false : try entries.step()
   }
 }

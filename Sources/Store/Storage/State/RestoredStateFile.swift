@@ -57,8 +57,8 @@ package final class RestoredStateFile {
     last = row.id
     content.update(row)
     let replaced = try writing { (_, rows, _) throws(SQLiteError) in
-      let replaced = row.version == 1 ? nil : try rows.head(row.key, upTo: .last)
-      try rows.insert(row, try row.stamp.map(rows.stamps.pack))
+      let replaced = row.version == 1 ? nil : try rows.head(row.key)
+      try rows.insert(row, try row.stamp.map(rows.stamps.pack), replacing: replaced)
       return replaced
     }
     let effect: StateEffect? =
@@ -71,7 +71,7 @@ package final class RestoredStateFile {
   }
 
   package func head(_ key: Key) throws(StorageError) -> RowHead? {
-    try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key, upTo: .last) }
+    try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key) }
   }
 
   /// Requests come in the order of their revisions.

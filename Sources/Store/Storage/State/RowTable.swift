@@ -6,23 +6,14 @@ internal import QuartetSQLite
 final class RowTable {
   let connection: Connection
   let stamps: StampTable
-  private let headOf: Statement
-  private let rowOf: Statement
-  private let newestOf: Statement
+  var index: KeyIndex
   private let rowAt: Statement
   private let headAt: Statement
   private let keyOf: Statement
-  private let keysFrom: Statement
-  private let keysBetween: Statement
-  private let keysBackFromEnd: Statement
-  private let keysBackBetween: Statement
-  private let changesOf: Statement
   private let insertion: Statement?
   private let deletion: Statement?
-  private let deletionBefore: Statement?
   private let idsFrom: Statement
   private let rowsFrom: Statement
-  private let isIndexed: Statement
 
   private static let columns = "id, created, version, size, form, digest, seal, key, value"
 
@@ -37,42 +28,32 @@ final class RowTable {
   init(_ connection: Connection, isWritable: Bool) throws(SQLiteError) {
     self.connection = connection
     stamps = try StampTable(connection)
-    let newest = "FROM rows INDEXED BY rows_by_key WHERE key = ?1 AND id <= ?2 ORDER BY id DESC LIMIT 1"
-    headOf = try connection.prepare("SELECT id, created, version, size, digest \(newest)")
-    rowOf = try connection.prepare("SELECT \(Self.columns) \(newest)")
-    newestOf = try connection.prepare("SELECT id \(newest)")
+    index = try KeyIndex(connection, isWritable: isWritable)
     rowAt = try connection.prepare("SELECT \(Self.columns) FROM rows WHERE id = ?1")
     keyOf = try connection.prepare("SELECT key FROM rows WHERE id = ?1")
     headAt = try connection.prepare("SELECT id, created, version, size, digest FROM rows WHERE id = ?1")
-    let keys = "SELECT key, id FROM rows INDEXED BY rows_by_key WHERE"
-    keysFrom = try connection.prepare("\(keys) key >= ?1 ORDER BY key, id")
-    keysBetween = try connection.prepare("\(keys) key >= ?1 AND key < ?2 ORDER BY key, id")
-    keysBackFromEnd = try connection.prepare("\(keys) key >= ?1 ORDER BY key DESC, id DESC")
-    keysBackBetween = try connection.prepare("\(keys) key >= ?1 AND key < ?2 ORDER BY key DESC, id DESC")
-    changesOf = try connection.prepare(
-      "SELECT id FROM rows INDEXED BY rows_by_key WHERE key = ?1 AND id < ?2 ORDER BY id DESC")
     idsFrom = try connection.prepare("SELECT id, key FROM rows WHERE id > ?1 AND id <= ?2 ORDER BY id LIMIT ?3")
     rowsFrom = try connection.prepare(
       "SELECT \(Self.columns), \(Self.hasRightTypes) FROM rows WHERE id > ?1 ORDER BY id LIMIT ?2")
-    isIndexed = try connection.prepare("SELECT 1 FROM rows INDEXED BY rows_by_key WHERE key = ?1 AND id = ?2")
     guard isWritable else {
-      (insertion, deletion, deletionBefore) = (nil, nil, nil)
+      (insertion, deletion) = (nil, nil)
       return
     }
     insertion = try connection.prepare("INSERT INTO rows(\(Self.columns)) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)")
     deletion = try connection.prepare("DELETE FROM rows WHERE id = ?1")
-    deletionBefore = try connection.prepare("DELETE FROM rows INDEXED BY rows_by_key WHERE key = ?1 AND id < ?2")
   }
 
   // MARK: one key
 
-  /// The row in force of `key` as of `bound`, without its value; nil when the key was not alive.
-  func head(_ key: Key, upTo bound: RowID) throws(SQLiteError) -> RowHead? {
-    try headOf.bind(1, key.bytes)
-    try headOf.bind(2, bound.rawValue)
-    defer { headOf.reset() }
-    guard try headOf.step() else { return nil }
-    return try Self.head(headOf)
+  /// A reader calls it in each transaction, because the writer may have converted the file.
+  func followConversion() throws(SQLiteError) {
+    guard index.form != .live, try connection.pragma("user_version") == StateFile.liveIndexVersion else { return }
+    index = try KeyIndex(connection, isWritable: false)
+  }
+
+  /// Returns the key's row without its value, or nil if the key is not alive.
+  func head(_ key: Key) throws(SQLiteError) -> RowHead? {
+    try index.alive(key, at: .last).map { (id) throws(SQLiteError) in try head(id) }
   }
 
   /// From columns id, created, version, size, digest; nil for a deletion.
@@ -93,17 +74,6 @@ final class RowTable {
       }
       return Digest(word(0), word(1), word(2), word(3))
     }
-  }
-
-  /// The row in force of `key` as of `bound`, a deletion included.
-  func row(_ key: Key, upTo bound: RowID) throws(SQLiteError) -> StateRow? {
-    try rowOf.bind(1, key.bytes)
-    try rowOf.bind(2, bound.rawValue)
-    defer { rowOf.reset() }
-    guard try rowOf.step() else { return nil }
-    let row = try self.row(rowOf)
-    guard row.key == key else { throw .damaged }
-    return row
   }
 
   /// From ``columns``.
@@ -135,14 +105,6 @@ final class RowTable {
     return row
   }
 
-  /// The number of the row in force of `key` as of `bound`, a deletion included.
-  func newest(_ key: Key, upTo bound: RowID) throws(SQLiteError) -> RowID? {
-    try newestOf.bind(1, key.bytes)
-    try newestOf.bind(2, bound.rawValue)
-    defer { newestOf.reset() }
-    return try newestOf.step() ? RowID(rawValue: newestOf.int64(0)) : nil
-  }
-
   /// The whole row of that number, which the index has promised.
   func row(_ id: RowID) throws(SQLiteError) -> StateRow {
     try rowAt.bind(1, id.rawValue)
@@ -168,30 +130,11 @@ final class RowTable {
 
   /// Numbers of `key`'s rows below `bound`, newest first, until `body` returns false.
   func changes(_ key: Key, below bound: RowID, _ body: (RowID) throws(SQLiteError) -> Bool) throws(SQLiteError) {
-    try changesOf.bind(1, key.bytes)
-    try changesOf.bind(2, bound.rawValue)
-    defer { changesOf.reset() }
-    while try changesOf.step() {
-      guard try body(RowID(rawValue: changesOf.int64(0))) else { return }
-    }
+    var next = try index.newest(key, upTo: bound == .last ? bound : RowID(rawValue: bound.rawValue - 1))
+    while let id = next, try body(id) { next = try index.previous(key, before: id) }
   }
 
   // MARK: walks
-
-  /// A walk over the index's entries of `range`, ready to be stepped: columns key, id.
-  func entries(_ range: KeyRange, reverse: Bool) throws(SQLiteError) -> Statement {
-    let statement =
-      switch (range.end != nil, reverse) {
-      case (false, false): keysFrom
-      case (true, false): keysBetween
-      case (false, true): keysBackFromEnd
-      case (true, true): keysBackBetween
-      }
-    statement.reset()
-    try statement.bind(1, range.start.bytes)
-    if let end = range.end { try statement.bind(2, end.bytes) }
-    return statement
-  }
 
   /// Numbers and keys of up to `limit` rows above `position` and through `bound`, in the order of their changes.
   func changes(after position: RowID, through bound: RowID, limit: Int) throws(SQLiteError) -> [(id: RowID, key: Key)] {
@@ -224,17 +167,9 @@ final class RowTable {
     }
   }
 
-  /// Whether the index leads to the row.
-  func isIndexed(_ key: Key, _ id: RowID) throws(SQLiteError) -> Bool {
-    try isIndexed.bind(1, key.bytes)
-    try isIndexed.bind(2, id.rawValue)
-    defer { isIndexed.reset() }
-    return try isIndexed.step()
-  }
-
   // MARK: changes
 
-  func insert(_ row: StateRow, _ stamp: StampTable.Packed?) throws(SQLiteError) {
+  func insert(_ row: StateRow, _ stamp: StampTable.Packed?, replacing replaced: RowHead?) throws(SQLiteError) {
     guard let insertion else { preconditionFailure("a row for a table opened for reading") }
     try insertion.bind(1, row.id.rawValue)
     try insertion.bind(2, Int64(bitPattern: row.createRevision.rawValue))
@@ -257,19 +192,21 @@ final class RowTable {
     try insertion.bind(7, row.seal(with: stamp).rawValue)
     try insertion.bind(8, row.key.bytes)
     try insertion.run(blob: row.value?.bytes ?? [], at: 9)
+    try index.add(row, replacing: replaced)
   }
 
-  /// Deletes the rows of `key` below `id`, and the row `id` itself when it is a deletion; returns how many went.
-  func sweep(_ key: Key, _ id: RowID) throws(SQLiteError) -> Int {
-    guard let deletion, let deletionBefore else { preconditionFailure("a sweep of a table opened for reading") }
-    try deletionBefore.bind(1, key.bytes)
-    try deletionBefore.bind(2, id.rawValue)
-    try deletionBefore.run()
-    var count = connection.changes
-    guard id.isDeletion else { return count }
-    try deletion.bind(1, id.rawValue)
-    try deletion.run()
-    count += connection.changes
-    return count
+  /// Deletes the rows of `key` below `id`, and the row `id` itself when it is a deletion.
+  func sweep(_ key: Key, _ id: RowID) throws(SQLiteError) {
+    guard let deletion else { preconditionFailure("a sweep of a table opened for reading") }
+    var next = id.isDeletion ? id : try index.previous(key, before: id)
+    while let gone = next {
+      // A link that leads astray must not cost another key its row.
+      guard try self.key(of: gone) == key else { throw .damaged }
+      next = try index.previous(key, before: gone)
+      try index.remove(key, gone)
+      try deletion.bind(1, gone.rawValue)
+      try deletion.run()
+    }
+    try index.unlink(id)
   }
 }

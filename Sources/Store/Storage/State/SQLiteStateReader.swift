@@ -74,6 +74,7 @@ final class SQLiteStateReader: StateReader {
     try connection.begin(.deferred)
     defer { endTransaction() }
     let header = try meta.header()
+    if header.featureLevel >= 2 { try rows.followConversion() }
     guard revision > .zero else { return try body(header) }
     guard revision <= header.revision else {
       refusal = .futureRevision(header.revision)
@@ -122,7 +123,7 @@ final class SQLiteStateReader: StateReader {
       let revision = revision > .zero ? revision : header.revision
       var page = AnswerPage()
       for key in keys {
-        guard let id = try rows.newest(key, upTo: RowID(lastOf: revision)), !id.isDeletion else { continue }
+        guard let id = try rows.index.alive(key, at: RowID(asOf: revision, in: header)) else { continue }
         try page.add { () throws(SQLiteError) in try rows.item(key, id, keysOnly: false) }
       }
       return (.range(page.result), revision)
@@ -178,8 +179,10 @@ final class SQLiteStateReader: StateReader {
       work.rest = nil
       return work
     }
+    let bound = RowID(asOf: work.revision, in: header)
+    if work.isFull, try countRest(range, upTo: bound, into: &work) { return work }
     var scan = try LiveScan(
-      rows, range, upTo: RowID(lastOf: work.revision), reverse: work.query.reverse, budget: Slice.entriesMax)
+      rows.index, range, upTo: bound, reverse: work.query.reverse, budget: Slice.entriesMax)
     defer { scan.finish() }
     var rowsLeft = Slice.rowsMax
     var bytesLeft = Slice.bytesMax
@@ -187,12 +190,10 @@ final class SQLiteStateReader: StateReader {
       work.result.count += 1
       guard !work.isFull else { continue }
       let item = try rows.item(key, id, keysOnly: work.query.keysOnly)
-      guard work.page.takes(item) else {
-        work.isFull = true
-        continue
-      }
-      work.result.items.append(item)
-      work.isFull = work.result.items.count >= work.limit
+      let fits = work.page.takes(item)
+      if fits { work.result.items.append(item) }
+      work.isFull = !fits || work.result.items.count >= work.limit
+      if work.isFull, try countRest(scan.rest, upTo: bound, into: &work) { return work }
       rowsLeft -= 1
       bytesLeft -= item.value?.bytes.count ?? 0
       if rowsLeft <= 0 || bytesLeft <= 0 {
@@ -202,6 +203,14 @@ final class SQLiteStateReader: StateReader {
     }
     work.rest = scan.isPaused ? scan.rest : nil
     return work
+  }
+
+  /// Lets SQLite count, which is far quicker than a walk. Returns false if the index cannot do that.
+  private func countRest(_ rest: KeyRange, upTo bound: RowID, into work: inout RangeWork) throws(SQLiteError) -> Bool {
+    guard bound == .last, let counted = try rows.index.countLive(rest, limit: 5 * Slice.entriesMax) else { return false }
+    work.result.count += counted.count
+    work.rest = counted.rest
+    return true
   }
 
   // MARK: histories

@@ -21,6 +21,8 @@ public final class SQLiteStateStore: StateStore {
     public var cacheBytes: Int
     /// Page cache of each reader, bytes.
     public var readerCacheBytes: Int
+    /// Entries of the old index that one slice of the conversion takes.
+    package var convertedPerSlice = 4_000
     public init(
       checkpointFrames: Int = 8_000, walFramesMax: Int = 16_000, cacheBytes: Int = 32 << 20,
       readerCacheBytes: Int = 8 << 20
@@ -167,20 +169,20 @@ public final class SQLiteStateStore: StateStore {
     switch effect {
     case .stamp(let new):
       stamp = (new, try tables.rows.stamps.pack(new))
-    case .put(let ordinal, let key, let value, let createRevision, let version, _):
+    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced):
       try tables.rows.insert(
         StateRow(
           revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision,
-          version: version), stamp?.packed)
+          version: version), stamp?.packed, replacing: replaced)
       heads.set(
         key,
         RowHead(
           createRevision: createRevision, modRevision: revision, ordinal: ordinal, version: version,
           valueDigest: value.digest, valueBytes: UInt32(value.bytes.count)))
-    case .delete(let ordinal, let key, _):
+    case .delete(let ordinal, let key, let replaced):
       try tables.rows.insert(
         StateRow(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0),
-        stamp?.packed)
+        stamp?.packed, replacing: replaced)
       heads.set(key, nil)
     case .putSession(let id, let head):
       tables.sessions.put(id, head)
@@ -206,7 +208,7 @@ public final class SQLiteStateStore: StateStore {
     try guarded("committing a batch") { (tables) throws(SQLiteError) in
       try tables.sessions.flush()
       try tables.meta.set(.header, header.bytes)
-      if header.featureLevel != self.header.featureLevel {
+      if StateFile.formatVersion(of: header) != StateFile.formatVersion(of: self.header) {
         try tables.connection.execute("PRAGMA user_version = \(StateFile.formatVersion(of: header))")
       }
       try tables.connection.commit()
@@ -281,7 +283,7 @@ public final class SQLiteStateStore: StateStore {
   private static func sweep(_ tables: Tables, through bound: RowID) throws(SQLiteError) {
     let found = try tables.rows.changes(
       after: try tables.meta.swept(), through: bound, limit: sweptRowsPerSlice)
-    for (id, key) in found { _ = try tables.rows.sweep(key, id) }
+    for (id, key) in found { try tables.rows.sweep(key, id) }
     let position = found.count < sweptRowsPerSlice ? bound : found.last?.id
     try tables.meta.setSwept(position ?? bound)
   }
@@ -294,6 +296,18 @@ public final class SQLiteStateStore: StateStore {
     guard free > Self.freePagesKept + pages / 8 else { return false }
     try tables.connection.execute("PRAGMA incremental_vacuum(\(Self.vacuumedPagesPerSlice))")
     return true
+  }
+
+  // MARK: conversion
+
+  public var wantsConversion: Bool { header.featureLevel >= 2 && tables.rows.index.form != .live }
+
+  public func convert() throws(StorageError) {
+    precondition(!isInTransaction && wantsConversion, "a conversion at the wrong time")
+    try guarded("converting the index of keys") { (tables) throws(SQLiteError) in
+      try IndexConversion.advance(tables.rows, tables.meta, entries: options.convertedPerSlice)
+    }
+    frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames)
   }
 
   // MARK: snapshots and readers
@@ -331,15 +345,15 @@ public final class SQLiteStateStore: StateStore {
 
   public func head(_ key: Key) throws(StorageError) -> RowHead? {
     if let known = heads.head(key) { return known }
-    let head = try guarded("a row's head") { (tables) throws(SQLiteError) in try tables.rows.head(key, upTo: .last) }
+    let head = try guarded("a row's head") { (tables) throws(SQLiteError) in try tables.rows.head(key) }
     heads.set(key, head)
     return head
   }
 
   public func row(_ key: Key) throws(StorageError) -> KeyValue? {
     try guarded("a row") { (tables) throws(SQLiteError) in
-      guard let row = try tables.rows.row(key, upTo: .last), row.value != nil else { return nil }
-      return row.item()
+      guard let id = try tables.rows.index.alive(key, at: .last) else { return nil }
+      return try tables.rows.item(key, id, keysOnly: false)
     }
   }
 
@@ -348,7 +362,7 @@ public final class SQLiteStateStore: StateStore {
   ) throws(StorageError) -> [KeyValue] {
     guard limit > 0 else { return [] }
     return try guarded("rows of a range") { (tables) throws(SQLiteError) in
-      var scan = try LiveScan(tables.rows, range, upTo: RowID(asOf: revision), reverse: reverse)
+      var scan = try LiveScan(tables.rows.index, range, upTo: RowID(asOf: revision), reverse: reverse)
       defer { scan.finish() }
       var items: [KeyValue] = []
       while items.count < limit, let (key, id) = try scan.next() {
@@ -360,7 +374,7 @@ public final class SQLiteStateStore: StateStore {
 
   public func count(_ range: KeyRange, asOf revision: Revision?) throws(StorageError) -> Int {
     try guarded("keys of a range") { (tables) throws(SQLiteError) in
-      var scan = try LiveScan(tables.rows, range, upTo: RowID(asOf: revision), reverse: false)
+      var scan = try LiveScan(tables.rows.index, range, upTo: RowID(asOf: revision), reverse: false)
       // Also after an error: SQLite keeps one of a full disk until the last statement has ended.
       defer { scan.finish() }
       var count = 0
@@ -395,6 +409,9 @@ public final class SQLiteStateStore: StateStore {
 extension RowID {
   /// The last row that a read as of `revision` (nil: now) sees.
   init(asOf revision: Revision?) { self = revision.map { RowID(lastOf: $0) } ?? .last }
+
+  /// The same for a reader, which knows that the state's own revision is now.
+  init(asOf revision: Revision, in header: StateHeader) { self.init(asOf: revision < header.revision ? revision : nil) }
 }
 
 extension RowTable {

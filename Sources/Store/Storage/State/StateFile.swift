@@ -6,8 +6,9 @@ public import QuartetSQLite
 ///
 /// | table | holds |
 /// |---|---|
-/// | `meta` | the ``QuartetModel/StateHeader`` (1); how far the rows are swept after compaction (2); ``StampTable`` |
-/// | `rows` | every kept change, numbered by ``RowID``; an index on keys, which SQLite ends with the row's number |
+/// | `meta` | the ``QuartetModel/StateHeader`` (1); how far the rows are swept after compaction (2); how far `live` is filled (3); ``StampTable`` |
+/// | `rows` | every kept change, numbered by ``RowID`` |
+/// | `live`, `links`, `past` | the ``KeyIndex``; before its conversion, an index on `rows` |
 /// | `sessions`, `results` | sessions, and what they remember by sequence |
 /// | `requests` | remembered requests, with an index on when they end |
 ///
@@ -20,6 +21,8 @@ public enum StateFile {
   static let formatVersion: Int64 = 3
   /// The same schema at feature level 2. An older program would take stamps for damage, so it must refuse the file.
   static let stampedVersion: Int64 = 4
+  /// The file has the index of live keys. Every file begins in an older version, and ``IndexConversion`` converts it.
+  static let liveIndexVersion: Int64 = 5
   static let pageBytes: Int64 = 4_096
 
   static func formatVersion(of header: StateHeader) -> Int64 { header.featureLevel < 2 ? formatVersion : stampedVersion }
@@ -27,6 +30,7 @@ public enum StateFile {
   enum Meta: Int64 {
     case header = 1
     case swept = 2
+    case indexed = 3
   }
 
   private static let schema = """
@@ -132,7 +136,7 @@ public enum StateFile {
     }
     guard application == applicationID else { throw .corrupt(what: "a state file's application id") }
     guard version >= 1 else { throw .corrupt(what: "a state file's version") }
-    guard version == formatVersion || version == stampedVersion else {
+    guard (formatVersion...liveIndexVersion).contains(version) else {
       throw .unknownFormat(version: UInt32(clamping: version))
     }
     guard page == pageBytes else { throw .corrupt(what: "a state file's page size") }

@@ -92,7 +92,7 @@ struct StateScrub {
 
   /// The key to go on at; nil at the end.
   private func keys(_ range: KeyRange, _ bound: RowID, _ work: inout Work) throws(SQLiteError) -> Key? {
-    var entries = try rows.entries(range, reverse: false)
+    var entries = try rows.index.allEntries(range)
     defer { entries.reset() }
     var hasEntry = range.isEmpty ? false : try entries.step()
     while hasEntry {
@@ -111,11 +111,15 @@ struct StateScrub {
         hasEntry = try entries.step()
       } while hasEntry && steps < Self.entriesPerKeyMax && entries.bytes(0) == key.bytes
       if hasEntry, steps == Self.entriesPerKeyMax {
-        newest = try rows.newest(key, upTo: bound)
-        entries = try rows.entries(KeyRange(start: key.successor, end: range.end), reverse: false)
+        newest = try rows.index.newest(key, upTo: bound)
+        entries = try rows.index.allEntries(KeyRange(start: key.successor, end: range.end))
         hasEntry = try entries.step()
       } else if hasEntry, Key(entries.bytes(0)) < key {
         work.damaged(key.hash)
+      }
+      if rows.index.form == .live, steps < Self.entriesPerKeyMax {
+        if try rows.index.alive(key, at: .last) != (last.isDeletion ? nil : last) { work.damaged(key.hash) }
+        if last > bound { newest = try rows.index.newest(key, upTo: bound) }
       }
       if let newest, !newest.isDeletion { try cover(key, newest, &work) }
     }
@@ -147,7 +151,7 @@ struct StateScrub {
       last = id
       count += 1
       slice.spent(row)
-      if let row, row.id == id, row.hasHonestDigest, try rows.isIndexed(key, id) {
+      if let row, row.id == id, row.hasHonestDigest, try rows.index.newest(key, upTo: id) == id {
         return slice.bytesLeft > 0
       }
       slice.damaged(key.hash)

@@ -24,6 +24,7 @@ struct StateConformanceTests {
       if report.header != work.header { differences.append("header at \(work.header.applied)") }
       if work.oneIn(4) { _ = try store.checkpoint() }
       if work.oneIn(6) { _ = try store.deleteCompacted() }
+      if store.wantsConversion, work.entries.count > 50 * (seed - 1) { try store.convert() }
       if work.oneIn(10) { differences += try work.differences(store, from: work.oracle.contents) }
       if work.oneIn(3) { differences += try rangesDiffer(&work, store) }
       if !differences.isEmpty { break }
@@ -36,7 +37,7 @@ struct StateConformanceTests {
   }
 
   /// Random ranges with all options, and the state as of every revision that is still kept.
-  private func rangesDiffer(_ work: inout StateWorkload, _ store: any StateStore) throws -> [String] {
+  func rangesDiffer(_ work: inout StateWorkload, _ store: any StateStore) throws -> [String] {
     var differences: [String] = []
     let reader = try store.makeReader()
     let oldest = max(work.header.compacted.rawValue, 1)

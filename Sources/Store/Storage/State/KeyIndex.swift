@@ -1,0 +1,235 @@
+import QuartetBase
+import QuartetModel
+import QuartetSQLite
+
+/// Finds the rows of a key, and the keys of a range, through one connection.
+///
+/// | table | holds |
+/// |---|---|
+/// | `live` | the row of each living key |
+/// | `links` | for each row that replaced a living one, that one |
+/// | `past` | each deletion, each 32nd version of a key, and all rows that are older than the conversion |
+///
+/// A current read asks `live` alone. A read of the past starts at the next later entry of `past` or `live` and follows
+/// at most 32 links. Before the conversion, the index `rows_by_key` of all rows stands in the place of `past`.
+final class KeyIndex {
+  enum Form {
+    /// There is only `rows_by_key`.
+    case allVersions
+    /// The writer keeps `live` up to date, but it lacks keys and nobody reads it.
+    case filling
+    case live
+  }
+
+  private static let versionsPerEntry: UInt64 = 32
+  /// Entries of `past` in a range that are cheaper to step over than to avoid.
+  private static let fewEntries: Int64 = 64
+  /// Rows since a revision among which the deleted keys are quickly found.
+  private static let recentRowsMax: Int64 = 4_096
+  /// A count leaps over so many keys at once, because SQLite skips a key three times quicker than it compares one.
+  static let keysPerLeap = 256
+  /// It is greater than every key.
+  private static let endOfKeys = [UInt8](repeating: 0xFF, count: Limits.keyBytesMax + 2)
+  private static let inRange = "key >= ?1 AND key < ?2"
+
+  /// One query in both directions, with the columns key and id.
+  private struct Walk {
+    let forward: Statement
+    let backward: Statement
+
+    init(_ select: String, _ connection: Connection) throws(SQLiteError) {
+      forward = try connection.prepare("\(select) ORDER BY key, id")
+      backward = try connection.prepare("\(select) ORDER BY key DESC, id DESC")
+    }
+  }
+
+  private struct LiveReads {
+    let head: Statement
+    let link: Statement
+    let laterEntry: Statement
+    let countLive: Statement
+    let keyAtOffset: Statement
+    let countPast: Statement
+    let countRecent: Statement
+    let current: Walk
+    let recent: Walk
+
+    init(_ connection: Connection) throws(SQLiteError) {
+      let living = "SELECT key, id FROM live WHERE \(inRange)"
+      head = try connection.prepare("SELECT id FROM live WHERE key = ?1")
+      link = try connection.prepare("SELECT previous FROM links WHERE id = ?1")
+      laterEntry = try connection.prepare("SELECT id FROM past WHERE key = ?1 AND id > ?2 ORDER BY id LIMIT 1")
+      countLive = try connection.prepare("SELECT count(*) FROM live WHERE \(inRange)")
+      keyAtOffset = try connection.prepare(
+        "SELECT key FROM live WHERE key >= ?1 ORDER BY key LIMIT 1 OFFSET \(keysPerLeap)")
+      countPast = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM past WHERE \(inRange) LIMIT ?3)")
+      countRecent = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM rows WHERE id > ?1 LIMIT ?2)")
+      current = try Walk(living, connection)
+      recent = try Walk("\(living) UNION SELECT key, id FROM rows WHERE id > ?3 AND id & 1 AND \(inRange)", connection)
+    }
+  }
+
+  /// The statements that add an entry to a table and remove one.
+  private struct Changes {
+    let add: Statement
+    let remove: Statement
+
+    init(_ table: String, removing condition: String, _ connection: Connection) throws(SQLiteError) {
+      add = try connection.prepare("INSERT OR REPLACE INTO \(table) VALUES (?1, ?2)")
+      remove = try connection.prepare("DELETE FROM \(table) WHERE \(condition)")
+    }
+  }
+
+  let form: Form
+  private let earlierEntry: Statement
+  private let everything: Walk
+  private let reads: LiveReads?
+  private let live: Changes?
+  private let history: (links: Changes, past: Changes)?
+
+  init(_ connection: Connection, isWritable: Bool) throws(SQLiteError) {
+    let isLive = try connection.pragma("user_version") == StateFile.liveIndexVersion
+    let isFilling = try MetaTable(connection).get(StateFile.Meta.indexed.rawValue) != nil
+    form = isLive ? .live : isFilling ? .filling : .allVersions
+    let past = isLive ? "past" : "rows INDEXED BY rows_by_key"
+    earlierEntry = try connection.prepare("SELECT id FROM \(past) WHERE key = ?1 AND id <= ?2 ORDER BY id DESC LIMIT 1")
+    let living = isLive ? "SELECT key, id FROM live WHERE \(Self.inRange) UNION " : ""
+    everything = try Walk("\(living)SELECT key, id FROM \(past) WHERE \(Self.inRange)", connection)
+    reads = isLive ? try LiveReads(connection) : nil
+    live = isWritable && form != .allVersions ? try Changes("live", removing: "key = ?1", connection) : nil
+    history =
+      isWritable && isLive
+      ? (
+        try Changes("links", removing: "id = ?1", connection),
+        try Changes("past", removing: "key = ?1 AND id = ?2", connection)
+      ) : nil
+  }
+
+  // MARK: One key
+
+  private func number(_ statement: Statement) throws(SQLiteError) -> Int64? {
+    defer { statement.reset() }
+    return try statement.step() ? statement.int64(0) : nil
+  }
+
+  private func row(_ statement: Statement, _ key: Key, _ id: RowID? = nil) throws(SQLiteError) -> RowID? {
+    try statement.bind(1, key.bytes)
+    if let id { try statement.bind(2, id.rawValue) }
+    return try number(statement).map(RowID.init(rawValue:))
+  }
+
+  private func replaced(by id: RowID) throws(SQLiteError) -> RowID? {
+    guard let link = reads?.link else { return nil }
+    try link.bind(1, id.rawValue)
+    guard let previous = try number(link) else { return nil }
+    guard previous < id.rawValue else { throw .damaged }
+    return RowID(rawValue: previous)
+  }
+
+  /// Returns the key's newest row through `bound`, which may be a deletion.
+  func newest(_ key: Key, upTo bound: RowID) throws(SQLiteError) -> RowID? {
+    guard let reads else { return try row(earlierEntry, key, bound) }
+    var found = try row(reads.head, key)
+    if let found, found <= bound { return found }
+    if let later = try row(reads.laterEntry, key, bound) { found = later }
+    while let id = found, id > bound { found = try replaced(by: id) }
+    if let found { return found }
+    return try row(earlierEntry, key, bound)
+  }
+
+  /// Returns nil if the key was not alive at `bound`.
+  func alive(_ key: Key, at bound: RowID) throws(SQLiteError) -> RowID? {
+    if let reads, bound == .last { return try row(reads.head, key) }
+    return try newest(key, upTo: bound).flatMap { $0.isDeletion ? nil : $0 }
+  }
+
+  /// Returns the key's row before its row `id`.
+  func previous(_ key: Key, before id: RowID) throws(SQLiteError) -> RowID? {
+    if let replaced = try replaced(by: id) { return replaced }
+    return try row(earlierEntry, key, RowID(rawValue: id.rawValue &- 1))
+  }
+
+  // MARK: Ranges
+
+  private func bound(_ statement: Statement, to range: KeyRange, _ third: Int64? = nil) throws(SQLiteError) -> Statement
+  {
+    statement.reset()
+    try statement.bind(1, range.start.bytes)
+    try statement.bind(2, range.end?.bytes ?? Self.endOfKeys)
+    if let third { try statement.bind(3, third) }
+    return statement
+  }
+
+  /// Prepares a walk over all entries of a range, ordered by key and row.
+  func allEntries(_ range: KeyRange, reverse: Bool = false) throws(SQLiteError) -> Statement {
+    try bound(reverse ? everything.backward : everything.forward, to: range)
+  }
+
+  /// Prepares a walk that meets every key that was alive at `last`, and few others. If no entry of a key is later than
+  /// `last`, its newest entry is in force.
+  func entries(_ range: KeyRange, upTo last: RowID, reverse: Bool) throws(SQLiteError) -> Statement {
+    guard let reads else { return try allEntries(range, reverse: reverse) }
+    guard last != .last else { return try bound(reverse ? reads.current.backward : reads.current.forward, to: range) }
+    try reads.countRecent.bind(1, last.rawValue)
+    try reads.countRecent.bind(2, Self.recentRowsMax)
+    guard try number(bound(reads.countPast, to: range, Self.fewEntries)) == Self.fewEntries,
+      try number(reads.countRecent) != Self.recentRowsMax
+    else { return try allEntries(range, reverse: reverse) }
+    return try bound(reverse ? reads.recent.backward : reads.recent.forward, to: range, last.rawValue)
+  }
+
+  /// Counts about `limit` keys at most that are alive now. Returns nil if the file is not converted.
+  func countLive(_ range: KeyRange, limit: Int) throws(SQLiteError) -> (count: Int, rest: KeyRange?)? {
+    guard let reads else { return nil }
+    var (count, rest) = (0, range)
+    defer { reads.keyAtOffset.reset() }
+    while !rest.isEmpty {
+      guard count < limit else { return (count, rest) }
+      reads.keyAtOffset.reset()
+      try reads.keyAtOffset.bind(1, rest.start.bytes)
+      guard try reads.keyAtOffset.step(), case let next = Key(reads.keyAtOffset.bytes(0)), rest.contains(next) else {
+        return (count + Int(try number(bound(reads.countLive, to: rest)) ?? 0), nil)
+      }
+      (count, rest.start) = (count + Self.keysPerLeap, next)
+    }
+    return (count, nil)
+  }
+
+  // MARK: Changes
+
+  private func run(_ statement: Statement, _ key: Key, _ id: RowID? = nil) throws(SQLiteError) {
+    if let id { try statement.bind(2, id.rawValue) }
+    try statement.run(blob: key.bytes, at: 1)
+  }
+
+  func setNewest(_ key: Key, _ id: RowID) throws(SQLiteError) {
+    guard let live else { return }
+    try id.isDeletion ? run(live.remove, key) : run(live.add, key, id)
+  }
+
+  func add(_ row: StateRow, replacing replaced: RowHead?) throws(SQLiteError) {
+    let id = row.id
+    try setNewest(row.key, id)
+    guard let (links, past) = history else { return }
+    if let replaced {
+      try links.add.bind(1, id.rawValue)
+      try links.add.bind(2, RowID(replaced.modRevision, ordinal: replaced.ordinal, isDeletion: false).rawValue)
+      try links.add.run()
+    }
+    if id.isDeletion || row.version % Self.versionsPerEntry == 0 { try run(past.add, row.key, id) }
+  }
+
+  /// Call it when the rows before `id` are gone.
+  func unlink(_ id: RowID) throws(SQLiteError) {
+    guard let links = history?.links else { return }
+    try links.remove.bind(1, id.rawValue)
+    try links.remove.run()
+  }
+
+  /// Forgets a row that is not alive.
+  func remove(_ key: Key, _ id: RowID) throws(SQLiteError) {
+    guard let past = history?.past else { return }
+    try unlink(id)
+    try run(past.remove, key, id)
+  }
+}
