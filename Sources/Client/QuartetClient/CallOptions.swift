@@ -87,9 +87,18 @@ public struct StaleBound: Hashable, Sendable {
 }
 
 extension Identifier {
-  /// 128 bits of the system's randomness: a new request's name.
-  public static func random() -> Identifier {
+  /// Makes a new request's name: the present minute, a mark and 95 random bits. Rows of requests and resources that are
+  /// made together then lie together on the disk. Nothing orders, expires or finds by this minute.
+  public static func random() -> Identifier { random(inMinute: Clock.wall().milliseconds / 60_000) }
+
+  package static func random(inMinute minute: Int64) -> Identifier {
     var generator = SystemRandomNumberGenerator()
-    return Identifier(high: generator.next() | 1, low: generator.next())
+    let start = UInt64(truncatingIfNeeded: minute) << 7 | minuteMark
+    return Identifier(high: start << 32 | generator.next() >> 32 | 1, low: generator.next())
   }
+
+  /// The first 25 bits, if the mark follows them. One in 128 other ids has the mark by chance, which does no harm.
+  package var minute: UInt64? { high >> 32 & 0x7F == Self.minuteMark ? high >> 39 : nil }
+
+  private static var minuteMark: UInt64 { 0x5B }
 }

@@ -110,7 +110,7 @@ public struct ClusterFounder: Sendable {
     }
     let configuration = Configuration(members: members)
     var genesis = Genesis(
-      cluster: .random(), epoch: 1, createdAt: Clock.wall(), featureLevel: level, nodes: nodes,
+      cluster: Identifier(high: .random(in: 1 ... .max), low: .random(in: 0 ... .max)), epoch: 1, createdAt: Clock.wall(), featureLevel: level, nodes: nodes,
       groups: Self.keyspaces.map {
         Genesis.Group(keyspace: $0.name, group: $0.group, configuration: configuration)
       })

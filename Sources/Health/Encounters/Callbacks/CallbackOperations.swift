@@ -36,7 +36,7 @@ public struct RequestCallback: EncounterOperation {
     task.setService(provider.code)
     task.setPriority(priority, rank: rank)
     task.setClock(start: view.at, deadline: deadline)
-    return Arranged(encounter: unchanged, made: ["task": try view.create(task, role: "task")])
+    return Arranged(encounter: unchanged, made: ["task": try view.createInMinute(task, role: "task")])
   }
 
   private func merge(

@@ -23,6 +23,7 @@ public struct CloseEncounter: EncounterOperation {
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
+    try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let (loaded, status) = try view.encounter(encounter, .close)
     try view.requireNoOpenWork(encounter)
     if let code = loaded.resource.json["priority"]?.priorityCode,
@@ -52,7 +53,7 @@ public struct CloseEncounter: EncounterOperation {
       try view.require(!reason.isEmpty, "message", "say why nobody is told")
       communication.setStatus(.notDone, reason: reason)
     }
-    return Arranged(encounter: version, made: ["message": try view.create(communication, role: "message")])
+    return Arranged(encounter: version, made: ["message": try view.createInMinute(communication, role: "message")])
   }
 }
 
@@ -87,6 +88,7 @@ public struct CancelEncounter: EncounterOperation {
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let (loaded, status) = try view.encounter(encounter, .cancel)
     try view.requireNoOpenWork(encounter)
     var changed = loaded.resource

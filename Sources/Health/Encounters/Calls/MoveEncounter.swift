@@ -54,7 +54,7 @@ public struct TransferCare: EncounterOperation {
     request.json.setMember("reasonCode", to: [["text": .string(reason)]])
     var changed = loaded.resource
     changed.setService(service)
-    let made = try view.create(request, role: "request")
+    let made = try view.createInMinute(request, role: "request")
     return Arranged(encounter: try view.update(loaded, changed), made: ["request": made])
   }
 }

@@ -96,7 +96,11 @@ extension DecisionView {
   fileprivate mutating func open(
     _ draft: R4.Encounter, of patientID: ResourceID, _ patient: R4.Patient, at service: String?, status: EncounterStatus
   ) throws(DecisionStop) -> Opened {
-    let id = ResourceID(home: home, request: request.id, role: "encounter")
+    // A link computes the id of the encounter that was opened together with its patient's record.
+    let id =
+      staged.isEmpty
+      ? ResourceID(home: home, inMinuteOf: request.id, role: "encounter")
+      : ResourceID(home: home, request: request.id, role: "encounter")
     let verdict = try recordCall(of: patient, patientID, by: id, since: at)
     warn(ofAlertsIn: patient, patientID)
     var encounter = draft
@@ -108,7 +112,7 @@ extension DecisionView {
     encounter.json.setMember("period", to: period)
     encounter.setRepeatCaller(verdict.answer)
     note(encounter: id, patient: patientID)
-    let version = try create(encounter, role: "encounter")
+    let version = try create(encounter, id: id)
     return Opened(encounter: version, patient: patientID, repeatCaller: verdict)
   }
 }

@@ -33,7 +33,7 @@ public struct RecordTriage: EncounterOperation {
       saved = try view.update(before, response)
     } else {
       try view.requireNew(response, R4.QuestionnaireResponse.type)
-      saved = try view.create(response, role: "response")
+      saved = try view.createInMinute(response, role: "response")
     }
     let version = try view.move(loaded, to: status)
     return Arranged(encounter: version, made: ["response": saved])
@@ -73,7 +73,7 @@ public struct SetDisposition: EncounterOperation {
       plan.json.setMember("encounter", to: .reference(R4.Encounter.type, encounter))
       plan.json.setMember("subject", to: loaded.resource.json["subject"])
       plan.json.setMember("created", to: .instant(view.at))
-      _ = try view.create(plan, role: "plan")
+      _ = try view.createInMinute(plan, role: "plan")
     }
     return Disposed(encounter: try view.update(loaded, changed), rank: rank, wasRaised: rank != priority.rank)
   }

@@ -84,6 +84,13 @@ extension DecisionView {
   /// The request that a task serves ends with it. Of a task taken over from another nation it is at home there.
   mutating func endRequest(of task: R4.Task, _ status: String) throws(DecisionStop) {
     guard let focus = task.focus, (focus.home ?? home) == home else { return }
+    // The task's index rows end with it, so they come with the same round trip.
+    var keys = [Keys.head(R4.ServiceRequest.type, focus), Keys.body(R4.ServiceRequest.type, focus)]
+    if let id = task.id {
+      let entries = IndexEntries(home: home, secrets: secrets).of(R4.Task.type, id, task.json)
+      keys += entries.flatMap { $0.read(by: "\(R4.Task.type)/\(id)", home: home) }
+    }
+    try need(keys)
     let request = try require(R4.ServiceRequest.self, focus)
     var changed = request.resource
     changed.setStatus(status)

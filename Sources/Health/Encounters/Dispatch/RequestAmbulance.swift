@@ -29,13 +29,14 @@ public struct RequestAmbulance: EncounterOperation {
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
+    let needs = keyPart(need) == nil ? [] : [Keys.task(ofNeed: need, encounter: encounter)]
+    try view.need(R4.Encounter.type, encounter, likelyAbsent: needs + [Keys.openWork(encounter)])
     let (loaded, _) = try view.encounter(encounter, .arrange)
     try view.require(
       service.nation == view.home, "service", "the queue is of the encounter's own nation: send it on by mutual aid")
     try view.requireAmbulance(priority)
     try view.require(keyPart(need) != nil, "need", "it has 1 to 64 of A-Z, a-z, 0-9, - and .")
     try view.requireNew(location, R4.Location.type)
-    try view.need([Keys.task(ofNeed: need, encounter: encounter), Keys.openWork(encounter)])
     if let holder = try view.row(Keys.task(ofNeed: need, encounter: encounter)) {
       return try merge(&view, loaded, into: String(decoding: holder, as: UTF8.self))
     }
@@ -46,12 +47,12 @@ public struct RequestAmbulance: EncounterOperation {
           about: ["\(R4.Task.type)/\(task)"], rule: 4))
     }
     let patient = loaded.resource.json["subject"]
-    let place = try view.create(location, role: "location")
+    let place = try view.createInMinute(location, role: "location")
     var request = R4.ServiceRequest(
       encounter: encounter, patient: patient, code: .concept(Vocabulary.needCode, need), performer: service, at: view.at
     )
     request.json.setMember("locationReference", to: [.reference(R4.Location.type, place.id)])
-    let requested = try view.create(request, role: "request")
+    let requested = try view.createInMinute(request, role: "request")
 
     var task = R4.Task(.dispatch, encounter: encounter, patient: patient, at: view.at)
     task.json.setMember("focus", to: .reference(R4.ServiceRequest.type, requested.id))
@@ -60,7 +61,7 @@ public struct RequestAmbulance: EncounterOperation {
     task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
     let start = clockStart ?? view.at
     task.setClock(start: start, deadline: priority.targetSeconds.map { start.adding(seconds: $0) })
-    let made = try view.create(task, role: "task")
+    let made = try view.createInMinute(task, role: "task")
     return Arranged(
       encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version),
       made: ["task": made, "request": requested, "location": place])
@@ -93,7 +94,7 @@ public struct RequestAmbulance: EncounterOperation {
   /// Keeps where the patient is now, if that is another place than was known. The request names all, the latest first.
   private func relocate(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) -> VersionedID? {
     guard let focus = task.focus, (focus.home ?? view.home) == view.home else {
-      return try view.create(location, role: "location")
+      return try view.createInMinute(location, role: "location")
     }
     let request = try view.require(R4.ServiceRequest.self, focus)
     let places = request.resource.json["locationReference"]?.array ?? []
@@ -102,7 +103,7 @@ public struct RequestAmbulance: EncounterOperation {
       known.setMember("id", to: nil)
       if known == location.json { return nil }
     }
-    let place = try view.create(location, role: "location")
+    let place = try view.createInMinute(location, role: "location")
     var changed = request.resource
     changed.json.setMember("locationReference", to: .array([.reference(R4.Location.type, place.id)] + places))
     try view.update(request, changed)

@@ -20,8 +20,7 @@ public struct AllocateUnit: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     // One round trip reads the task and every spelling of the unit.
     try view.need(
-      [Keys.head(R4.Task.type, task), Keys.body(R4.Task.type, task)]
-        + unit.spellings.map { Keys.task(ofUnit: $0, service: unit.service.code) })
+      R4.Task.type, task, likelyAbsent: unit.spellings.map { Keys.task(ofUnit: $0, service: unit.service.code) })
     let (loaded, status) = try view.dispatch(task, part == .lead ? .allocate : .support)
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
@@ -77,7 +76,7 @@ public struct UpdateUnitStatus: EncounterOperation {
     var changed = loaded.resource
     changed.setUnitStatus(status)
     changed.setStatus(next, at: view.at)
-    if next == .completed { try view.endRequest(of: changed, "completed") }
+    if next == .completed { try view.endRequest(of: loaded.resource, "completed") }
     if status == .onScene { try attend(&view, loaded.resource) }
     return try view.update(loaded, changed)
   }

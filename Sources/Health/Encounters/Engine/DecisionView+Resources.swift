@@ -141,7 +141,12 @@ extension DecisionView {
     return try create(resource, id: id)
   }
 
-  private mutating func create<Resource: R4Resource>(
+  /// The same with an id that begins with the minute. See ``ResourceID/init(home:inMinuteOf:role:)`` for where it may be used.
+  mutating func createInMinute(_ resource: some R4Resource, role: String) throws(DecisionStop) -> VersionedID {
+    try create(resource, id: ResourceID(home: home, inMinuteOf: request.id, role: role))
+  }
+
+  mutating func create<Resource: R4Resource>(
     _ resource: Resource, id: ResourceID
   ) throws(DecisionStop) -> VersionedID {
     guard try fresh(Keys.head(Resource.type, id)) == nil else {

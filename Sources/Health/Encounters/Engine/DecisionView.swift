@@ -15,6 +15,10 @@ public struct DecisionView: Sendable {
   /// On the first try, rows that only an earlier try of the same request can have written are taken as absent without
   /// being read; should one be there, the transaction fails and the next try reads.
   let isFirstTry: Bool
+  /// It is nil once the request must read what it needs.
+  var recent: RecentRows?
+  /// Whether a pinned row was remembered or guessed with the help of ``recent``, and may be out of date.
+  private(set) var restsOnMemory = false
 
   /// Set by ``expectNothing()``.
   private var expectsNothing = false
@@ -53,6 +57,7 @@ public struct DecisionView: Sendable {
   mutating func row(_ key: Key) throws(DecisionStop) -> [UInt8]? {
     if let written = written[key] { return written }
     if expectsNothing, rows[key] == nil { rows[key] = .absent }
+    recall(key)
     return try readRow(key)
   }
 
@@ -69,10 +74,26 @@ public struct DecisionView: Sendable {
   /// Asks for all of `keys` that are missing at once.
   mutating func need(_ keys: [Key]) throws(DecisionStop) {
     if expectsNothing { return }
-    for key in keys where rows[key] == nil && written[key] == nil {
-      want(RowQuestion(RowAddress(home, key), .pinned))
-    }
+    for key in keys where written[key] == nil && !recall(key) { want(RowQuestion(RowAddress(home, key), .pinned)) }
     guard wanted.isEmpty else { throw .incomplete }
+  }
+
+  /// Asks for a resource and for rows that are most likely absent. If the resource is remembered, nothing is read.
+  mutating func need(_ type: String, _ id: ResourceID, likelyAbsent others: [Key]) throws(DecisionStop) {
+    let own = [Keys.head(type, id), Keys.body(type, id)]
+    if own.allSatisfy({ recall($0) }), restsOnMemory {
+      for key in others where !recall(key) { rows[key] = .absent }
+    }
+    try need(own + others)
+  }
+
+  /// Pins the row as the desk has seen it last. Returns whether the row is known now.
+  @discardableResult
+  private mutating func recall(_ key: Key) -> Bool {
+    if rows[key] != nil { return true }
+    guard let row = recent?.row(RowAddress(home, key)) else { return false }
+    (rows[key], restsOnMemory) = (row, true)
+    return true
   }
 
   /// A row that is there only if an earlier try of this request put it there.
@@ -143,6 +164,7 @@ public struct DecisionView: Sendable {
     if keepingRows {
       view.rows = rows
       view.resources = resources
+      (view.recent, view.restsOnMemory) = (recent, restsOnMemory)
     }
     view.evidence = evidence
     return view

@@ -16,6 +16,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   let sealed = SealedKeyspaces()
   let times = ClusterTimes()
   let knownQueues = KnownQueues()
+  let recent = RecentRows()
 
   /// - Parameters:
   ///   - secrets: the same for every process that works with the store, for ever.
@@ -67,7 +68,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
     let shared = try await checkNumbers(operation, request)
-    var performance = Performance(operation, as: request, home: home, secrets: secrets)
+    var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
     var demand = performance.start()
     while true {
       if case .done(let result) = demand {

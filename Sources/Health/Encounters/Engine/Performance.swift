@@ -6,7 +6,7 @@ import QuartetModel
 /// that the simulator runs what services run.
 ///
 /// 1. The operation decides; rows that it lacks are read. What only an earlier try can have written is not read on the
-///    first try, but made a condition.
+///    first try, but made a condition. So are the rows that the desk remembers, unless a refusal or a claim would rest on them.
 /// 2. A refusal is given only on rows of one revision: they are read once more as of one, and it decides again.
 /// 3. Numbers registered elsewhere are claimed there, once the decision is known to succeed.
 /// 4. The transaction is sent. If a row has changed meanwhile, it begins again with fresh rows; the failed transaction
@@ -40,6 +40,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
   private let arguments: Digest
   /// Of the request's record.
   private let recordKey: Key
+  private let recent: RecentRows?
   private var view: DecisionView
   private var phase = Phase.deciding
   private var decision: Decision?
@@ -62,11 +63,14 @@ struct Performance<Work: EncounterOperation>: Sendable {
     case repeated(RequestRecord)
   }
 
-  init(_ work: Work, as request: Request, home: Nation, secrets: IndexKeys) {
+  init(_ work: Work, as request: Request, home: Nation, secrets: IndexKeys, recent: RecentRows?) {
     self.work = work
+    self.recent = recent
     arguments = ArgumentDigest.of(work)
     recordKey = Keys.request(request.id)
     view = DecisionView(request, home: home, secrets: secrets, isFirstTry: true)
+    // An import fills its transactions, so it has no room for the conditions of a first try that failed.
+    view.recent = request.isDivisible ? nil : recent
   }
 
   // MARK: Events
@@ -109,6 +113,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
         }
         return again()
       }
+      recent?.remember(decision.transaction.success, of: view.home, at: revision)
       return .done(
         .success(Performed(decision.result, nation: view.home, revision: revision, isRepeat: false).warning(decision.warnings)))
     case .deciding, .checking, .readingClaims, .resolving: preconditionFailure("an answer to no transaction")
@@ -152,6 +157,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       switch try verdict(&run) {
       case .repeated(let record): return end(record, isRepeat: !mayBeApplied)
       case .decided(let decision):
+        if run.restsOnMemory, !decision.claims.isEmpty { return refresh(run) }
         view = run
         self.decision = decision
         return settle(decision.claims)
@@ -161,7 +167,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       case .incomplete:
         view = run.again(isFirstTry: run.isFirstTry, keepingRows: true)
         return ask(run.wanted)
-      case .refused(let error): return refuse(error, after: run)
+      case .refused(let error): return run.restsOnMemory ? refresh(run) : refuse(error, after: run)
       }
     }
   }
@@ -232,9 +238,17 @@ struct Performance<Work: EncounterOperation>: Sendable {
   /// Begins anew with fresh rows.
   private mutating func again() -> Demand {
     tries += 1
+    if view.restsOnMemory { return refresh(view, isFirstTry: false) }
     view = view.again(isFirstTry: false, keepingRows: false)
     phase = .deciding
     return tries > 1 ? .pause(tries) : decide()
+  }
+
+  /// Begins anew without the desk's memory. One round trip reads all that the last run has looked at.
+  private mutating func refresh(_ run: DecisionView, isFirstTry: Bool = true) -> Demand {
+    view = run.again(isFirstTry: isFirstTry, keepingRows: false)
+    phase = .deciding
+    return ask((run.pinned + (run.isKnown(Keys.indexKeys) ? [] : [Keys.indexKeys])).map { RowQuestion(RowAddress(run.home, $0), .pinned) })
   }
 
   private mutating func refuse(_ error: EncounterError, after run: DecisionView) -> Demand {
@@ -259,7 +273,12 @@ struct Performance<Work: EncounterOperation>: Sendable {
 
   private mutating func learn(_ answers: [RowAnswer]) {
     var next = view.again(isFirstTry: view.isFirstTry, keepingRows: true)
-    for (question, answer) in zip(asked, answers) { next.learn(question.address, answer) }
+    for (question, answer) in zip(asked, answers) {
+      next.learn(question.address, answer)
+      if question.address.nation == view.home, case .row(let row, _) = answer {
+        recent?.remember(PinnedRow(bytes: row?.value?.bytes, revision: row?.modRevision ?? .zero), at: question.address)
+      }
+    }
     view = next
   }
 

@@ -39,8 +39,8 @@ package struct OneRequest<Work: EncounterOperation>: RequestOnItsWay {
   private let then: (Work.Result) -> Void
 
   /// - Parameter then: told the result.
-  package init(_ work: Work, home: Nation, as request: Request, then: @escaping (Work.Result) -> Void) {
-    performance = Performance(work, as: request, home: home, secrets: .development)
+  package init(_ work: Work, home: Nation, as request: Request, recent: RecentRows? = nil, then: @escaping (Work.Result) -> Void) {
+    performance = Performance(work, as: request, home: home, secrets: .development, recent: recent)
     next = performance.start()
     self.then = then
     tell()

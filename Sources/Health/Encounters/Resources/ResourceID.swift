@@ -1,4 +1,5 @@
 public import QuartetBase
+import QuartetClient
 
 /// The logical id of a resource.
 ///
@@ -23,6 +24,15 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
   /// The id of what request `request` makes in the role `role`: the same for every try, from any machine.
   init(home: Nation, request: Identifier, role: String) {
     self.init(home: home, digest: Digest(of: request.bytes + Array(role.utf8)))
+  }
+
+  /// The same, but its first five characters are the request's minute, if the request has one. 105 bits of the digest
+  /// remain. Programs before 0.3.0 make another id for the same request. So no id may be made this way that is computed
+  /// again later, or that owns a claim.
+  init(home: Nation, inMinuteOf request: Identifier, role: String) {
+    let digest = Digest(of: request.bytes + Array(role.utf8))
+    let first = request.minute.map { $0 << 39 | digest.word0 & (1 << 39 - 1) } ?? digest.word0
+    self.init(home: home, digest: Digest(first, digest.word1, digest.word2, digest.word3))
   }
 
   /// An id made here, whose 26 characters follow from `digest`.

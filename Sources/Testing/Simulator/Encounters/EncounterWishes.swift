@@ -25,6 +25,8 @@ package final class EncounterWishes {
 
   private var random: SplitMix64
   private var pools = Pools()
+  /// Each desk remembers rows that the others change.
+  private let desks: [RecentRows?] = [RecentRows(), RecentRows(), nil]
   /// Each with all ids under which it may leave a record, the one that stands for the whole first.
   private var wishes: [(name: String, requests: [Identifier], send: () -> any RequestOnItsWay)] = []
   /// What goes over a border, of late: for other clients to find half done.
@@ -85,7 +87,7 @@ package final class EncounterWishes {
     let place = wishes.count
     let name = "\(Work.name) \(place)"
     let send = { [unowned self] () -> any RequestOnItsWay in
-      OneRequest(work, home: home, as: request) { result in
+      OneRequest(work, home: home, as: request, recent: self.desks[place % self.desks.count]) { result in
         then(&self.pools, result)
         if let claimed = result as? Claimed { self.take("\(claimed.item.reference), claim \(claimed.lease)", for: place) }
         if let issue = work as? IssuePrescription { self.take("prescription \(issue.number)", for: place) }

@@ -22,7 +22,10 @@ extension DecisionView {
     let unheardOf = staged.first { $0.type == R4.Patient.type && $0.before == nil }
       .map { CallerMarks.name($0.id, at: home) }.flatMap { $0 == marks.patient ? Keys.calls(ofPatient: $0) : nil }
     rows.removeAll { $0.key == unheardOf && (isFirstTry || $0.nation != home) }
-    try needEvidence(rows, mustAnswer: false)
+    // A new record will claim its numbers. Their rows come with the same round trip.
+    let numbers = staged.isEmpty ? [] : patient.numbers.filter { $0.isVerified && $0.number.scheme.registry == home }
+    let claims = numbers.map { RowAddress(home, Keys.claim(ofNumber: secrets.code(of: $0.number))) }
+    try needEvidence(rows + claims, mustAnswer: false)
     if let unheardOf { _ = try fresh(unheardOf) }
     for row in rows {
       switch try elsewhere(row.nation, row.key, mustAnswer: false) {

@@ -1,0 +1,82 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetModel
+import QuartetWire
+import Testing
+
+/// A keyspace that may be out of reach for writes.
+private struct CutKeyspace: KeyValueStore {
+  let keyspace: Keyspace
+  let takesWrites: Bool
+  var name: String { keyspace.name }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    try await keyspace.read(query, options: options)
+  }
+
+  func readStale(
+    _ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions
+  ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
+    try await keyspace.readStale(query, within: bound, options: options)
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    guard takesWrites else { throw QuartetError(code: .unavailable, outcome: .unknown, message: "cut off") }
+    return try await keyspace.write(command, options: options)
+  }
+}
+
+extension ClusterScenarios.FromRelease {
+  @Test(
+    "Its programs repeat, settle and link requests whose ids begin with the minute, and the reverse",
+    .timeLimit(.minutes(10)))
+  func mixedPrograms() async throws {
+    let old = try #require(Lab.environment("QUARTET_RELEASED"))
+    try await LabCluster.with(LabCluster.Options()) { lab in
+      /// Returns the first id that the command prints.
+      func run(_ isOld: Bool, _ words: String, as request: Identifier = .random()) async throws -> String {
+        let words = "\(words) --request-id \(request.hex)"
+        let out = lab.clusterFile + ".out"
+        let program = isOld ? old : try #require(Lab.binary)
+        try LabFiles.run("sh", "-c", "'\(program)' \(words) --cluster \(lab.clusterFile) > \(out)")
+        let text = LabFiles.text(of: out)
+        return text.split { $0.isWhitespace || $0 == "/" }.map(String.init).first { ResourceID($0)?.isMadeHere == true }
+          ?? ""
+      }
+      for isOld in [false, true] {
+        func twice(_ words: String) async throws -> String {
+          let request = Identifier.random()
+          let made = try await run(isOld, words, as: request)
+          #expect(try await run(!isOld, words, as: request) == made && !made.isEmpty, "\(words)")
+          return made
+        }
+        let patient = try await twice(
+          "patient register --nation england --number \(isOld ? 9_434_765_919 : 9_434_765_870) --verified")
+        let unknown = try await twice("encounter open --service england/X26")
+        _ = try await run(!isOld, "patient link \(patient) --encounter \(unknown)")
+        let encounter = try await twice("encounter open --service england/X26 --patient \(patient)")
+        let task = try await twice("encounter dispatch \(encounter) --service england/RX6 --priority C2 --to here")
+        _ = try await twice("dispatch mutual-aid \(task) --to-service wales/RT4 --reason nearer")
+
+        // The new library breaks a hand-over off, and the other program completes it.
+        let second = try await run(
+          isOld, "encounter dispatch \(unknown) --service england/RX6 --priority C2 --to there")
+        let store = EncounterStore { CutKeyspace(keyspace: lab.client.keyspace("\($0)"), takesWrites: $0 == .england) }
+        let aid = MutualAid(
+          try #require(ResourceID(second)), to: try #require(Service(.wales, "RT4")), reason: "nearer")
+        let agent = Agent(user: "u", role: "r", organisation: "X26", software: "tests")
+        let request = Request(
+          by: agent, at: try #require(try await store.clusterTime(of: .england)), deadline: .seconds(1))
+        await #expect(throws: EncounterError.self) { try await store.mutualAid(aid, as: request) }
+        #expect(try await store.check().unfinished.count == 1)
+        #expect(
+          try await run(!isOld, "dispatch mutual-aid \(second) --to-service wales/RT4 --reason nearer", as: request.id)
+            .hasPrefix("w-"))
+        #expect(try await store.check().unfinished.isEmpty)
+      }
+      try await lab.does("encounters", "check")
+      try LabFiles.run(old, "encounters", "check", "--cluster", lab.clusterFile)
+    }
+  }
+}
