@@ -217,7 +217,7 @@ let package = Package(
       "quartet-bench",
       [
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
-        "QuartetClient", "System",
+        "QuartetClient", "System", "Encounters", "Identifiers",
       ], path: "Benchmarks/Load", beside),
     // a prescribing service that tests kill
     program(

@@ -35,6 +35,7 @@ public enum OperationKind: UInt8, Hashable, Sendable, CaseIterable {
   case claim
   /// A caller takes a slot of the few that are left, or learns that it is gone.
   case race
+  case allocate
 
   public var name: String {
     switch self {
@@ -62,6 +63,7 @@ public enum OperationKind: UInt8, Hashable, Sendable, CaseIterable {
     case .replay: "replay"
     case .claim: "claim"
     case .race: "race"
+    case .allocate: "allocate"
     }
   }
 

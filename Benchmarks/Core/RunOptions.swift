@@ -98,7 +98,7 @@ public struct RunOptions: Hashable, Sendable {
     ("--tls", nil, "run and failover: Quartet with mutual TLS between nodes and to clients"),
     ("--roles", nil, "run: as --tls, and the clients are a service whose rights are checked"),
     ("--nodes", "3|5|7", "nodes of a cluster of its own (default 5; PostgreSQL always has a primary and two standbys)"),
-    ("--workload", "NAME", (Workload.names + ["winter-weekend"]).joined(separator: ", ")),
+    ("--workload", "NAME", (Workload.names + ["calls", "winter-weekend"]).joined(separator: ", ")),
     ("--clients", "N", "operations that may be under way at once (default 64)"),
     ("--connections", "N", "client connections (default: as many as suit the clients; the report says how many)"),
     (
@@ -245,21 +245,25 @@ public struct RunOptions: Hashable, Sendable {
       throw UsageError("'strain' takes one of \(names)")
     }
     guard target == .quartet, transport == .native, kill == nil, cluster == nil, history == nil, rate == nil,
-      Workload(workload) != nil
+      workload != "winter-weekend"
     else {
       throw UsageError(
         "'strain' drives a cluster of its own through the client library and does by itself what goes wrong: "
           + "no --target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
     }
     guard !usesTLS else { throw UsageError("'strain' runs in plaintext: no --tls") }
+    guard workload != "calls" || strain == .largeStore else { throw UsageError("of the strains only large-store takes --workload calls") }
     return strain
   }
 
   private func check() throws(UsageError) {
     guard [3, 5, 7].contains(nodes) else { throw UsageError("--nodes is 3, 5 or 7") }
-    guard workload == "winter-weekend" || Workload(workload) != nil else {
+    guard ["calls", "winter-weekend"].contains(workload) || Workload(workload) != nil else {
       throw UsageError(
-        "there is no workload '\(workload)'; there are \(Workload.names.joined(separator: ", ")), winter-weekend")
+        "there is no workload '\(workload)'; there are \(Workload.names.joined(separator: ", ")), calls, winter-weekend")
+    }
+    if workload == "calls", target != .quartet || transport != .native || rate != nil || history != nil {
+      throw UsageError("calls runs a closed loop through Quartet's library: no --target, --protocol http, --rate or --history")
     }
     if workload == "winter-weekend", rate != nil {
       throw UsageError("winter-weekend has a rate of its own: --scale, --hour")

@@ -40,6 +40,8 @@ public struct RunReport: Sendable {
   /// What was killed, and when in the window.
   public var killed: (what: String, at: Interval)?
   public var check: HistoryCheck?
+  /// Round trips of an operation, one after the other, in the mean.
+  public var waits: [OperationKind: Double] = [:]
   /// Of the file that says more, such as versions.
   public var version = ""
 
@@ -110,6 +112,7 @@ public struct RunReport: Sendable {
       OperationKind.allCases.compactMap { kind in
         guard recorder.latency[kind] != nil || recorder.failures[kind] != nil else { return nil }
         var members = figures(recorder.latency[kind] ?? Histogram(), count: recorder.completed[kind] ?? 0)
+        if let waits = waits[kind] { members.append(JSONMember("waits", .decimal(waits))) }
         let reasons = recorder.failures[kind] ?? [:]
         members.append(
           JSONMember("failures", .object(reasons.keys.sorted().map { JSONMember($0, .integer(reasons[$0] ?? 0)) })))
@@ -173,7 +176,7 @@ public struct RunReport: Sendable {
     [
       "cpu_us_per_op": .decimal(perOperation(server.cpuMicroseconds), digits: 1),
       "cpu_cores": .decimal(Double(server.cpuMicroseconds) / 1e6 / recorder.window.length.seconds),
-      "written_bytes": .integer(server.written),
+      "written_bytes": .integer(server.written), "written_per_op": .decimal(perOperation(server.written), digits: 1),
       "written_per_payload_byte": recorder.payload == 0
         ? .null : .decimal(Double(server.written) / Double(recorder.payload)),
       "memory_bytes": .integer(server.memory), "memory_bytes_largest_node": .integer(server.largestNodeMemory),
@@ -211,7 +214,7 @@ public struct RunReport: Sendable {
         + "\(options.workload), \(options.clients) clients on \(connections) connections, "
         + (options.workload == "winter-weekend"
           ? "\(fixed(options.scale, 1)) × the hour from \(options.hour):00, \(options.keys) encounters open, "
-          : "values of \(options.valueSize) B, \(options.keys) keys, ")
+          : options.workload == "calls" ? "" : "values of \(options.valueSize) B, \(options.keys) keys, ")
         + (options.rate.map { "open loop at \(grouped($0))/s" } ?? "closed loop") + ", \(options.seconds) s", "",
     ]
     var table = Columns(["operation", "count", "per second", "p50", "p90", "p99", "p99.9", "max", "failed"])
@@ -256,10 +259,14 @@ public struct RunReport: Sendable {
       "longest gap without a success \(gap.length.milliseconds) ms, at \(fixed(gap.start.seconds, 1)) s",
       "written \(bytes(server.written))"
         + (recorder.payload == 0
-          ? "" : ", \(fixed(Double(server.written) / Double(recorder.payload), 1)) per byte of payload")
+          ? ", \(bytes(Int64(perOperation(server.written)))) per operation" : ", \(fixed(Double(server.written) / Double(recorder.payload), 1)) per byte of payload")
         + "; memory \(bytes(server.memory)), largest node \(bytes(server.largestNodeMemory)); "
         + "disk \(bytes(server.disk)) (\(machine.fileSystem))",
     ]
+    if !waits.isEmpty {
+      let some = OperationKind.allCases.compactMap { kind in waits[kind].map { "\(kind.name) \(fixed($0, 1))" } }
+      lines.append("waits for the cluster: " + some.joined(separator: ", "))
+    }
     if let syncsPerOperation {
       lines.append(
         "fsyncs \(fixed(syncsPerOperation, 3)) per operation (all nodes); a second, by node: "

@@ -12,6 +12,8 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case overload
   /// The store holds every key of `--keys`, not none.
   case largeStore = "large-store"
+  /// A desk lists a queue that 100,000 items have gone through, not a new one.
+  case oldQueue = "old-queue"
   /// Two nodes write backups. At the end these are restored.
   case backup
 
@@ -20,8 +22,8 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     switch self {
     case .missingNode, .stalledClients: 0.9
     case .overload: 0.8
-    case .largeStore: 0.7
-    case .compaction, .backup: nil
+    case .largeStore: 0.8
+    case .compaction, .backup, .oldQueue: nil
     }
   }
 
@@ -30,7 +32,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode: 2
     case .compaction: 3
     case .backup: 1.5
-    case .stalledClients, .overload, .largeStore: nil
+    case .stalledClients, .overload, .largeStore, .oldQueue: nil
     }
   }
 
@@ -42,6 +44,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .compaction: "compaction all the time"
     case .overload: "three times the load"
     case .largeStore: "every key there"
+    case .oldQueue: "an old queue"
     case .backup: "with backups"
     }
   }
@@ -94,6 +97,9 @@ public struct StrainReport: Sendable {
     }
     if let limit = strain.p99Max, let measured = ratios?.p99.median {
       goals.append(Goal(text: "p99, × quiet, at most", measured: measured, limit: limit, holds: measured <= limit))
+    }
+    if strain == .oldQueue, let measured = ratios?.p50.median {
+      goals.append(Goal(text: "p50, × quiet, at most", measured: measured, limit: 1.5, holds: measured <= 1.5))
     }
     return goals
       + limits.map {

@@ -25,6 +25,8 @@ protocol QuartetLoad: Sendable {
   var keyspaceNames: [String] { get }
   /// All keys of the run begin so, and nothing else does.
   var prefix: String { get }
+  /// How often an operation has waited for the cluster, in the mean. It is empty if nobody counts.
+  var waits: [OperationKind: Double] { get }
   /// Puts what the run needs to be there.
   func fill(since origin: Moment) async throws -> [HistoryEvent]
   /// Loads the cluster until the window's end; returns when all is answered.
@@ -34,6 +36,7 @@ protocol QuartetLoad: Sendable {
 
 extension QuartetLoad {
   var connections: Int { clients.count }
+  var waits: [OperationKind: Double] { [:] }
   func close() { for client in clients { client.close() } }
 
   /// What every key of the run holds now, for the check of the history.

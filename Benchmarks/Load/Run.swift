@@ -44,6 +44,8 @@ enum Run {
     let driver: any QuartetLoad
     if let workload = Workload(options.workload) {
       driver = try QuartetDriver(options, workload, cluster)
+    } else if options.workload == "calls" {
+      driver = try CallsDriver(options, cluster)
     } else {
       driver = try WinterDriver(options, cluster)
     }
@@ -79,6 +81,7 @@ enum Run {
     let watch = Task.detached { try await watchWindow(options, cluster, driver, shards, window) }
     try await driver.run(shards, window, from: begun)
     var report = try await watch.value
+    report.waits = driver.waits
     var events: [HistoryEvent] = []
     for shard in shards {
       shard.state.withLock { state in

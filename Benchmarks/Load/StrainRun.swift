@@ -21,7 +21,8 @@ struct StrainRun {
     let root = try Run.dataRoot(options)
     let cluster = try await QuartetCluster.start(nodes: options.nodes, writesBackups: strain == .backup, under: root.path)
     defer { cluster.stop() }
-    guard let workload = Workload(options.workload) else { preconditionFailure("options that were not checked") }
+    // Calls have a driver of their own, which `measureLargeStore` makes.
+    guard let workload = Workload(options.workload) ?? Workload("put") else { preconditionFailure("there is no workload put") }
     let driver = try QuartetDriver(options, workload, cluster)
     defer { driver.close() }
     try await cluster.waitUntilSettled(driver.clients[0], keyspaces: driver.keyspaceNames)
@@ -35,6 +36,7 @@ struct StrainRun {
 
   private mutating func measure(_ strain: Strain) async throws {
     if strain == .largeStore { return try await measureLargeStore() }
+    if strain == .oldQueue { return try await measureOldQueue() }
     for round in 1...options.rounds {
       if strain == .backup { try await onItsOwnThread { [cluster] in try cluster.setBackups(running: false) } }
       report.quiet.append(try await window("quiet, \(round) of \(options.rounds)"))
@@ -47,14 +49,14 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore: preconditionFailure("a large store does not become small again")
+      case .largeStore, .oldQueue: preconditionFailure("this strain has windows of its own")
       }
     }
     if strain == .backup { report.limits = try await onItsOwnThread { [cluster] in try cluster.measureRestore() } }
   }
 
-  private func window(_ name: String, _ options: RunOptions? = nil, _ driver: QuartetDriver? = nil) async throws -> RunReport {
-    let driver = driver ?? self.driver
+  private func window(_ name: String, _ options: RunOptions? = nil, _ driver: (any QuartetLoad)? = nil) async throws -> RunReport {
+    let driver: any QuartetLoad = driver ?? self.driver
     var (report, _) = try await Run.window(options ?? self.options, cluster, driver, from: Clock.now())
     report.machine.fileSystem = fileSystem
     System.say("\(name): \(grouped(report.measures.throughput))/s, p99 \(duration(Int64(report.measures.p99 * 1e3)))")
@@ -119,17 +121,32 @@ struct StrainRun {
     report.strained.append(try await window(name, options, driver))
   }
 
+  private mutating func measureOldQueue() async throws {
+    (report.options.workload, report.options.clients) = ("list a queue", 1)
+    let new = try await QueueDriver(client, code: "RX6", passed: 0)
+    let old = try await QueueDriver(client, code: "RX7", passed: 100_000)
+    for round in 1...options.rounds {
+      report.quiet.append(try await window("new, \(round) of \(options.rounds)", report.options, new))
+      report.strained.append(try await window("old, \(round) of \(options.rounds)", report.options, old))
+    }
+  }
+
   // MARK: A large store
 
   private static let restartMax = 5.0
-  private static let memoryMax = 500.0
+  private static let memoryMax = 200.0
 
   private mutating func measureLargeStore() async throws {
-    for round in 1...options.rounds { report.quiet.append(try await window("empty, \(round) of \(options.rounds)")) }
+    let calls = options.workload == "calls" ? try CallsDriver(options, cluster) : nil
+    defer { calls?.close() }
+    if let calls { try await cluster.waitUntilSettled(client, keyspaces: calls.keyspaceNames) }
+    _ = try await calls?.fill(since: Clock.now())
+    let call = try await client.keyspace(keyspace).range(RangeQuery(range: .all)).value.items
+    for round in 1...options.rounds { report.quiet.append(try await window("empty, \(round) of \(options.rounds)", nil, calls)) }
     System.say("putting \(grouped(Double(options.keys))) keys")
-    _ = try await driver.fillAll(since: Clock.now())
+    if let calls { try await calls.add(options.keys, copiesOf: call) } else { _ = try await driver.fillAll(since: Clock.now()) }
     _ = try await cluster.settledLeader(of: keyspace, client)
-    for round in 1...options.rounds { report.strained.append(try await window("full, \(round) of \(options.rounds)")) }
+    for round in 1...options.rounds { report.strained.append(try await window("full, \(round) of \(options.rounds)", nil, calls)) }
     let leader = try await cluster.settledLeader(of: keyspace, client)
     let node = try cluster.bystander(of: leader)
     guard kill(node.pid, SIGKILL) == 0 else { throw Problem("\(node.name) cannot be killed: errno \(errno)") }
