@@ -56,13 +56,14 @@ final class CallsDriver: QuartetLoad {
     let keyspace = clients[0].keyspace(keyspaceNames[0])
     let rows = call.map { (parts: $0.key.bytes.split(separator: UInt8(ascii: "/")), value: $0.value ?? Value([])) }
       .filter { $0.parts.contains { $0.count >= Self.idLength } }
-    let workers = 16
+    let (workers, copies) = (32, count / rows.count + 1)
     try await withThrowingTaskGroup(of: Void.self) { group in
       for worker in 0..<workers {
         group.addTask {
-          for copy in stride(from: worker, to: count / rows.count + 1, by: workers) {
+          for copy in stride(from: worker, to: copies, by: workers) {
             let puts = rows.map { row in
-              let key = row.parts.map { Self.renamed($0, copy: copy) }.joined(separator: [UInt8(ascii: "/")])
+              let key = row.parts.map { Self.renamed($0, copy: copy, of: copies) }.joined(separator: [UInt8(ascii: "/")]
+              )
               return Operation.put(key: Key(Array(key)), value: row.value, wantsPrevious: false)
             }
             _ = try await keyspace.transaction(Transaction(success: puts))
@@ -76,14 +77,18 @@ final class CallsDriver: QuartetLoad {
   /// Ids and codes are at least so long, and other parts of keys are shorter.
   private static let idLength = 26
 
-  /// The new ids are random, so they lie between the keys of later calls.
-  private static func renamed(_ part: ArraySlice<UInt8>, copy: Int) -> [UInt8] {
+  /// The new ids spread over all ids, so they lie between the keys of later calls. They rise from copy to copy, because a
+  /// filling in random order takes several times as long.
+  private static func renamed(_ part: ArraySlice<UInt8>, copy: Int, of copies: Int) -> [UInt8] {
     guard part.count >= idLength else { return Array(part) }
     let isResource = part.dropFirst().first == UInt8(ascii: "-")
-    let letters = Array((isResource ? "abcdefghijklmnopqrstuvwxyz234567" : "0123456789abcdef").utf8)
-    var random = SplitMix64(seed: UInt64(truncatingIfNeeded: part.hashValue), stream: UInt64(copy))
-    return part.prefix(isResource ? 2 : 0)
-      + part.dropFirst(isResource ? 2 : 0).map { _ in letters[random.below(letters.count)] }
+    let letters = Array((isResource ? "234567abcdefghijklmnopqrstuvwxyz" : "0123456789abcdef").utf8)
+    var (name, rest) = (Array(part), copy)
+    for place in (isResource ? 2 : 0)..<8 {
+      name[place] = letters[rest * letters.count / copies]
+      rest = rest * letters.count % copies
+    }
+    return name
   }
 }
 

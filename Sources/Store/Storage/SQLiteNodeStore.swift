@@ -137,7 +137,8 @@ public final class SQLiteNodeStore: NodeStore {
     }
     try RestoredStateFile.adopt(as: file, in: directory, files: files)
     let frames = max(options.walCapBytes / StatePages.frameBytes, 16)
-    let stateOptions = SQLiteStateStore.Options(checkpointFrames: max(frames / 2, 4), walFramesMax: frames)
+    // No entry is applied during a checkpoint, so a leader must not let more than 16 MB gather.
+    let stateOptions = SQLiteStateStore.Options(checkpointFrames: min(max(frames / 2, 4), 4_000), walFramesMax: frames)
     return try SQLiteStateStore.open(path: path(file), files: files, vfs: vfs, options: stateOptions)
   }
 

@@ -136,7 +136,7 @@ extension NodeConfiguration {
     "storage", doc: "The files of SQLite and the space they take.",
     [
       Knob(
-        "checkpoint-pages", .integer(100...1_000_000), .means(.integer(4_000)),
+        "checkpoint-pages", .integer(100...1_000_000), .means(.integer(1_000)),
         "Pages of 4 KiB in a write-ahead log at which the writing thread begins to move them into the database."),
       Knob(
         "wal-cap", .size((1 << 20)...(1 << 36)), .means(.size(128 << 20)),

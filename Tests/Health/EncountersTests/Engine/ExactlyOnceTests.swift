@@ -93,9 +93,13 @@ struct ExactlyOnceTests {
       _ = try? await ward.run(CancelAppointment(appointment, reason: "no longer needed"))
       return .normal
     }
-    let refusal = try await ward.refusal(of: CancelAppointment(appointment, reason: "again"))
-    #expect(refusal.code == .invalidTransition)
-    #expect(refusal.message.contains("cancelled"))
+    // This desk remembers neither row, so it must read both.
+    let desk = EncounterStore(clock: { Ward.now }, keyspace: ward.keyspace)
+    let refusal = await #expect(throws: EncounterError.self) {
+      try await desk.perform(CancelAppointment(appointment, reason: "again"), as: ward.request())
+    }
+    #expect(refusal?.code == .invalidTransition)
+    #expect(refusal?.message.contains("cancelled") == true)
   }
 
   @Test("Two machines with one request: one effect, one result")
