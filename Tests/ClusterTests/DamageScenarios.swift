@@ -73,6 +73,8 @@ extension ClusterScenarios {
         try await lab.stop(victim)
         let name = try #require(
           LabFiles.names(in: lab.data(victim)).first { $0.hasPrefix("state-scotland") && $0.hasSuffix(".db") })
+        // The stop has checkpointed the write-ahead log, but its copy of the first page would mend the damage.
+        try? LabFiles.remove(lab.data(victim) + "/" + name + "-wal")
         for position in 0..<64 { try LabFiles.flip(lab.data(victim) + "/" + name, at: position) }
         let started = Clock.now()
         try lab.start(victim)

@@ -52,7 +52,7 @@ private let identity = """
       ("[raft]\nelection-max = 449ms", "line 6: election-max is under one and a half times election-min", "450ms"),
       ("[raft]\nmax-drift = 49ms", "line 6: max-drift is under a sixth of election-min", "at least 50ms"),
       ("[raft]\nmax-drift = 76ms", "line 6: max-drift is over a quarter of election-min", "at most 75ms"),
-      ("[storage]\nwal-cap = 31MiB", "line 6: wal-cap is under two checkpoints", "write at least 32000KiB"),
+      ("[storage]\nwal-cap = 7MiB", "line 6: wal-cap is under two checkpoints", "write at least 8000KiB"),
       ("[service]\nhttp-request-max = 29s", "line 5: http-idle is longer than a whole request", "at most 29s"),
     ])
   func relations(text: String, told: String, mend: String) throws {
@@ -65,7 +65,7 @@ private let identity = """
   @Test("The bounds of the relations themselves are accepted")
   func bounds() {
     #expect(problems(identity + "[raft]\nelection-min = 150ms\nelection-max = 225ms\nmax-drift = 37500us") == [])
-    #expect(problems(identity + "[storage]\nwal-cap = 32000KiB") == [])
+    #expect(problems(identity + "[storage]\nwal-cap = 8000KiB") == [])
     #expect(problems(identity + "[raft]\nelection-min = 3s\nelection-max = 6s") == [])
   }
 

@@ -15,7 +15,10 @@ struct StateDamageTests {
     var work = StateWorkload(seed: seed, largest: 9_000)
     let setup = try StateSetup(sealsPages: sealsPages)
     let store = try setup.created(work.founding)
-    for _ in 0..<40 { _ = try Applier.apply(work.batch(4), to: store) }
+    for round in 0..<40 {
+      _ = try Applier.apply(work.batch(4), to: store)
+      if round == 15 { try store.convert() }
+    }
     store.close()
     return (setup, work)
   }

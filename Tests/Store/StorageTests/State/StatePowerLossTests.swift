@@ -26,12 +26,13 @@ struct StatePowerLossTests {
     var sawLag = false
   }
 
-  /// Batches, checkpoints, sweeps and snapshots: the same for the same seed.
+  /// Batches, the conversion, checkpoints, sweeps and snapshots: the same for the same seed.
   private static func run(
     _ setup: StateSetup, _ work: StateWorkload, from applied: UInt64 = 1,
     onError: (StorageError) -> Bool = { _ in false }
   ) -> Run {
     var random = SplitMix64(seed: 77)
+    setup.options.convertedPerSlice = 16
     var run = Run(committed: applied, attempted: applied)
     func attempt(_ body: () throws(StorageError) -> Void) throws(StorageError) {
       while true {
@@ -61,6 +62,7 @@ struct StatePowerLossTests {
         position += count
         run.committed = run.attempted
         run.sawLag = run.sawLag || store.durableApplied.rawValue < run.committed
+        if position > 20, store.wantsConversion { try attempt { () throws(StorageError) in try store.convert() } }
         if random.oneIn(4) { try attempt { () throws(StorageError) in _ = try store.checkpoint() } }
         run.durable = max(run.durable, store.durableApplied)
         if random.oneIn(3) { try attempt { () throws(StorageError) in _ = try store.deleteCompacted() } }
@@ -73,6 +75,7 @@ struct StatePowerLossTests {
           }
         }
       }
+      #expect(applied > 1 || !store.wantsConversion)
       store.close()
       run.isFinished = true
     } catch {}
