@@ -175,7 +175,7 @@ final class OpenFile {
     idleBytes = 0
   }
 
-  /// A state's WAL is synced when it is brought home, after 32 MB, and the database after that: a node whose log shares the
+  /// A state's WAL is synced when it is brought home, after 16 MB, and the database after that: a node whose log shares the
   /// disk would be silent for as long as all of it takes at once.
   private func wrote(_ count: Int) throws(StorageError) {
     idleBytes += count
