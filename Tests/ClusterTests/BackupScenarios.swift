@@ -104,7 +104,12 @@ extension ClusterScenarios {
           _ = try await eventually("more units are sent", within: .seconds(120)) {
             sent.all.count >= count ? true : nil
           }
-          return Clock.wall()
+          // Writes are stamped with the cluster's time in whole milliseconds, so the next one must wait until that has passed.
+          let time = Clock.wall()
+          return try await eventually("the cluster's time passes the moment", within: .seconds(10)) {
+            let told = try await lab.client.keyspace("system").put("tick", "x").origin.clusterTime
+            return told?.milliseconds ?? 0 > time.milliseconds + 10 ? time : nil
+          }
         }
         func put(_ id: UInt64, _ client: QuartetClient) async throws(QuartetError) -> Revision {
           let options = WriteOptions(request: Identifier(high: 1, low: id), keepFor: .seconds(3_600))

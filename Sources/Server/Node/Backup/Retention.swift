@@ -25,21 +25,30 @@ struct Retention: Sendable {
     let map = try await client.cluster()
     let led = map.keyspaces.filter { $0.leader == node && Nation($0.name) != nil }.map(\.name)
     guard !led.isEmpty else { return }
-    var writers: [BackupStatus] = []
+    var (writers, silent): ([BackupStatus], [String]) = ([], [])
     for member in map.nodes {
-      if let backup = try? await client.status(of: member.name, timeout: .seconds(2)).facts.backup {
-        writers.append(backup)
+      do {
+        if let backup = try await client.status(of: member.name, timeout: .seconds(2)).facts.backup {
+          writers.append(backup)
+        }
+      } catch {
+        silent.append(member.name)
       }
     }
     for keyspace in led {
-      // One supplier's storage may be lost, so the second of several writers decides.
-      let safe = writers.compactMap { $0[keyspace]?.revision }.sorted().suffix(2).first ?? .zero
+      let safe = Self.backedUp(writers.compactMap { $0[keyspace]?.revision }, isAnyNodeSilent: !silent.isEmpty)
       if safe == .zero {
-        problem = "no complete backup is known"
+        problem =
+          silent.isEmpty ? "no complete backup is known" : "\(silent[0]) does not answer, and its backup may be behind"
       } else if let revision = try await lastOldRevision(of: keyspace, through: safe) {
         mailbox.put(.compact(keyspace, through: revision))
       }
     }
+  }
+
+  /// One supplier's storage may be lost, so the second of several writers decides. A silent node may be that writer.
+  static func backedUp(_ revisions: [Revision], isAnyNodeSilent: Bool) -> Revision {
+    (revisions + (isAnyNodeSilent ? [.zero] : [])).sorted().suffix(2).first ?? .zero
   }
 
   /// Finds the last change that is old enough, by bisection. Returns nil if it is compacted already, or has no time.
