@@ -41,10 +41,11 @@ struct NodeContext {
   ) -> Replicas {
     let node = configuration.node
     let nodes = ([configuration.advertised] + configuration.peers).sorted { $0.id < $1.id }.map(\.mapNode)
-    let timing = Timing(
+    var timing = Timing(
       heartbeat: configuration.raft.heartbeat, electionMin: configuration.raft.electionMin,
       electionMax: configuration.raft.electionMax, drift: configuration.raft.maxDrift,
       trustsClock: configuration.raft.trustsClock)
+    timing.slowDownWhenQuiet()
     var settings = ReplicaConfiguration(
       node: node.id, nation: node.nation, supplier: node.supplier.description, timing: timing,
       retainedEntries: UInt64(configuration.log.retentionEntries),

@@ -9,6 +9,6 @@ enum Pause {
   /// Waits in small steps, so that a stop is not held up.
   static func untilStopping(_ waker: Waker, for length: Interval) {
     let end = Clock.now() + length
-    while !waker.isStopping, Clock.now() < end { microseconds(50_000) }
+    while !waker.isStopping, Clock.now() < end { microseconds(250_000) }
   }
 }

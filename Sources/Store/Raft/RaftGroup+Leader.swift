@@ -116,17 +116,22 @@ extension RaftGroup {
   /// What a leader sees to as often as it sends heartbeats, but not with them: where a majority confirms reads, each of
   /// these sends them and puts off the regular ones, for ever if there are enough.
   private mutating func keepUp() {
-    lead.nextUpkeep = clock + timing.heartbeat
+    lead.nextUpkeep = clock + heartbeatPause
     lead.peers.removeAll { $0.removed.map { clock >= $0.until } ?? false }
     lead.transfer?.told = false
     watchPreferred()
+  }
+
+  private var heartbeatPause: Interval {
+    let isQuiet = commit == log.lastIndex && transferTarget == nil && clock - lead.stamped >= timing.electionMax * 2
+    return isQuiet ? timing.quietHeartbeat : timing.heartbeat
   }
 
   /// Begins a round and asks everybody; reads that wait for a round join it.
   mutating func beginHeartbeats(into effects: inout Effects) {
     let round = lead.rounds.begin(at: clock)
     if reads.wantsRound && commit >= lead.termStart { reads.beginBatch(round: round, index: commit) }
-    lead.nextHeartbeat = clock + timing.heartbeat
+    lead.nextHeartbeat = clock + heartbeatPause
     for place in lead.peers.indices {
       lead.peers[place].commitsTold = 0
       sendHeartbeat(to: place, round: round, into: &effects)

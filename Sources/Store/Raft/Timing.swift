@@ -3,6 +3,8 @@ public import QuartetBase
 /// A group's timers. UK round trips are 3 to 15 ms; the defaults leave twenty of them in the shortest time-out.
 public struct Timing: Hashable, Sendable {
   public var heartbeat: Interval
+  /// A leader that has had nothing to write for a while sends its heartbeats so far apart.
+  package var quietHeartbeat: Interval
   /// An election time-out is drawn from these bounds afresh each round (trap 34).
   public var electionMin: Interval
   public var electionMax: Interval
@@ -24,6 +26,7 @@ public struct Timing: Hashable, Sendable {
     precondition(heartbeat > .zero && electionMin >= heartbeat * 2, "heartbeat \(heartbeat), election \(electionMin)")
     precondition(electionMax > electionMin && drift < electionMin, "election \(electionMin) to \(electionMax)")
     self.heartbeat = heartbeat
+    quietHeartbeat = heartbeat
     self.electionMin = electionMin
     self.electionMax = electionMax
     self.drift = drift
@@ -31,6 +34,9 @@ public struct Timing: Hashable, Sendable {
     self.patience = patience
     self.trustsClock = trustsClock
   }
+
+  /// Heartbeats are most of what an idle node does. Three of them still fit into the shortest time-out.
+  package mutating func slowDownWhenQuiet() { quietHeartbeat = max(heartbeat, min(heartbeat * 2, electionMin / 3)) }
 
   /// How long after the sending of a confirmed round no other leader can exist.
   public var lease: Interval { trustsClock ? electionMin - drift : .zero }

@@ -28,10 +28,15 @@ public struct StoredEntry: Hashable, WireForm {
 
   public init(decoding bytes: [UInt8]) throws(DecodeError) {
     var reader = ByteReader(bytes)
+    try self.init(next: &reader)
+    try reader.finish()
+  }
+
+  /// Reads one of the entries that share a row.
+  package init(next reader: inout ByteReader) throws(DecodeError) {
     try reader.version(Self.version, "row's version")
     entry = try Entry(from: &reader)
     guard try reader.digest("row's hash") == entry.hash else { throw .invalid(field: "row's hash") }
-    try reader.finish()
   }
 
   /// The row of `entry`, in memory of exactly its size.

@@ -62,6 +62,7 @@ struct FaultPlan {
     timing.trustsClock = aside.oneIn(2)
     haltEvery = timing.trustsClock ? nil : aside.interval(.seconds(2), .seconds(20))
     relapseAfter = aside.oneIn(2) ? aside.interval(.zero, .seconds(aside.oneIn(2) ? 1 : 20)) : nil
+    if !hasUnevenTimers { timing.slowDownWhenQuiet() }
     self.timing = timing
   }
 

@@ -66,7 +66,7 @@ struct BuriedHistory {
       return rows
     }
     var entries: [Entry] = []
-    for row in rows { entries.append(try GroupTable.entry(row)) }
+    for row in rows { entries += try GroupTable.entries(row).filter { $0.index >= aside.from } }
     return entries
   }
 

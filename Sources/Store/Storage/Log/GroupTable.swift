@@ -4,6 +4,8 @@ internal import QuartetSQLite
 internal import QuartetWire
 
 /// The statements of one group's table of entries, compiled once.
+///
+/// A row holds one or more entries, and its number is the index of the last. So an entry is in the first row at or after it.
 final class GroupTable {
   private let insertRow: Statement
   private let deleteFrom: Statement
@@ -21,7 +23,7 @@ final class GroupTable {
     insertRow = try connection.prepare("INSERT INTO \(name)(idx, entry) VALUES (?1, ?2)")
     deleteFrom = try connection.prepare("DELETE FROM \(name) WHERE idx >= ?1")
     deleteThrough = try connection.prepare("DELETE FROM \(name) WHERE idx <= ?1")
-    selectRow = try connection.prepare("SELECT entry FROM \(name) WHERE idx = ?1")
+    selectRow = try connection.prepare("SELECT entry FROM \(name) WHERE idx >= ?1 ORDER BY idx LIMIT 1")
     lowestRow = try connection.prepare("SELECT idx FROM \(name) ORDER BY idx LIMIT 1")
     self.sweptFrom = sweptFrom
   }
@@ -38,10 +40,22 @@ final class GroupTable {
     try statement.run()
   }
 
-  /// Reads a row of the table; its hash is checked.
-  static func entry(_ row: [UInt8]) throws(StorageError) -> Entry {
-    do throws(DecodeError) { return try StoredEntry(decoding: row).entry } catch {
-      throw error.storage("an entry of the log")
+  /// Reads a row, and checks each entry's hash.
+  static func entries(_ row: [UInt8]) throws(StorageError) -> [Entry] {
+    let (entries, problem) = readableEntries(row)
+    if let problem { throw problem }
+    return entries
+  }
+
+  /// Returns the entries before the first one that cannot be read, and what is wrong with that.
+  static func readableEntries(_ row: [UInt8]) -> (entries: [Entry], problem: StorageError?) {
+    var (reader, entries) = (ByteReader(row), [Entry]())
+    do throws(DecodeError) {
+      repeat { entries.append(try StoredEntry(next: &reader).entry) } while reader.remaining > 0
+      return (entries, nil)
+    } catch {
+      // One program wrote the whole row, so a later entry of another version is damage.
+      return (entries, entries.isEmpty ? error.storage("an entry of the log") : .corrupt(what: "an entry of the log"))
     }
   }
 
@@ -55,7 +69,7 @@ final class GroupTable {
     try deleteFrom.run()
   }
 
-  func row(_ index: LogIndex) throws(SQLiteError) -> [UInt8]? {
+  func row(holding index: LogIndex) throws(SQLiteError) -> [UInt8]? {
     try selectRow.bind(1, Int64(index.rawValue))
     defer { selectRow.reset() }
     return try selectRow.step() ? selectRow.bytes(0) : nil

@@ -22,6 +22,8 @@ struct LogSalvage {
   /// - Throws: `.full`: the damaged file is as it was, and the next start finds the damage again.
   func write(to file: LogFile) throws(StorageError) {
     try file.make { (target) throws(SQLiteError) in
+      // Buried rows are copied as they are, so the version stays.
+      try target.execute("PRAGMA user_version=\(try source.pragma("user_version"))")
       try LogFile.save(opened.identity, target)
       if let genesis = opened.genesis { try LogFile.save(genesis, target) }
       if let control = opened.control { try ControlTable(connection: target).save(control) }
@@ -43,9 +45,13 @@ struct LogSalvage {
     let table = try GroupTable(shape.group, target, sweptFrom: shape.first)
     let select = try entries(of: shape.group, from: shape.first)
     defer { select.reset() }
-    for index in shape.first.rawValue...shape.last.index.rawValue {
-      guard try select.step(), select.int64(0) == Int64(index) else { throw .damaged }
-      try table.insert(LogIndex(index), select.bytes(1))
+    var next = shape.first
+    while next <= shape.last.index {
+      guard try select.step() else { throw .damaged }
+      for entry in GroupTable.readableEntries(select.bytes(1)).entries where entry.index == next && next <= shape.last.index {
+        try table.insert(next, StoredEntry.bytes(of: entry))
+        next = next + 1
+      }
     }
   }
 

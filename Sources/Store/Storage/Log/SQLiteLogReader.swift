@@ -33,18 +33,17 @@ final class SQLiteLogReader: LogReader {
     defer { statement.reset() }
     var entries: [Entry] = []
     var bytes = 0
-    try storing("read the log") { () throws(SQLiteError) in
-      try statement.bind(1, Int64(from.rawValue))
-      try statement.bind(2, Int64(through.rawValue))
-    }
-    while bytes < bytesMax || entries.isEmpty {
-      guard try storing("read the log", { () throws(SQLiteError) in try statement.step() }) else { break }
-      let entry = try GroupTable.entry(statement.bytes(0))
-      guard entry.header.group == group, entry.index == from + UInt64(entries.count),
-        entries.last.map({ $0.hash == entry.header.previousHash }) ?? true
-      else { throw .corrupt(what: "entries of the log do not follow each other") }
-      entries.append(entry)
-      bytes += entry.byteCount
+    try storing("read the log") { () throws(SQLiteError) in try statement.bind(1, Int64(from.rawValue)) }
+    var wantsMore: Bool { from + UInt64(entries.count) <= through && (bytes < bytesMax || entries.isEmpty) }
+    while wantsMore, try storing("read the log", { () throws(SQLiteError) in try statement.step() }) {
+      let isFirst = entries.isEmpty
+      for entry in try GroupTable.entries(statement.bytes(0)).drop(while: { isFirst && $0.index < from }) where wantsMore {
+        guard entry.header.group == group, entry.index == from + UInt64(entries.count),
+          entries.last.map({ $0.hash == entry.header.previousHash }) ?? true
+        else { throw .corrupt(what: "entries of the log do not follow each other") }
+        entries.append(entry)
+        bytes += entry.byteCount
+      }
     }
     return entries
   }
@@ -61,7 +60,7 @@ final class SQLiteLogReader: LogReader {
   private func select(_ group: GroupID) throws(SQLiteError) -> Statement {
     if let known = selects.first(where: { $0.group == group }) { return known.statement }
     let statement = try connection.prepare(
-      "SELECT entry FROM \(GroupTable.name(group)) WHERE idx BETWEEN ?1 AND ?2 ORDER BY idx")
+      "SELECT entry FROM \(GroupTable.name(group)) WHERE idx >= ?1 ORDER BY idx")
     selects.append((group, statement))
     return statement
   }

@@ -11,6 +11,8 @@ extension SQLiteLogStore {
   static let applicationID: Int64 = 0x5154_524C
   /// 1 had no seals on its pages.
   static let formatVersion: Int64 = 2
+  /// Entries share rows. A file gets this version with its first such row.
+  static let sharedRowsVersion: Int64 = 3
 
   /// Opens the log in `directory`, which the caller has locked, or makes it.
   ///
@@ -118,7 +120,7 @@ struct LogOpening {
     }
     guard found.application == SQLiteLogStore.applicationID else { throw .corrupt(what: StorageWords.foreign) }
     guard found.version >= 1, found.journal == "wal" else { throw .corrupt(what: StorageWords.file) }
-    guard found.version == SQLiteLogStore.formatVersion else {
+    guard (SQLiteLogStore.formatVersion...SQLiteLogStore.sharedRowsVersion).contains(found.version) else {
       throw .unknownFormat(version: UInt32(clamping: found.version))
     }
     let row = try reading { () throws(SQLiteError) in
@@ -246,15 +248,18 @@ struct LogOpening {
     }
     defer { select.reset() }
     while try reading({ () throws(SQLiteError) in try select.step() }) {
-      do throws(StorageError) {
-        let entry = try GroupTable.entry(select.bytes(1))
-        guard select.int64(0) == Int64(recovery.next.rawValue), recovery.take(entry) else {
-          return (recovery, recovery.next)
-        }
-      } catch {
-        guard case .corrupt = error else { throw error }
+      let (entries, problem) = GroupTable.readableEntries(select.bytes(1))
+      guard problem != nil || entries.last?.index.rawValue == UInt64(bitPattern: select.int64(0)) else {
         return (recovery, recovery.next)
       }
+      // The first row may begin with entries that were cut.
+      let isFirst = recovery.next == shape.first
+      for entry in entries.drop(while: { isFirst && $0.index < shape.first }) {
+        guard recovery.take(entry) else { return (recovery, recovery.next) }
+      }
+      guard let problem else { continue }
+      guard case .corrupt = problem else { throw problem }
+      return (recovery, recovery.next)
     }
     return (recovery, nil)
   }

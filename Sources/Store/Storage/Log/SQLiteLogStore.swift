@@ -13,7 +13,7 @@ internal import QuartetWire
 /// | `genesis` | at most one: ``QuartetWire/Genesis``, sealed |
 /// | `peers` | by store: ``QuartetWire/PeerRecord`` |
 /// | `replicas` | by group: ``QuartetWire/HardStateRecord``, the place of its log, the log's first index |
-/// | `log_<group>` | by index: ``QuartetWire/StoredEntry`` |
+/// | `log_<group>` | by index: one or more ``QuartetWire/StoredEntry`` (``GroupTable``) |
 /// | `buried` | entries behind a damaged one, kept as they were found; entries of histories that were given up |
 /// | `control` | at most one: ``QuartetWire/ControlCopy``, sealed (``ControlTable``) |
 /// | `aside` | by name: ``QuartetReplica/SetAside``; made with the first of them (``BuriedHistory``) |
@@ -42,6 +42,8 @@ public final class SQLiteLogStore: LogStore {
   /// 32 MB: what a log grows to again in no time.
   private static let freePagesKept: Int64 = 8_192
   private static let pagesShrunk = 256
+  /// A row takes no further entry beyond this size, because a reader of one entry checks all of its row.
+  private static let rowBytesMax = 32 << 10
 
   let path: String
   let vfs: VFS
@@ -57,6 +59,9 @@ public final class SQLiteLogStore: LogStore {
   /// What is known of peers and waits for a transaction that has another reason.
   private var peersDue: [PeerRecord] = []
   private var row = ByteWriter()
+  /// The group and the last entry of `row`, while it is not in its table yet.
+  private var openRow: (slot: Int, last: LogIndex)?
+  private var hasSharedRows = false
   /// Why nothing may be written any more: nobody knows what is durable after a failed write.
   private var failure: StorageError?
   private var checkpointBackOff = 0
@@ -83,6 +88,7 @@ public final class SQLiteLogStore: LogStore {
     connection.setBusyTimeout()
     do throws(SQLiteError) {
       prepared = try NodeStatements(connection)
+      hasSharedRows = try connection.pragma("user_version") == Self.sharedRowsVersion
       for shape in shapes { tables.append(try GroupTable(shape.group, connection, sweptFrom: nil)) }
     } catch {
       throw error.storage(StorageWords.file)
@@ -109,10 +115,11 @@ public final class SQLiteLogStore: LogStore {
     for case .genesis(let genesis) in operations { try check(genesis) }
     // Values: what fails leaves them, and the tables' prepared statements are for whatever holds then.
     let before = (shapes, identity, isFounded, tables.count)
-    let peersBefore = peersDue
+    let (peersBefore, hadSharedRows) = (peersDue, hasSharedRows)
     do throws(StorageError) {
       try storing("begin a write of the log") { () throws(SQLiteError) in try connection.begin() }
       for operation in operations { try carryOut(operation) }
+      try closeRow()
       try savePeers()
       try sweep(appended: appendedRows(operations))
       try storing("commit a write of the log") { () throws(SQLiteError) in try connection.commit() }
@@ -121,7 +128,7 @@ public final class SQLiteLogStore: LogStore {
       (shapes, identity, isFounded) = (before.0, before.1, before.2)
       tables.removeLast(tables.count - before.3)
       for table in tables { table.forgetSweep() }
-      peersDue = peersBefore
+      (peersDue, hasSharedRows, openRow) = (peersBefore, hadSharedRows, nil)
       if case .full = error { throw error }
       failure = error
       throw error
@@ -147,6 +154,7 @@ public final class SQLiteLogStore: LogStore {
   }
 
   private func carryOut(_ operation: LogOperation) throws(StorageError) {
+    if case .write = operation {} else { try closeRow() }
     switch operation {
     case .write(let writes):
       for write in writes { try self.write(write.persist, slot(write.group)) }
@@ -179,22 +187,45 @@ public final class SQLiteLogStore: LogStore {
     if let from = persist.truncateFrom, from <= shapes[slot].last.index { try truncate(slot, from: from) }
     if !persist.entries.isEmpty {
       shapes[slot].append(persist.entries)
-      let table = tables[slot]
-      for entry in persist.entries {
-        row.removeAll()
-        StoredEntry(entry).encode(into: &row)
-        try storing("append an entry") { () throws(SQLiteError) in
-          try table.insert(entry.index, row.bytes)
-        }
-      }
+      for entry in persist.entries { try append(entry, slot) }
     }
     if let hardState = persist.hardState { try save(hardState, slot) }
   }
 
+  /// From feature level 2 on, the entries of one commit share rows. That saves a third of the log's CPU and bytes.
+  private func append(_ entry: Entry, _ slot: Int) throws(StorageError) {
+    if openRow?.slot != slot || entry.header.featureLevel < 2 || row.bytes.count >= Self.rowBytesMax {
+      try closeRow()
+      row.removeAll()
+    } else if !hasSharedRows {
+      try storing("raise the version of raft.db") { () throws(SQLiteError) in
+        try connection.execute("PRAGMA user_version=\(Self.sharedRowsVersion)")
+      }
+      hasSharedRows = true
+    }
+    StoredEntry(entry).encode(into: &row)
+    openRow = (slot, entry.index)
+  }
+
+  private func closeRow() throws(StorageError) {
+    guard let (slot, last) = openRow.take() else { return }
+    try storing("append entries") { () throws(SQLiteError) in try tables[slot].insert(last, row.bytes) }
+  }
+
   private func truncate(_ slot: Int, from: LogIndex) throws(StorageError) {
+    try closeRow()
     let previous = try mark(slot, at: from - 1)
+    // The cut may lie within a row. What stays of that row is written again.
+    let kept = hasSharedRows ? try entries(slot, inRowOf: from).prefix { $0.index < from } : []
     shapes[slot].truncate(from: from, previous: previous)
     try storing("truncate a log") { () throws(SQLiteError) in try tables[slot].removeFrom(from) }
+    for entry in kept { try append(entry, slot) }
+  }
+
+  private func entries(_ slot: Int, inRowOf index: LogIndex) throws(StorageError) -> [Entry] {
+    let found = try storing("read an entry") { () throws(SQLiteError) in try tables[slot].row(holding: index) }
+    guard let found else { throw .corrupt(what: "an entry of the log is gone") }
+    return try GroupTable.entries(found)
   }
 
   private func save(_ hardState: HardState, _ slot: Int) throws(StorageError) {
@@ -244,10 +275,8 @@ public final class SQLiteLogStore: LogStore {
     if index == shape.last.index { return shape.last }
     precondition(
       index >= shape.first && index < shape.last.index, "no entry \(index) in \(shape.first)...\(shape.last)")
-    let found = try storing("read an entry") { () throws(SQLiteError) in try tables[slot].row(index) }
-    guard let found else { throw .corrupt(what: "an entry of the log is gone") }
-    let entry = try GroupTable.entry(found)
-    guard entry.index == index, entry.header.group == shape.group else {
+    guard let entry = try entries(slot, inRowOf: index).first(where: { $0.index == index }), entry.header.group == shape.group
+    else {
       throw .corrupt(what: "an entry of the log stands in another's place")
     }
     return entry.mark

@@ -52,7 +52,8 @@ struct LogScript {
       header: EntryHeader(
         epoch: 1, group: group, term: Term(term), index: last.index + 1,
         kind: configuration == nil ? .command : .configuration, logTime: last.logTime, wallTime: .zero,
-        previousHash: last.hash),
+        // The entries of the first and the third group share rows.
+        previousHash: last.hash, featureLevel: group == Self.group2 ? 1 : 2),
       payload: configuration?.bytes ?? Self.payload(bytes, last.index.rawValue &* 31 &+ term))
     marks[slot(group)].append(entry.mark)
     return entry
