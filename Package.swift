@@ -169,7 +169,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "Simulator",
       [
         "Base", "Raft", "Model", "Wire", "Replica", "Storage", "Rig", "SQLite", "ClientCore", "Encounters", "Identifiers",
-        "JSON", "Topology", "Administration",
+        "JSON", "Topology", "Administration", "QuartetClient",
       ], unchecked),
     library(
       "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),

@@ -14,13 +14,15 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case largeStore = "large-store"
   /// A desk lists a queue that 100,000 items have gone through, not a new one.
   case oldQueue = "old-queue"
+  /// 1,000 watchers have a key each. At the end 1,000 watch one range, and their delay is measured.
+  case watchers
   /// Two nodes write backups. At the end these are restored.
   case backup
 
   /// At worst, of strained over quiet windows; nil: nothing is promised.
   var throughputMin: Double? {
     switch self {
-    case .missingNode, .stalledClients: 0.9
+    case .missingNode, .stalledClients, .watchers: 0.9
     case .overload: 0.8
     case .largeStore: 0.8
     case .compaction, .backup, .oldQueue: nil
@@ -32,7 +34,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode: 2
     case .compaction: 3
     case .backup: 1.5
-    case .stalledClients, .overload, .largeStore, .oldQueue: nil
+    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers: nil
     }
   }
 
@@ -45,6 +47,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .overload: "three times the load"
     case .largeStore: "every key there"
     case .oldQueue: "an old queue"
+    case .watchers: "1,000 watchers"
     case .backup: "with backups"
     }
   }

@@ -45,6 +45,7 @@ struct StrainRun {
       case .missingNode: try await withoutNode(name)
       case .stalledClients: try await besideStalledClients(name)
       case .compaction: try await besideCompaction(name)
+      case .watchers: try await besideWatchers(name)
       case .overload: try await overloaded(name)
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
@@ -52,6 +53,7 @@ struct StrainRun {
       case .largeStore, .oldQueue: preconditionFailure("this strain has windows of its own")
       }
     }
+    if strain == .watchers { try await measureDelays() }
     if strain == .backup { report.limits = try await onItsOwnThread { [cluster] in try cluster.measureRestore() } }
   }
 
@@ -105,6 +107,31 @@ struct StrainRun {
     do { try await compacting.value } catch is CancellationError {} catch let error as QuartetError {
       guard error.code == .cancelled else { throw error }
     }
+  }
+
+  private mutating func besideWatchers(_ name: String) async throws {
+    let watching = try QuartetDriver.connect(1, cluster, options)[0]
+    defer { watching.close() }
+    let task = Watchers.watch((0..<Watchers.count).map(driver.key), in: watching.keyspace(keyspace))
+    report.strained.append(try await window(name))
+    task.cancel()
+    try await task.value
+  }
+
+  private mutating func measureDelays() async throws {
+    let watching = try QuartetDriver.connect(1, cluster, options)[0]
+    defer { watching.close() }
+    let (desks, writer) = (watching.keyspace(keyspace), client.keyspace(keyspace))
+    let one = try await Watchers.delays(of: 1, in: desks, writer: writer, puts: 200, every: .milliseconds(10))
+    let many = try await Watchers.delays(of: Watchers.count, in: desks, writer: writer, puts: 20, every: .milliseconds(600))
+    let killed = try await Watchers.delays(of: Watchers.count, in: desks, writer: writer, puts: 1, every: .seconds(1)) {
+      [cluster, keyspace, client] in _ = try await cluster.kill(.leader, keyspace: keyspace, client)
+    }
+    report.limits = [
+      .init("p99 from a put to one watcher", "ms", measured: Double(one.percentile(99)) / 1e6, limit: 50),
+      .init("p99 from a put to 1,000 watchers of its key", "ms", measured: Double(many.percentile(99)) / 1e6, limit: 50),
+      .init("from the kill of a leader until they have the next put", "ms", measured: Double(killed.max) / 1e6, limit: 1_500),
+    ]
   }
 
   private mutating func overloaded(_ name: String) async throws {

@@ -83,7 +83,8 @@ extension ClientMachine {
       }
     }
     for number in nodes.flatMap(\.sent) {
-      guard case .call(let id)? = outstanding[number]?.purpose, let call = calls[id], call.slot == slot, call.isWrite,
+      guard case .call(let id)? = outstanding[number]?.purpose, let call = calls[id], call.slot == slot,
+        call.isWrite || call.wait > .zero,
         call.naming != .none, call.place == .out, isThere.insert(id).inserted
       else { continue }
       sendToLeader(id, at: now, into: &effects)
@@ -152,7 +153,9 @@ extension ClientMachine {
 
   mutating func poll(at now: Moment, into effects: inout [ClientEffect]) {
     guard let (since, count) = polling else { return }
-    let doubted = routes.filter { $0.isDoubted(at: now, after: configuration.doubtAfter) }.compactMap(\.leader)
+    let holders = nodes.filter { $0.holdsTooLong && $0.state == .ready }.map(\.name)
+    let doubted = routes.filter { $0.isDoubted(at: now, after: configuration.doubtAfter) || $0.leader.map(holders.contains) == true }
+      .compactMap(\.leader)
     guard !doubted.isEmpty || routes.contains(where: { !$0.stalled.isEmpty }) else {
       polling = nil
       return
@@ -184,7 +187,11 @@ extension ClientMachine {
     agenda.add(.watch(node: node), at: now + configuration.pollInterval)
     let waiting = nodes[node].sent.filter { outstanding[$0] != nil }
     nodes[node].sent = waiting
-    guard let oldest = waiting.first.flatMap({ outstanding[$0]?.sentAt }) else { return }
+    // Requests are in the order in which they were sent, so none behind the first that is not held can be due earlier.
+    let held = waiting.prefix { outstanding[$0]?.wait != .zero }.compactMap { outstanding[$0] }.map { $0.sentAt + $0.wait }
+    let firstDue = held.min()
+    let firstSent = waiting.dropFirst(held.count).first.flatMap { outstanding[$0]?.sentAt }
+    guard let oldest = [firstDue, firstSent].compactMap({ $0 }).min() else { return }
 
     let silence = now - max(nodes[node].lastHeard, oldest)
     if silence >= configuration.deadAfter {
@@ -193,6 +200,7 @@ extension ClientMachine {
     }
     // Asks for a sign of life: a request may wait for a majority on a node that is well.
     if silence >= configuration.doubtAfter { askForMap(node, at: now, into: &effects) }
+    if firstDue != nil, silence >= configuration.doubtAfter { nodes[node].holdsTooLong = true }
     if silence >= configuration.hedgeAfter { nodes[node].isSuspect = true }
     hedge(waiting, on: node, at: now, into: &effects)
     pollIfNeeded(at: now, into: &effects)

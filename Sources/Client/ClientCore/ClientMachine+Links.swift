@@ -102,6 +102,7 @@ extension ClientMachine {
     guard let node = links[link] else { return }
     nodes[node].lastHeard = now
     nodes[node].isSuspect = false
+    nodes[node].holdsTooLong = false
     // A number that is not outstanding was answered before.
     guard let request = outstanding[reply.number], request.link == link else { return }
     noteCluster(reply.header, node)

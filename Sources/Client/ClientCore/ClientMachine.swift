@@ -38,6 +38,8 @@ public struct ClientMachine: Sendable {
     var sentAt: Moment
     /// Of a write: the epoch of its route.
     var epoch: UInt64
+    /// How long the node may hold it. Until then its silence means nothing.
+    var wait: Interval
   }
 
   let configuration: ClientConfiguration
@@ -246,12 +248,14 @@ public struct ClientMachine: Sendable {
   mutating func transmit(_ id: CallID, to node: Int, at now: Moment, into effects: inout [ClientEffect]) {
     let call = calls[id]!
     let body: ClientRequest.Body
+    var needsLeases = false
     switch call.body {
-    case .write(let keyspace, _): body = .propose(keyspace: keyspace, command: call.bytes)
+    case .write(let keyspace, let write):
+      (body, needsLeases) = (.propose(keyspace: keyspace, command: call.bytes), write.body.usesLeases)
     case .read(let keyspace, let request, _): body = .read(keyspace: keyspace, request)
     case .ask(let question, _): body = question
     }
-    guard body.versionNeeded <= nodes[node].version else {
+    guard (needsLeases ? 3 : body.versionNeeded) <= nodes[node].version else {
       return end(id, .unsupported, "the program of node \(nodes[node].name) is too old for this: upgrade it", at: now, into: &effects)
     }
     calls[id]!.live += 1
@@ -272,7 +276,7 @@ public struct ClientMachine: Sendable {
   ) {
     lastNumber += 1
     outstanding[lastNumber] = Outstanding(
-      purpose: purpose, node: node, link: nodes[node].link, sentAt: now, epoch: epoch)
+      purpose: purpose, node: node, link: nodes[node].link, sentAt: now, epoch: epoch, wait: body.wait)
     nodes[node].sent.append(lastNumber)
     nodes[node].live += 1
     effects.append(.send(nodes[node].link, ClientRequest(number: lastNumber, body: body)))

@@ -34,6 +34,8 @@ struct KnownNode: Sendable {
   var live = 0
   var isWatched = false
   var isAskedForMap = false
+  /// It has been silent beyond the wait of a watch's question, so others are asked who leads.
+  var holdsTooLong = false
   /// It let a request wait too long and has said nothing since: others are tried first.
   var isSuspect = false
   /// It could not answer a read: others are tried first until then.

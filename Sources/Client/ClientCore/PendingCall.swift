@@ -66,6 +66,9 @@ struct PendingCall: Sendable {
     return false
   }
 
+  /// How long a node may hold it.
+  var wait: Interval { if case .ask(let question, _) = body { question.wait } else { .zero } }
+
   mutating func noteTried(_ node: Int) { if node < 64 { tried |= 1 << UInt64(node) } }
   func hasTried(_ node: Int) -> Bool { node < 64 && tried & (1 << UInt64(node)) != 0 }
 

@@ -10,6 +10,8 @@
 @_exported public import enum QuartetModel.CommandBody
 @_exported public import enum QuartetModel.CommandResult
 @_exported public import struct QuartetModel.KeyValue
+@_exported public import struct QuartetModel.LeaseID
+@_exported public import struct QuartetModel.LeaseState
 @_exported public import struct QuartetModel.RangeQuery
 @_exported public import struct QuartetModel.RangeResult
 @_exported public import struct QuartetModel.Transaction

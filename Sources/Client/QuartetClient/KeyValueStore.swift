@@ -99,7 +99,11 @@ extension KeyValueStore {
   ) async throws(QuartetError) -> Reply<TransactionResult> {
     let reply = try await write(.transaction(transaction), options: options)
     switch reply.value {
-    case .transaction(let result): return reply.map { _ in result }
+    case .transaction(let result):
+      guard let missing = result.missingLease else { return reply.map { _ in result } }
+      throw QuartetError(
+        code: .leaseNotFound, outcome: .notApplied, message: "lease \(missing) has ended or is another's: ask for a new one",
+        node: reply.origin.node)
     case .appliedBefore(let revision, let succeeded):
       let branch = succeeded ? "compares held" : "compares did not hold"
       throw QuartetError(

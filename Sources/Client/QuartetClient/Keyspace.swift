@@ -6,7 +6,7 @@ public import QuartetWire
 /// One keyspace of a cluster, over a ``QuartetClient``.
 public struct Keyspace: KeyValueStore {
   public let name: String
-  private let client: QuartetClient
+  let client: QuartetClient
 
   init(client: QuartetClient, name: String) {
     self.client = client
@@ -55,6 +55,7 @@ public struct Keyspace: KeyValueStore {
     } catch {
       throw QuartetError(error)
     }
+    if let problem = command.leaseProblem { throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem) }
     let reply: ClientReply
     do {
       reply = try await client.perform(Call(.write(keyspace: name, write), timeout: options.timeout))

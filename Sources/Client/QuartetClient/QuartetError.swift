@@ -41,6 +41,10 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let resultNotKept = Code("resultNotKept")
     /// The request was applied, and a restore has undone it. It never runs again under this id.
     public static let undone = Code("undone")
+    /// The lease has ended, or belongs to another caller. Nothing was done.
+    public static let leaseNotFound = Code("leaseNotFound")
+    /// The lock may have passed to another holder while its body ran.
+    public static let lockLost = Code("lockLost")
     /// A node answered something that does not belong to the question.
     public static let malformedAnswer = Code("malformedAnswer")
 
@@ -61,6 +65,12 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String { name }
+
+    /// Whether the same call may succeed in a moment.
+    package var isPassing: Bool {
+      [.deadlineExceeded, .unavailable, .overloaded, .notLeader, .notServing, .connectionLost, .internal, .unknownSession, .diskFull]
+        .contains(self)
+    }
 
     /// Whether a refusal for this reason holds for every copy of a write.
     var isFinal: Bool {

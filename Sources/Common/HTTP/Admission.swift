@@ -1,7 +1,7 @@
 import Synchronization
 
 /// Counts what is under way, so that more is refused early instead of piling up.
-final class Admission: Sendable {
+package final class Admission: Sendable {
   private struct State {
     var requests = 0
     var bytes = 0
@@ -13,7 +13,7 @@ final class Admission: Sendable {
   private let bytesMax: Int
   private let state = Mutex(State())
 
-  init(requestsMax: Int, bytesMax: Int) {
+  package init(requestsMax: Int, bytesMax: Int) {
     self.requestsMax = requestsMax
     self.bytesMax = bytesMax
   }
@@ -22,7 +22,7 @@ final class Admission: Sendable {
   ///
   /// - Parameter part: what it is about, as a keyspace; nil where all are alike. The last quarter of all places is for parts that have less than a
   ///   quarter: those of a keyspace without a leader wait until their time is over, and would take every place.
-  func enter(_ part: String? = nil, bytes: Int) -> Ticket? {
+  package func enter(_ part: String? = nil, bytes: Int) -> Ticket? {
     let enters = state.withLock { state in
       guard state.requests < requestsMax, state.bytes + bytes <= bytesMax || state.requests == 0 else { return false }
       if let part {
@@ -38,7 +38,7 @@ final class Admission: Sendable {
   }
 
   /// Requests under way, and the bytes that they hold.
-  var load: (requests: Int, bytes: Int) { state.withLock { ($0.requests, $0.bytes) } }
+  package var load: (requests: Int, bytes: Int) { state.withLock { ($0.requests, $0.bytes) } }
 
   private func add(_ bytes: Int) -> Bool {
     state.withLock { state in
@@ -58,7 +58,7 @@ final class Admission: Sendable {
   }
 
   /// One request's place; given back by ``leave()``, or when it is let go.
-  final class Ticket: Sendable {
+  package final class Ticket: Sendable {
     private let admission: Admission
     private let part: String?
     /// What is counted for the request; nil once it has left.
@@ -73,7 +73,7 @@ final class Admission: Sendable {
     deinit { leave() }
 
     /// Counts bytes that the request has come to hold; false when all together hold too much and it should end.
-    func charge(_ more: Int) -> Bool {
+    package func charge(_ more: Int) -> Bool {
       bytes.withLock { bytes in
         guard let before = bytes else { preconditionFailure("\(more) bytes for a request that has left") }
         bytes = before + more
@@ -82,10 +82,10 @@ final class Admission: Sendable {
     }
 
     /// Takes back what was counted for bytes that the request holds no longer.
-    func release(_ less: Int) { _ = charge(-less) }
+    package func release(_ less: Int) { _ = charge(-less) }
 
     /// Makes room for another request. Calls after the first do nothing.
-    func leave() {
+    package func leave() {
       bytes.withLock { bytes in
         if let held = bytes { admission.leave(part, held) }
         bytes = nil

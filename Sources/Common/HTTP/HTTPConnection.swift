@@ -28,6 +28,10 @@ final class HTTPConnection {
   var takesNoMore = false
   /// Reading waits for answers to be given or to be read by the peer.
   var isPaused = false
+  /// The peer has ended its side.
+  var hasEnded = false
+  /// The answer that is being sent in pieces. It is the last of the connection.
+  var streaming: (stream: HTTPStream, context: ResponseWriter.Context)?
 
   /// Since when the present wait lasts (what for, see `deadline`).
   var waitsSince: Moment
@@ -51,6 +55,7 @@ final class HTTPConnection {
 
   deinit {
     dropPending()
+    streaming?.stream.close()
     held.bodies -= bodyBytes
   }
 
@@ -70,7 +75,10 @@ final class HTTPConnection {
   }
 
   func answer(_ sequence: UInt64, _ response: HTTPResponse) {
-    guard sequence >= firstSequence, sequence - firstSequence < UInt64(pending.count) else { return }
+    guard sequence >= firstSequence, sequence - firstSequence < UInt64(pending.count) else {
+      response.stream?.close()
+      return
+    }
     pending[Int(sequence - firstSequence)].response = response
     held.answers += response.body.count
   }
@@ -86,13 +94,16 @@ final class HTTPConnection {
 
   func dropPending() {
     firstSequence += UInt64(pending.count)
-    for request in pending { held.answers -= request.response?.body.count ?? 0 }
+    for request in pending {
+      held.answers -= request.response?.body.count ?? 0
+      request.response?.stream?.close()
+    }
     pending = []
   }
 
   /// When the present wait has lasted too long.
   func deadline(_ limits: HTTPLimits) -> Moment {
-    if pending.isEmpty && (isPaused || parser.phase == .idle) { return waitsSince + limits.idleTimeout }
+    if pending.isEmpty && (streaming != nil || isPaused || parser.phase == .idle) { return waitsSince + limits.idleTimeout }
     if takesNoMore || isPaused { return .never }
     switch parser.phase {
     case .idle: return .never

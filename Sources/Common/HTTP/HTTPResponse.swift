@@ -6,6 +6,8 @@ public struct HTTPResponse: Sendable {
   public var body: [UInt8]
   /// Closes the connection after this answer.
   public var closesConnection = false
+  /// If it is set, it takes the place of `body`.
+  public var stream: HTTPStream?
 
   public init(_ status: HTTPStatus, headers: HTTPHeaders = [:], body: [UInt8] = []) {
     self.status = status

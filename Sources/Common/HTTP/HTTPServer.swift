@@ -5,8 +5,7 @@ import Synchronization
 /// An HTTP/1.1 server (RFC 9110, 9112) on a thread of its own.
 ///
 /// Without TLS its owner sees to it that `address` is one on which that is allowed.
-/// Answers are whole; when streamed ones come, ``HTTPResponder`` is where they begin and ``Answer`` what they travel
-/// in.
+/// An answer is whole, or has an ``HTTPStream``.
 public final class HTTPServer: Sendable {
   private enum State {
     case new
@@ -58,7 +57,9 @@ public final class HTTPServer: Sendable {
       guard case .new = state else { throw .invalidState("an HTTP server starts once") }
       let reactor = try Reactor()
       let options = ConnectionOptions(
-        outputBytesMax: limits.outputBytesMax, outputBytesLow: limits.outputBytesLow, keepsOpenAfterEnd: true)
+        outputBytesMax: limits.outputBytesMax, outputBytesLow: limits.outputBytesLow, keepsOpenAfterEnd: true,
+        // Nothing else would end a quiet stream whose peer's machine has gone.
+        unacknowledgedMax: limits.idleTimeout)
       let (listener, actual) = try reactor.listen(on: address, options: options, tls: tls?.options, report: report)
       let control = ServerControl(waking: reactor.waker)
       let loop = ServerLoop(reactor, listener, limits, tls, control, refusing, handler)

@@ -27,7 +27,11 @@ enum ResponseWriter {
       append(field.name, field.value, field.original, to: &bytes)
     }
     if !hasDate { append("date", date, to: &bytes) }
-    if response.status.allowsBody { append("content-length", String(response.body.count), to: &bytes) }
+    if response.stream != nil {
+      if context.isHTTP11 { append("transfer-encoding", "chunked", to: &bytes) }
+    } else if response.status.allowsBody {
+      append("content-length", String(response.body.count), to: &bytes)
+    }
     if !context.keepsAlive {
       append("connection", "close", to: &bytes)
     } else if !context.isHTTP11 {
@@ -35,6 +39,13 @@ enum ResponseWriter {
     }
     bytes.append(contentsOf: "\r\n\r\n".utf8)
     if response.status.allowsBody && !context.isHead { bytes.append(contentsOf: response.body) }
+  }
+
+  /// An empty chunk ends the body. HTTP/1.0 has no chunks, so there the end of the connection does.
+  static func append(chunk: [UInt8], _ context: Context, to bytes: inout [UInt8]) {
+    if context.isHTTP11 { bytes.append(contentsOf: "\(String(chunk.count, radix: 16))\r\n".utf8) }
+    bytes.append(contentsOf: chunk)
+    if context.isHTTP11 { bytes.append(contentsOf: "\r\n".utf8) }
   }
 
   /// - Parameter original: the value's own bytes, where they are not those of the text.

@@ -7,10 +7,13 @@ final class ServerControl: Sendable {
   private let stopping = Atomic<Bool>(false)
   let waker: Waker
   let answers: Mailbox<Answer>
+  /// The connections whose streams have a piece or have ended.
+  let streams: Mailbox<ConnectionID>
 
   init(waking waker: Waker) {
     self.waker = waker
     answers = Mailbox(waking: waker)
+    streams = Mailbox(waking: waker)
   }
 
   var isStopping: Bool { stopping.load(ordering: .acquiring) }
@@ -78,7 +81,12 @@ final class ServerLoop: ReactorHandler {
   }
 
   func received(_ id: ConnectionID, bytes: inout InputBuffer) {
-    guard let connection = connections[id], !connection.takesNoMore else { return bytes.removeAll() }
+    if bytes.isEnded { connections[id]?.hasEnded = true }
+    guard let connection = connections[id], !connection.takesNoMore else {
+      bytes.removeAll()
+      if let connection = connections[id], connection.streaming != nil { pump(connection) }
+      return
+    }
     let before = connection.parser.phase
     let taken = takeRequests(connection, &bytes)
     if bytes.isEnded && !connection.isPaused { connection.takesNoMore = true }
@@ -103,12 +111,16 @@ final class ServerLoop: ReactorHandler {
   func turn(at now: Moment) -> Moment {
     control.answers.takeAll(into: &batch)
     for answer in batch {
-      guard let connection = connections[answer.connection] else { continue }
+      guard let connection = connections[answer.connection] else {
+        answer.response?.stream?.close()
+        continue
+      }
       let response = answer.response ?? response(to: Self.unanswered)
       connection.answer(answer.sequence, affordable(response))
       sendAnswers(connection)
     }
     batch.removeAll(keepingCapacity: true)
+    for id in control.streams.takeAll() { if let connection = connections[id] { pump(connection) } }
     while let (due, id) = deadlines.pop(at: now) {
       guard let connection = connections[id], connection.scheduled == due else { continue }
       connection.scheduled = .never
@@ -194,10 +206,16 @@ final class ServerLoop: ReactorHandler {
       var context = context
       let isLast = connection.takesNoMore && connection.pending.isEmpty
       let closes =
-        response.closesConnection || !context.keepsAlive || isLast
+        response.closesConnection || response.stream != nil || !context.keepsAlive || isLast
         || response.headers.tokens(of: "connection").contains("close")
       context.keepsAlive = !closes
       write(response, context, to: connection.id)
+      if let stream = response.stream {
+        connection.streaming = (stream, context)
+        stream.attach { [streams = control.streams, id = connection.id] in streams.put(id) }
+        // Only reading tells that the peer has gone.
+        reactor.resumeReading(connection.id)
+      }
       if closes {
         connection.takesNoMore = true
         connection.dropPending()
@@ -206,6 +224,29 @@ final class ServerLoop: ReactorHandler {
     }
     resumeIfPossible(connection)
     settle(connection, sends: false)
+  }
+
+  /// Sends what a stream has ready, and ends it when its sender, its peer or the server has ended.
+  private func pump(_ connection: HTTPConnection) {
+    guard let (stream, context) = connection.streaming else { return }
+    let (id, (piece, isFinished)) = (connection.id, stream.take())
+    // Peers that read nothing must leave room for the answers to everybody else.
+    let isStalled = reactor.bufferedOutput > limits.answerBytesMax / 2 && reactor.bufferedOutput(of: id) > limits.smallAnswerBytes
+    guard !connection.hasEnded, piece == nil || !isStalled else {
+      connections[id] = nil
+      return reactor.close(id, afterFlush: !isStalled)
+    }
+    if let piece, !context.isHead { reactor.withOutput(of: id) { ResponseWriter.append(chunk: piece, context, to: &$0) } }
+    guard !isFinished, !context.isHead, stopsAt == nil else {
+      if !context.isHead { reactor.withOutput(of: id) { ResponseWriter.append(chunk: [], context, to: &$0) } }
+      connections[id] = nil
+      return reactor.close(id, afterFlush: true)
+    }
+    if reactor.bufferedOutput(of: id) <= limits.outputBytesLow {
+      connection.waitsSince = reactor.now
+      stream.noteRoom()
+    }
+    schedule(connection)
   }
 
   private func write(_ response: HTTPResponse, _ context: ResponseWriter.Context, to id: ConnectionID) {
@@ -222,6 +263,7 @@ final class ServerLoop: ReactorHandler {
 
   /// Does what the connection's state asks for after any change.
   private func settle(_ connection: HTTPConnection, sends: Bool = true) {
+    guard connection.streaming == nil else { return pump(connection) }
     if sends, connection.pending.first?.response != nil { return sendAnswers(connection) }
     if connection.takesNoMore {
       reactor.pauseReading(connection.id)
@@ -248,8 +290,8 @@ final class ServerLoop: ReactorHandler {
 
   private func expire(_ connection: HTTPConnection) {
     let waiting = reactor.bufferedOutput(of: connection.id)
-    if connection.isPaused || connection.parser.phase == .idle {
-      if waiting > 0 && waiting != connection.outputSeen {
+    if connection.streaming != nil || connection.isPaused || connection.parser.phase == .idle {
+      if waiting > 0 ? waiting != connection.outputSeen : connection.streaming != nil {
         // The peer reads, if slowly.
         connection.outputSeen = waiting
         connection.waitsSince = reactor.now
@@ -271,7 +313,7 @@ final class ServerLoop: ReactorHandler {
       reactor.close(listener)
       for connection in Array(connections.values) {
         connection.takesNoMore = true
-        if connection.pending.isEmpty && reactor.bufferedOutput(of: connection.id) == 0 {
+        if connection.pending.isEmpty && connection.streaming == nil && reactor.bufferedOutput(of: connection.id) == 0 {
           connections[connection.id] = nil
           reactor.close(connection.id)
         } else {

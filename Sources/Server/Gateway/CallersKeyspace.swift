@@ -38,7 +38,7 @@ struct CallersKeyspace: KeyValueStore {
     return try await store.write(command, options: options)
   }
 
-  private func require(_ act: AccessRules.Act) throws(QuartetError) {
+  func require(_ act: AccessRules.Act) throws(QuartetError) {
     guard let refusal = rules.refusal(of: act, in: name, by: caller) else { return }
     noteRefusal(refusal.message)
     throw QuartetError(code: .unauthorised, outcome: .notApplied, message: refusal.message)

@@ -23,12 +23,26 @@ struct EtcdCalls: Sendable {
   // MARK: Writes
 
   func put(_ request: EtcdPut) async throws(GatewayError) -> JSONValue {
-    let reply = try await single(request.operation, request.transaction)
+    let reply = try await request.mustExist ? putKeepingLease(request) : single(request.operation, request.transaction)
     guard reply.value.succeeded else {
       throw .invalid("the key does not exist, and ignore_lease asks that it does", error: EtcdText.keyNotFound)
     }
     guard case .put(let previous)? = reply.value.responses.first else { throw .mismatch(.applied) }
     return try applied { () throws(GatewayError) in try EtcdAnswer.put(previous, EtcdAnswer.header(reply.origin)) }
+  }
+
+  /// The lease is read first. The put is repeated if a leased key has changed meanwhile.
+  private func putKeepingLease(_ request: EtcdPut) async throws(GatewayError) -> Reply<TransactionResult> {
+    while true {
+      let query = RangeQuery(range: KeyRange(only: request.key), keysOnly: true)
+      var transaction = request.transaction
+      guard let row = try await page(query, serializable: false, notBefore: .zero).result.items.first, let lease = row.lease
+      else { return try await single(request.operation, transaction) }
+      guard headers.request.isZero else { throw .unimplemented("'ignore_lease' on a leased key takes no X-Request-ID: name the lease") }
+      transaction.compares = [Compare(key: request.key, relation: .equal, target: .modRevision(row.modRevision))]
+      transaction.leases[request.key] = lease
+      if case let reply = try await single(request.operation, transaction), reply.value.succeeded { return reply }
+    }
   }
 
   func delete(_ request: EtcdDeleteRange) async throws(GatewayError) -> JSONValue {
@@ -134,7 +148,7 @@ struct EtcdCalls: Sendable {
 
   /// The gateway's own session carries each write, so within it a write is resent and happens once. Beyond it only the
   /// caller can send again, and only `X-Request-ID` makes that safe.
-  private var writeOptions: WriteOptions {
+  var writeOptions: WriteOptions {
     WriteOptions(
       request: headers.request, keepFor: headers.keepFor, actor: Actor(principal: headers.principal),
       correlation: headers.correlation, timeout: deadline.remaining)

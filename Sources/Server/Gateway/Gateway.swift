@@ -25,6 +25,7 @@ public final class Gateway: Sendable {
   private let probe: StatusProbe
   private let admission: Admission
   private let syncs: Admission
+  private let watches: Admission
   private let tls: (@Sendable () -> TLSState)?
   private let noteRefusal: @Sendable (String) -> Void
   private let metrics = HTTPMetrics()
@@ -73,6 +74,7 @@ public final class Gateway: Sendable {
     probe = StatusProbe(patience: limits.aliveWithin, source: status)
     admission = Admission(requestsMax: limits.requestsMax, bytesMax: limits.bytesMax)
     syncs = Admission(requestsMax: limits.syncsMax, bytesMax: .max)
+    watches = Admission(requestsMax: limits.watchesMax, bytesMax: .max)
   }
 
   /// A refusal of the HTTP server's own, in the form of every other error.
@@ -110,10 +112,12 @@ public final class Gateway: Sendable {
     case .livez: probe.ask(within: limits.aliveWithin) { exchange.respond(Readiness.live($0)) }
     case .readyz: answerReadiness(exchange)
     case .metrics: Task { exchange.respond(metricsPage(await probe.ask(within: limits.aliveWithin))) }
+    case .watch: Task { await answerWatch(match, exchange) }
     case .unknown: exchange.respond(.unknownPath())
     case .noKeyspace: exchange.respond(.noKeyspace())
     case .unimplemented: exchange.respond(.unimplemented("this service of etcd's is not served here"))
-    case .put, .range, .deleteRange, .transaction, .compaction, .status, .outcome, .keyspaces:
+    case .put, .range, .deleteRange, .transaction, .compaction, .status, .outcome, .keyspaces, .grant, .keepAlive, .revoke,
+      .timeToLive, .leases:
       answerFromStore(match, exchange, caller, state)
     }
   }
@@ -161,11 +165,52 @@ public final class Gateway: Sendable {
     case .deleteRange: return try await calls.delete(try EtcdDeleteRange(from: &reader)).serialized()
     case .transaction: return try await calls.transaction(try EtcdTransaction(from: &reader)).serialized()
     case .compaction: return try await calls.compact(try EtcdCompaction(from: &reader)).serialized()
+    case .grant: return try await calls.grant(&reader).serialized()
+    case .keepAlive: return try await calls.keepAlive(&reader).serialized()
+    case .revoke: return try await calls.revoke(&reader).serialized()
+    case .timeToLive: return try await calls.timeToLive(&reader).serialized()
+    case .leases: return try await calls.leases(&reader).serialized()
     case .status:
       try reader.finish()
       return try await status(of: match.keyspace, headers).serialized()
-    case .server, .root, .version, .livez, .readyz, .metrics, .keyspaces, .outcome, .unimplemented, .noKeyspace, .unknown:
+    case .server, .root, .version, .livez, .readyz, .metrics, .keyspaces, .outcome, .unimplemented, .noKeyspace, .unknown,
+      .watch:
       throw .unknownPath()
+    }
+  }
+
+  private func answerWatch(_ match: RouteMatch, _ exchange: Exchange) async {
+    do throws(GatewayError) {
+      guard let place = watches.enter(bytes: 0) else {
+        throw .overloaded("this node has \(limits.watchesMax) watches open: ask another, or let one watch a prefix")
+      }
+      let headers = try CallHeaders(exchange.request.headers, limits: limits)
+      var reader = try MessageReader(body: exchange.request.body)
+      let watch = try EtcdWatch(from: &reader)
+      guard NodeID(match.keyspace) != nil, let source = stores.store(match.keyspace) as? any ChangeSource else {
+        throw .unknownKeyspace()
+      }
+      var request = exchange.request
+      request.body = []
+      @Sendable func admit(_ request: HTTPRequest) throws(GatewayError) {
+        guard request.isEncrypted, let state = tls?() else { return }
+        guard state.knowsRevocations else { throw .unknownRevocations() }
+        let caller = try state.caller(of: request, at: Clock.wall())
+        let rights = CallersKeyspace(store: source, caller: caller, rules: state.rules, noteRefusal: noteRefusal)
+        do { try rights.require(.read(.range(RangeQuery(range: watch.range)))) } catch { throw GatewayError(error) }
+      }
+      try admit(request)
+      let first = try await watch.begin(on: source, timeout: headers.timeout)
+      let stream = HTTPStream()
+      stream.run { [request] in
+        await watch.serve(source, from: first, to: stream) { () throws(GatewayError) in try admit(request) }
+        place.leave()
+      }
+      var response = HTTPResponse.json(.ok, [])
+      response.stream = stream
+      exchange.respond(response)
+    } catch {
+      exchange.respond(error)
     }
   }
 

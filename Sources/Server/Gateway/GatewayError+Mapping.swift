@@ -57,6 +57,8 @@ extension GatewayError {
       face = code.etcdFace
     } else if error.code == .resultNotKept || error.code == .undone {
       face = EtcdFace(.alreadyExists)
+    } else if error.code == .leaseNotFound {
+      face = EtcdFace(.notFound, EtcdText.leaseNotFound)
     } else if error.code == .malformedAnswer {
       face = EtcdFace(.internal)
     } else {

@@ -131,6 +131,8 @@ enum EtcdText {
   static let keyNotFound = "etcdserver: key not found"
   static let valueProvided = "etcdserver: value is provided"
   static let leaseProvided = "etcdserver: lease is provided"
+  static let leaseNotFound = "etcdserver: requested lease not found"
+  static let leaseTooLong = "etcdserver: too large lease TTL"
   static let tooManyOperations = "etcdserver: too many operations in txn request"
   static let duplicateKey = "etcdserver: duplicate key given in txn request"
   static let compacted = "etcdserver: mvcc: required revision has been compacted"

@@ -6,6 +6,8 @@ public struct GatewayLimits: Hashable, Sendable {
   public var requestsMax = 1_024
   /// Bytes that these hold, of bodies and of rows gathered; beyond it new ones are answered 429.
   public var bytesMax = 256 << 20
+  /// Watches that are open; one more is answered 429.
+  public var watchesMax = 2_048
   /// `/readyz?sync` under way; one more is answered 503.
   public var syncsMax = 16
   /// Bytes of one answer to a range, exceeded by one page at most. A longer one ends there and says `more` if it was

@@ -15,6 +15,12 @@ enum Route: String, Hashable, Sendable, CaseIterable {
   case deleteRange = "/v3/kv/deleterange"
   case transaction = "/v3/kv/txn"
   case compaction = "/v3/kv/compaction"
+  case watch = "/v3/watch"
+  case grant = "/v3/lease/grant"
+  case keepAlive = "/v3/lease/keepalive"
+  case revoke = "/v3/lease/revoke"
+  case timeToLive = "/v3/lease/timetolive"
+  case leases = "/v3/lease/leases"
   case status = "/v3/maintenance/status"
   case outcome = "/v3/outcome"
   /// A service of etcd's that this store does not have.
@@ -28,30 +34,18 @@ enum Route: String, Hashable, Sendable, CaseIterable {
     switch self {
     case .server: .options
     case .root, .version, .livez, .readyz, .metrics, .keyspaces, .outcome: .get
-    case .put, .range, .deleteRange, .transaction, .compaction, .status: .post
+    case .put, .range, .deleteRange, .transaction, .compaction, .status, .watch, .grant, .keepAlive, .revoke, .timeToLive,
+      .leases:
+      .post
     case .unimplemented, .noKeyspace, .unknown: nil
     }
   }
 
-  var isWrite: Bool {
-    switch self {
-    case .put, .deleteRange, .transaction, .compaction: true
-    case .server, .root, .version, .livez, .readyz, .metrics, .keyspaces, .range, .status, .outcome, .unimplemented,
-      .noKeyspace, .unknown:
-      false
-    }
-  }
+  var isWrite: Bool { [.put, .deleteRange, .transaction, .compaction, .grant, .revoke].contains(self) }
 
   /// Whether it is answered in plaintext on any address: nothing of it is of the data, and probes and monitoring stand on other
   /// machines.
-  var isOpen: Bool {
-    switch self {
-    case .server, .livez, .readyz, .metrics: true
-    case .root, .version, .keyspaces, .put, .range, .deleteRange, .transaction, .compaction, .status, .outcome,
-      .unimplemented, .noKeyspace, .unknown:
-      false
-    }
-  }
+  var isOpen: Bool { [.server, .livez, .readyz, .metrics].contains(self) }
 
   /// Whether it is answered over TLS without a certificate: load balancers have none.
   var isProbe: Bool { self == .livez || self == .readyz }
@@ -116,6 +110,12 @@ struct RouteMatch: Hashable, Sendable {
     case ["kv", "deleterange"]: .deleteRange
     case ["kv", "txn"]: .transaction
     case ["kv", "compaction"]: .compaction
+    case ["watch"]: .watch
+    case ["lease", "grant"]: .grant
+    case ["lease", "keepalive"]: .keepAlive
+    case ["lease", "revoke"], ["kv", "lease", "revoke"]: .revoke
+    case ["lease", "timetolive"], ["kv", "lease", "timetolive"]: .timeToLive
+    case ["lease", "leases"], ["kv", "lease", "leases"]: .leases
     case ["maintenance", "status"]: .status
     case _ where rest.count == 2 && rest[0] == "outcome": .outcome
     case _ where etcdServices.contains(rest[0]): .unimplemented
@@ -131,6 +131,12 @@ struct RouteMatch: Hashable, Sendable {
       POST /keyspaces/{keyspace}/v3/kv/deleterange
       POST /keyspaces/{keyspace}/v3/kv/txn
       POST /keyspaces/{keyspace}/v3/kv/compaction
+      POST /keyspaces/{keyspace}/v3/watch
+      POST /keyspaces/{keyspace}/v3/lease/grant
+      POST /keyspaces/{keyspace}/v3/lease/keepalive
+      POST /keyspaces/{keyspace}/v3/lease/revoke
+      POST /keyspaces/{keyspace}/v3/lease/timetolive
+      POST /keyspaces/{keyspace}/v3/lease/leases
       POST /keyspaces/{keyspace}/v3/maintenance/status
       GET  /keyspaces/{keyspace}/v3/outcome/{request-id}
       GET  /keyspaces

@@ -386,6 +386,10 @@ final class NodeLoop: ReactorHandler {
     guard let connection = clients.connection(token.connection) else { return }
     let version = clients.version(token.connection)
     var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : reply
+    // Thousands of watchers may share a connection. Their answers must not fill it until it is closed for everybody.
+    if case .changes(let page, _) = reply.body, !page.rows.isEmpty, reactor.bufferedOutput(of: connection) > 16 << 20 {
+      reply.body = .failed(Failure(code: .overloaded, outcome: .notApplied, message: "too many answers are unread"))
+    }
     if case .cut(let supplier, _) = reply.body { reply.body = .cut(supplier: supplier, keys: shownKeys[supplier]) }
     scratch.removeAll()
     QuartetWire.Frame.append(version < 3 ? withoutHostNames(reply) : reply, to: &scratch)

@@ -127,7 +127,8 @@ struct RangeTurns {
   static func takesTurns(_ body: ClientRequest.Body) -> Bool {
     switch body {
     case .read(_, let request): request.query.isWide
-    case .changes: true
+    // A watch has a line of its own.
+    case .changes: body.wait <= .zero
     default: false
     }
   }

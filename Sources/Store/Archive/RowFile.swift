@@ -10,7 +10,7 @@ package struct RowFile {
   private static let schema = """
     CREATE TABLE rows(
       revision INTEGER, ordinal INTEGER, key BLOB, value BLOB, created INTEGER, version INTEGER, form INTEGER,
-      digest BLOB, time_ms INTEGER, writer TEXT, via TEXT);
+      digest BLOB, time_ms INTEGER, writer TEXT, via TEXT, lease INTEGER);
     CREATE TABLE requests(request BLOB, remembered BLOB);
     CREATE TABLE compactions(compaction BLOB);
     """
@@ -35,7 +35,7 @@ package struct RowFile {
     let database = try Connection.inMemory(vfs: try VFS.sealing(file.files))
     try database.execute(schema)
     try database.begin()
-    let rows = try database.prepare("INSERT INTO rows VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11)")
+    let rows = try database.prepare("INSERT INTO rows VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)")
     for row in batch.rows { try insert(row, rows) }
     let requests = try database.prepare("INSERT INTO requests VALUES (?1, ?2)")
     for (id, remembered) in batch.requests {
@@ -70,6 +70,7 @@ package struct RowFile {
     try statement.bind(6, Int64(row.version))
     try statement.bind(7, Int64(value.form))
     try statement.bind(8, value.digest.bytes)
+    if let lease = row.lease { try statement.bind(12, Int64(lease.rawValue)) }
     try statement.run(blob: value.bytes, at: 4)
   }
 
@@ -131,6 +132,7 @@ package struct RowFile {
     if !found.isNull(8) {
       let writer = ProvenWriter(name: found.text(9), via: found.text(10))
       row.stamp = Stamp(time: WallTime(milliseconds: found.int64(8)), writer: writer)
+      if row.value != nil, !found.isNull(11) { row.lease = LeaseID(number(11)) }
     }
     return row
   }

@@ -118,6 +118,7 @@ extension CommandBody {
     case compact = 2
     case openSession = 3
     case closeSession = 4
+    case transactionWithLeases = 5
   }
 
   /// Roughly how long the canonical form will be.
@@ -129,8 +130,9 @@ extension CommandBody {
   fileprivate func write(to writer: inout ByteWriter) {
     switch self {
     case .transaction(let transaction):
-      writer.u8(Kind.transaction.rawValue)
+      writer.u8((transaction.usesLeases ? Kind.transactionWithLeases : Kind.transaction).rawValue)
       transaction.write(to: &writer)
+      if transaction.usesLeases { transaction.writeLeases(to: &writer) }
     case .compact(let revision):
       writer.u8(Kind.compact.rawValue)
       writer.u64(revision.rawValue)
@@ -146,6 +148,10 @@ extension CommandBody {
     guard let kind = Kind(rawValue: try reader.u8("command kind")) else { throw .invalid(field: "command kind") }
     switch kind {
     case .transaction: self = .transaction(try Transaction(from: &reader))
+    case .transactionWithLeases:
+      var transaction = try Transaction(from: &reader)
+      try transaction.readLeases(from: &reader)
+      self = .transaction(transaction)
     case .compact: self = .compact(try reader.revision("compact revision"))
     case .openSession: self = .openSession(timeToLive: try reader.interval("session's time to live"))
     case .closeSession: self = .closeSession

@@ -87,6 +87,10 @@ public struct Transaction: Hashable, Sendable {
   public var compares: [Compare]
   public var success: [Operation]
   public var failure: [Operation]
+  /// These keys of its puts end with their lease. A put without a lease takes its key off the one that it had.
+  public var leases: [Key: LeaseID] = [:]
+  /// If it is set, the transaction has nothing else.
+  public var leaseStep: LeaseStep?
   public init(compares: [Compare] = [], success: [Operation], failure: [Operation] = []) {
     self.compares = compares
     self.success = success

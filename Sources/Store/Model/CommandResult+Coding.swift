@@ -13,6 +13,7 @@ extension CommandResult {
     case sessionClosed = 4
     case refused = 5
     case appliedBefore = 6
+    case transactionWithLeases = 7
   }
 
   /// Writes the canonical form.
@@ -22,8 +23,9 @@ extension CommandResult {
     writer.u16(Self.formatVersion)
     switch self {
     case .transaction(let result):
-      writer.u8(Kind.transaction.rawValue)
+      writer.u8((result.tellsOfLeases ? Kind.transactionWithLeases : Kind.transaction).rawValue)
       result.write(to: &writer, form: form)
+      if result.tellsOfLeases { result.writeLeases(to: &writer) }
     case .compacted:
       writer.u8(Kind.compacted.rawValue)
     case .session(let id):
@@ -62,6 +64,10 @@ extension CommandResult {
     guard let kind = Kind(rawValue: try reader.u8("result kind")) else { throw .invalid(field: "result kind") }
     switch kind {
     case .transaction: self = .transaction(try TransactionResult(from: &reader))
+    case .transactionWithLeases:
+      var result = try TransactionResult(from: &reader)
+      try result.readLeases(from: &reader)
+      self = .transaction(result)
     case .compacted: self = .compacted
     case .session: self = .session(try reader.u64("session"))
     case .sessionClosed: self = .sessionClosed
@@ -153,7 +159,7 @@ extension RangeResult {
 extension KeyValue {
   /// Bytes of the canonical form: what ``QuartetBase/Limits/rangeBytesMax`` counts.
   public var encodedBytes: Int {
-    29 + key.bytes.count + (value.map { Value.overheadBytes + $0.bytes.count } ?? 0)
+    29 + key.bytes.count + (lease == nil ? 0 : 8) + (value.map { Value.overheadBytes + $0.bytes.count } ?? 0)
   }
 
   /// Writes the canonical form.
@@ -161,7 +167,9 @@ extension KeyValue {
 
   func write(to writer: inout ByteWriter, form: ValueForm) {
     key.write(to: &writer)
-    writer.bool(value != nil)
+    // Bit 0 marks a value and bit 1 a lease, so a row without a lease keeps the form of the releases.
+    writer.u8((value == nil ? 0 : 1) | (lease == nil ? 0 : 2))
+    if let lease { writer.u64(lease.rawValue) }
     value?.write(to: &writer, form: form)
     writer.u64(createRevision.rawValue)
     writer.u64(modRevision.rawValue)
@@ -171,7 +179,10 @@ extension KeyValue {
   /// Reads the canonical form.
   public init(from reader: inout ByteReader) throws(DecodeError) {
     key = try Key(from: &reader, "row's key")
-    value = try reader.bool("row has a value") ? try Value(from: &reader) : nil
+    let flags = try reader.u8("row has a value")
+    guard flags <= 3 else { throw .invalid(field: "row has a value") }
+    lease = flags & 2 == 0 ? nil : LeaseID(try reader.u64("row's lease"))
+    value = flags & 1 == 1 ? try Value(from: &reader) : nil
     createRevision = try reader.revision("row's create revision")
     modRevision = try reader.revision("row's mod revision")
     version = try reader.u64("row's version")

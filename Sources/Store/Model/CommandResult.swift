@@ -17,6 +17,10 @@ public struct TransactionResult: Hashable, Sendable {
   public var succeeded: Bool
   /// One for each operation of the list that ran.
   public var responses: [OperationResult]
+  /// What a ``LeaseStep`` tells.
+  public var leases: [LeaseState] = []
+  /// This lease has ended or is another's, so nothing was done.
+  public var missingLease: LeaseID?
   public init(succeeded: Bool, responses: [OperationResult]) {
     self.succeeded = succeeded
     self.responses = responses
@@ -38,6 +42,8 @@ public struct KeyValue: Hashable, Sendable {
   public var modRevision: Revision
   /// How many times the key was put since it was created; 0 in a history for a deletion.
   public var version: UInt64
+  /// The key is deleted when this lease ends.
+  public var lease: LeaseID?
   public init(key: Key, value: Value?, createRevision: Revision, modRevision: Revision, version: UInt64) {
     self.key = key
     self.value = value

@@ -87,7 +87,7 @@ private struct Evaluator<View: StateView> {
   /// takes away have expired before it.
   private mutating func expireSessions() throws(StorageError) {
     var expired = try view.expiredSessions(before: context.logTime, limit: expiredPerCommandMax)
-    if envelope.session != 0, !expired.contains(envelope.session), let head = try view.session(envelope.session) {
+    if envelope.session != 0, !expired.contains(envelope.session), let head = try view.session(envelope.session), !head.isLease {
       if head.expires < context.logTime {
         expired.append(envelope.session)
       } else if head.owner.isEmpty || head.owner == context.stamp?.writer.sender {
@@ -153,6 +153,11 @@ private struct Evaluator<View: StateView> {
 
   private mutating func runBody() throws(StorageError) -> CommandResult {
     switch command.body {
+    case .transaction(let transaction) where transaction.usesLeases:
+      var run = LeaseRun(context: context, view: view, sessionCount: sessionCount)
+      let result = try run.run(transaction)
+      effects.append(contentsOf: run.effects)
+      return result
     case .transaction(let transaction):
       var run = TransactionRun(context: context, view: view)
       let result = try run.run(transaction)

@@ -102,12 +102,12 @@ extension MemoryState {
     private mutating func apply(_ effect: StateEffect, _ revision: Revision, _ stamp: inout Stamp?) {
       switch effect {
       case .stamp(let new): stamp = new
-      case .put(let ordinal, let key, let value, let createRevision, let version, let replaced):
+      case .put(let ordinal, let key, let value, let createRevision, let version, let replaced, let lease):
         precondition(live(key)?.head == replaced, "a put at \(revision) replaces another row than the live one")
         append(
           StateRow(
             revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision,
-            version: version, stamp: stamp))
+            version: version, stamp: stamp, lease: lease))
       case .delete(let ordinal, let key, let replaced):
         precondition(live(key)?.head == replaced, "a deletion at \(revision) of another row than the live one")
         append(
@@ -150,7 +150,7 @@ extension MemoryState {
       } else {
         sessions.set(id, Session(head: head))
       }
-      sessionDeadlines.add(id, head.expires)
+      if !head.isLease { sessionDeadlines.add(id, head.expires) }
     }
 
     mutating func rememberInSession(_ id: UInt64, _ sequence: UInt64, _ remembered: Remembered) {

@@ -90,6 +90,10 @@ public final class MemoryState: StateView {
     return Array(expired.sorted().prefix(max(limit, 0)))
   }
 
+  public func leases() -> [(id: LeaseID, head: SessionHead)] {
+    contents.sessions.compactMap { id, session in session.head.isLease ? (LeaseID(id), session.head) : nil }
+  }
+
   // MARK: Beyond what evaluation needs
 
   /// Every kept change of `key`, newest first, below `before` (zero: from the newest), at most `limit`.

@@ -14,11 +14,7 @@ struct Overlay {
     var head: RowHead
     var value: Value
 
-    func item(_ key: Key, keysOnly: Bool) -> KeyValue {
-      KeyValue(
-        key: key, value: keysOnly ? nil : value, createRevision: head.createRevision, modRevision: head.modRevision,
-        version: head.version)
-    }
+    func item(_ key: Key, keysOnly: Bool) -> KeyValue { head.item(key, value: keysOnly ? nil : value) }
   }
 
   /// Invariant: ascending by key, each key once.

@@ -9,7 +9,8 @@ public enum SetHash {
   /// digest and bytes agree is for the scrub. Found by it are mistakes and damage, as by the ``Chain``: so the row enters by
   /// a checksum, from which four words are drawn that are as good as random.
   public static func member(
-    key: Key, create: Revision, mod: Revision, ordinal: UInt32, version: UInt64, valueDigest: Digest
+    key: Key, create: Revision, mod: Revision, ordinal: UInt32, version: UInt64, valueDigest: Digest,
+    lease: LeaseID? = nil
   ) -> Digest {
     var checksum = Checksum(seed: Self.version)
     checksum.update(create.rawValue)
@@ -18,6 +19,7 @@ public enum SetHash {
     checksum.update(version)
     checksum.update(valueDigest)
     checksum.update(key.bytes)
+    if let lease { checksum.update(lease.rawValue) }
     var words = SplitMix64(seed: checksum.value)
     return Digest(words.next(), words.next(), words.next(), words.next())
   }
@@ -26,6 +28,6 @@ public enum SetHash {
   public static func member(key: Key, head: RowHead) -> Digest {
     member(
       key: key, create: head.createRevision, mod: head.modRevision, ordinal: head.ordinal, version: head.version,
-      valueDigest: head.valueDigest)
+      valueDigest: head.valueDigest, lease: head.lease)
   }
 }

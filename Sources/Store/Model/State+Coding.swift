@@ -53,15 +53,18 @@ extension Remembered {
 extension SessionHead {
   /// This version adds the owner.
   private static let ownedVersion: UInt16 = 2
+  /// This version has an owner, which may be empty, and the keys of a lease.
+  private static let leaseVersion: UInt16 = 3
 
   /// Writes the canonical form.
   public func write(to writer: inout ByteWriter) {
-    writer.u16(owner.isEmpty ? stateFormatVersion : Self.ownedVersion)
+    writer.u16(isLease ? Self.leaseVersion : owner.isEmpty ? stateFormatVersion : Self.ownedVersion)
     writer.i64(timeToLive.nanoseconds)
     writer.i64(lastActive.nanoseconds)
     writer.u64(lowestUnacknowledged)
     writer.u64(highest)
-    if !owner.isEmpty { writer.text(owner) }
+    if isLease || !owner.isEmpty { writer.text(owner) }
+    if let leasedKeys { writer.leasedKeys(leasedKeys) }
   }
 
   /// The canonical form.
@@ -81,14 +84,15 @@ extension SessionHead {
   /// Reads the canonical form.
   public init(from reader: inout ByteReader) throws(DecodeError) {
     let version = try reader.u16("session version")
-    guard version == stateFormatVersion || version == Self.ownedVersion else { throw .unknownVersion(version) }
+    guard (stateFormatVersion...Self.leaseVersion).contains(version) else { throw .unknownVersion(version) }
     timeToLive = try reader.interval("session's time to live")
     lastActive = try reader.logTime("session's last activity")
     lowestUnacknowledged = try reader.u64("session's lowest unacknowledged")
     highest = try reader.u64("session's highest")
-    guard version == Self.ownedVersion else { return }
+    guard version >= Self.ownedVersion else { return }
     owner = try reader.text("session's owner", limit: Principal.bytesMax)
-    guard !owner.isEmpty else { throw .invalid(field: "session's owner") }
+    if version == Self.leaseVersion { leasedKeys = try reader.leasedKeys() }
+    guard isLease || !owner.isEmpty else { throw .invalid(field: "session's owner") }
   }
 }
 

@@ -69,10 +69,12 @@ public struct RowHead: Hashable, Sendable {
   /// Of the plain value.
   public var valueDigest: Digest
   public var valueBytes: UInt32
+  public var lease: LeaseID?
   public init(
     createRevision: Revision, modRevision: Revision, ordinal: UInt32, version: UInt64, valueDigest: Digest,
-    valueBytes: UInt32
+    valueBytes: UInt32, lease: LeaseID? = nil
   ) {
+    self.lease = lease
     self.createRevision = createRevision
     self.modRevision = modRevision
     self.ordinal = ordinal
@@ -115,6 +117,9 @@ public struct SessionHead: Hashable, Sendable {
   public var highest: UInt64
   /// Only this principal may use the session, because its id can be guessed. It is empty without TLS or level 2.
   public var owner = ""
+  /// The keys that were put with it, ascending, if it is a lease. No command may use a lease as its session.
+  public var leasedKeys: [Key]?
+  public var isLease: Bool { leasedKeys != nil }
   public init(timeToLive: Interval, lastActive: LogTime, lowestUnacknowledged: UInt64, highest: UInt64) {
     self.timeToLive = timeToLive
     self.lastActive = lastActive
@@ -139,14 +144,22 @@ public protocol StateView: AnyObject {
   func remembered(_ request: Identifier) throws(StorageError) -> Remembered?
   /// Up to `limit` requests whose `keepUntil` is before `time`, oldest first, ties by id.
   func expiredRequests(before time: LogTime, limit: Int) throws(StorageError) -> [Identifier]
-  /// Up to `limit` sessions whose `lastActive + timeToLive` is before `time`, by id.
+  /// Up to `limit` sessions whose `lastActive + timeToLive` is before `time`, by id. Leases are not among them.
   func expiredSessions(before time: LogTime, limit: Int) throws(StorageError) -> [UInt64]
+  /// All leases, by id.
+  func leases() -> [(id: LeaseID, head: SessionHead)]
+}
+
+extension StateView {
+  public func leases() -> [(id: LeaseID, head: SessionHead)] { [] }
 }
 
 /// What a command changes. Storage stores it and decides nothing.
 public enum StateEffect: Hashable, Sendable {
   /// A row (revision, ordinal, key, value). `replaced` is the live row it supersedes: its member leaves the set hash.
-  case put(ordinal: UInt32, key: Key, value: Value, createRevision: Revision, version: UInt64, replaced: RowHead?)
+  case put(
+    ordinal: UInt32, key: Key, value: Value, createRevision: Revision, version: UInt64, replaced: RowHead?,
+    lease: LeaseID? = nil)
   /// A tombstone row.
   case delete(ordinal: UInt32, key: Key, replaced: RowHead)
   case putSession(id: UInt64, SessionHead)

@@ -17,7 +17,7 @@ extension StateEffect {
   /// The canonical form over which the chain is computed; values by digest. Never read back.
   func writeForChain(to writer: inout ByteWriter) {
     switch self {
-    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced):
+    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced, let lease):
       writer.u8(Kind.put.rawValue)
       writer.u32(ordinal)
       key.write(to: &writer)
@@ -26,6 +26,7 @@ extension StateEffect {
       writer.u64(version)
       writer.bool(replaced != nil)
       replaced?.write(to: &writer)
+      if let lease { writer.u64(lease.rawValue) }
     case .delete(let ordinal, let key, let replaced):
       writer.u8(Kind.delete.rawValue)
       writer.u32(ordinal)
@@ -72,5 +73,6 @@ extension RowHead {
     writer.u64(version)
     writer.digest(valueDigest)
     writer.u32(valueBytes)
+    if let lease { writer.u64(lease.rawValue) }
   }
 }

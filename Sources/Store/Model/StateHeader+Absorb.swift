@@ -10,12 +10,12 @@ extension StateHeader {
 
   private mutating func absorb(_ effect: StateEffect, _ revision: Revision) {
     switch effect {
-    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced):
+    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced, let lease):
       if let replaced { remove(key, replaced) }
       setHash.insert(
         SetHash.member(
           key: key, create: createRevision, mod: revision, ordinal: ordinal, version: version,
-          valueDigest: value.digest))
+          valueDigest: value.digest, lease: lease))
       liveKeys += 1
       liveBytes += UInt64(key.bytes.count + value.bytes.count)
     case .delete(_, let key, let replaced):

@@ -3,7 +3,7 @@ import QuartetBase
 extension Transaction {
   /// Bytes of the canonical form: what ``QuartetBase/Limits/transactionBytesMax`` counts.
   public var encodedBytes: Int {
-    var total = 12
+    var total = usesLeases ? leases.keys.reduce(25) { $0 + 12 + $1.bytes.count } : 12
     for compare in compares { total += compare.encodedBytes }
     for operation in success { total += operation.encodedBytes }
     for operation in failure { total += operation.encodedBytes }

@@ -29,7 +29,7 @@ struct TransactionRun<View: StateView> {
     let operations = succeeded ? transaction.success : transaction.failure
     for (place, operation) in operations.enumerated() {
       isAtLast = place == operations.count - 1
-      if let refusal = try perform(operation) {
+      if let refusal = try perform(operation, transaction.leases) {
         effects = []
         return .refused(refusal)
       }
@@ -37,9 +37,9 @@ struct TransactionRun<View: StateView> {
     return .transaction(TransactionResult(succeeded: succeeded, responses: responses))
   }
 
-  private mutating func perform(_ operation: Operation) throws(StorageError) -> CommandRefusal? {
+  private mutating func perform(_ operation: Operation, _ leases: [Key: LeaseID]) throws(StorageError) -> CommandRefusal? {
     switch operation {
-    case .put(let key, let value, let wantsPrevious): try put(key, value, wantsPrevious)
+    case .put(let key, let value, let wantsPrevious): try put(key, value, leases.isEmpty ? nil : leases[key], wantsPrevious)
     case .delete(let range, let wantsPrevious): try delete(range, wantsPrevious)
     case .range(let query): try range(query)
     }
@@ -84,7 +84,9 @@ struct TransactionRun<View: StateView> {
 
   // MARK: Steps
 
-  private mutating func put(_ key: Key, _ value: Value, _ wantsPrevious: Bool) throws(StorageError) -> CommandRefusal? {
+  private mutating func put(
+    _ key: Key, _ value: Value, _ lease: LeaseID?, _ wantsPrevious: Bool
+  ) throws(StorageError) -> CommandRefusal? {
     let replaced = try head(key)
     var previous: KeyValue?
     if wantsPrevious, replaced != nil {
@@ -93,11 +95,11 @@ struct TransactionRun<View: StateView> {
     }
     let new = RowHead(
       createRevision: replaced?.createRevision ?? context.revision, modRevision: context.revision, ordinal: ordinal,
-      version: (replaced?.version ?? 0) &+ 1, valueDigest: value.digest, valueBytes: UInt32(value.bytes.count))
+      version: (replaced?.version ?? 0) &+ 1, valueDigest: value.digest, valueBytes: UInt32(value.bytes.count), lease: lease)
     effects.append(
       .put(
         ordinal: ordinal, key: key, value: value, createRevision: new.createRevision, version: new.version,
-        replaced: replaced))
+        replaced: replaced, lease: lease))
     ordinal += 1
     if !isAtLast { overlay.set(key, Overlay.Row(head: new, value: value), isLiveBelow: replaced != nil) }
     responses.append(.put(previous: previous))

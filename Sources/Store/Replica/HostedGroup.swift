@@ -42,6 +42,8 @@ struct HostedGroup {
   var proposals = ProposalTable()
   var pace = ProposalPace()
   var reads: ReadTable
+  var watches = WatchTable()
+  var leaseTimer = LeaseTimer()
 
   /// The newest mark handed out, and the newest that is durable.
   var lastMark = WriteMark(0)

@@ -24,6 +24,7 @@ extension Replicas {
       // Rights and freshness are those of a read of the range.
       let request = ReadRequest(consistency: consistency, query: .range(RangeQuery(range: query.range)))
       guard allows(.read(request.query), in: keyspace) else { return }
+      guard query.wait <= .zero else { return watch(token, keyspace, query, by: caller, at: now, into: &effects) }
       read(token, keyspace, request, by: caller, changes: query, at: now, into: &effects)
     case .cluster: answer("", token, .cluster(clusterMap), into: &effects)
     case .digest(let keyspace, let query):

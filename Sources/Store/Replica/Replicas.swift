@@ -174,6 +174,7 @@ public struct Replicas: Sendable {
     for slot in groups.indices {
       if !groups[slot].queuedProposals.isEmpty { proposeQueued(slot, at: now, into: &effects) }
       if !groups[slot].reads.queued.isEmpty { askForQueuedReads(slot, at: now, into: &effects) }
+      if groups[slot].watches.isInUse { tendWatches(slot, at: now, into: &effects) }
     }
     submitWrites(into: &effects)
     for slot in groups.indices where groups[slot].mayApplyMore { applyMore(slot, at: now, into: &effects) }
@@ -221,11 +222,11 @@ public struct Replicas: Sendable {
       }
     }
     if let applicable = outcome.applicable { groups[slot].applicable = max(groups[slot].applicable, applicable) }
-    for accepted in outcome.accepted {
+    for accepted in outcome.accepted where accepted.token != Self.ownProposal {
       let client = groups[slot].queuedTokens[Int(accepted.token)]
       groups[slot].proposals.insert(accepted.id, client)
     }
-    for refused in outcome.refused {
+    for refused in outcome.refused where refused.token != Self.ownProposal {
       guard let token = refused.token else {
         refusal = refused.reason
         continue
@@ -357,6 +358,8 @@ public struct Replicas: Sendable {
     links.forgetRefusals(at: now)
     for slot in groups.indices {
       retryReads(slot, at: now, into: &effects)
+      if groups[slot].watches.isInUse { endWaits(slot, at: now, into: &effects) }
+      expireLeases(slot, at: now)
       pressSnapshots(slot, at: now, into: &effects)
       noteAcknowledgements(slot)
       tellReplaced(slot, into: &effects)
@@ -376,7 +379,8 @@ public struct Replicas: Sendable {
     for slot in groups.indices {
       noteOwnFreshness(slot, at: now)
       recordConfirmation(slot, at: now, into: &effects)
-      guard groups[slot].raft.role == .follower, groups[slot].raft.leader != nil else { continue }
+      // A busy leader has seldom applied all that is committed, so it must ask too if watchers want an age.
+      guard groups[slot].raft.role == .follower || groups[slot].watches.isInUse, groups[slot].raft.leader != nil else { continue }
       ask(slot, [], at: now, into: &effects)
     }
   }

@@ -23,6 +23,7 @@ final class KeyspaceRestore {
   /// The revision at which a witness had another state.
   private(set) var contradicted: Revision?
   private var control: (atPoint: RestoredControl.Rows, newest: RestoredControl.Rows) = ([:], [:])
+  private var leasedKeys: Set<Key> = []
   private var isSystem: Bool { sources.keyspace == ControlKey.keyspace }
 
   init(_ sources: KeyspaceSources, in directory: String, _ restoring: Restoring) throws {
@@ -79,6 +80,7 @@ final class KeyspaceRestore {
         try compare(through: Revision(row.revision.rawValue - 1))
       }
       try file.add(row)
+      if row.lease != nil { leasedKeys.insert(row.key) } else if !leasedKeys.isEmpty { leasedKeys.remove(row.key) }
       if isSystem, let key = ControlKey(row.key) {
         (control.atPoint[key], control.newest[key]) = (row.value, row.value)
       }
@@ -147,6 +149,8 @@ final class KeyspaceRestore {
 
   /// Also ends a keyspace that was not restored: it is empty, but its revisions do not go back.
   func finish() throws {
+    // Backups hold no leases, so nothing else would ever delete their keys.
+    for key in leasedKeys.sorted() { try write(key, nil) }
     let wanted = RestoredControl(atPoint: control.atPoint, newest: control.newest)
     for key in Set(control.atPoint.keys).union(wanted.rows.keys).sorted(by: { $0.key < $1.key })
     where wanted.rows[key] != control.atPoint[key] {

@@ -152,6 +152,8 @@ extension AccessRules.Act {
     case .write(.transaction(let transaction)):
       return first(of: transaction.success, Need.init) ?? first(of: transaction.failure, Need.init)
         ?? first(of: transaction.compares) { Need(.read, $0.key) }
+        // A key that is put with a lease is deleted later.
+        ?? first(of: Array(transaction.leases.keys)) { Need(.delete, $0) }
     case .see(.applied(_, _, _, let bytes)):
       guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return nil }
       return first(of: result.responses.flatMap(\.rows)) { Need(.read, $0.key) }

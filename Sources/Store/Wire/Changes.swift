@@ -16,6 +16,11 @@ public struct ChangeQuery: Hashable, Sendable {
   public var keysOnly = false
   /// If `after` is compacted, the answer has what is left, and is not refused.
   public var takesCompacted = false
+  /// The answer also has the rows that the changes replaced.
+  public var wantsPrevious = false
+  /// If it is not zero, this is a watch's question. The leader holds it until something changes, but at most so long and
+  /// at most a second. It ignores `through` and `takesCompacted`.
+  public var wait = Interval.zero
 
   public init(range: KeyRange = .all, after: Revision, through: Revision = .zero) {
     self.range = range
@@ -27,6 +32,10 @@ public struct ChangeQuery: Hashable, Sendable {
 /// The answer to a ``ChangeQuery``. The next question has `through` as its `after`, and this `skip`.
 public struct ChangePage: Hashable, Sendable {
   public var rows: [StateRow] = []
+  /// If they were asked for: the replaced row of each change in `rows` that did not create its key, in the same order.
+  public var previous: [StateRow] = []
+  /// How long the node had a watch's question before it answered.
+  public var held = Interval.zero
   /// The compactions that were ordered in the revisions of this page.
   public var compactions: [Compaction] = []
   /// All changes through this revision have been delivered. It is never below the question's `after`.
@@ -44,7 +53,7 @@ public struct ChangePage: Hashable, Sendable {
   }
 }
 
-/// Range, after (8), skip (4), through (8), limit (8), keys only (1), takes compacted (1).
+/// Range, after (8), skip (4), through (8), limit (8), keys only (1), takes compacted (1), wants previous (1), wait (8).
 extension ChangeQuery: WirePart {
   func write(to writer: inout ByteWriter) {
     range.write(to: &writer)
@@ -54,6 +63,8 @@ extension ChangeQuery: WirePart {
     writer.i64(Int64(limit))
     writer.bool(keysOnly)
     writer.bool(takesCompacted)
+    writer.bool(wantsPrevious)
+    writer.interval(wait)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -64,13 +75,15 @@ extension ChangeQuery: WirePart {
     limit = try reader.natural("changes' limit", limit: Bounds.queryLimitMax)
     keysOnly = try reader.bool("keys only")
     takesCompacted = try reader.bool("takes compacted")
+    wantsPrevious = try reader.bool("wants previous")
+    wait = try reader.interval("changes' wait")
   }
 }
 
 extension StateRow: WirePart {}
 extension Compaction: WirePart {}
 
-/// Rows (a list), compactions (a list), through (8), skip (4), compacted (8), more (1).
+/// Rows (a list), compactions (a list), through (8), skip (4), compacted (8), more (1), previous (a list), held (8).
 extension ChangePage: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.list(rows)
@@ -79,6 +92,8 @@ extension ChangePage: WirePart {
     writer.u32(skip)
     writer.u64(compacted.rawValue)
     writer.bool(more)
+    writer.list(previous)
+    writer.interval(held)
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -88,5 +103,12 @@ extension ChangePage: WirePart {
     skip = try reader.u32("changes' skip")
     compacted = try reader.revision("changes' compaction")
     more = try reader.bool("more")
+    previous = try reader.list("replaced rows", limit: Limits.rangeKeysMax, each: 17)
+    held = try reader.interval("time held")
   }
+}
+
+extension ClientRequest.Body {
+  /// How long a node may hold the request before it answers.
+  package var wait: Interval { if case .changes(_, let query, _) = self { query.wait } else { .zero } }
 }

@@ -72,9 +72,20 @@ extension ClientReply {
       status.detail?.facts = nil
       reply.body = .status(status)
     case .read(var result):
-      guard case .history(let items, let more) = result.value else { break }
-      result.value = .history(items.map { HistoryItem(item: $0.item, isDeletion: $0.isDeletion) }, more: more)
+      switch result.value {
+      case .history(let items, let more):
+        result.value = .history(
+          items.map { HistoryItem(item: $0.item.withoutLease, isDeletion: $0.isDeletion) }, more: more)
+      case .range(let found): result.value = .range(found.withoutLeases)
+      case .outcome(.applied(let revision, let succeeded, let logTime, let bytes)):
+        result.value = .outcome(
+          .applied(
+            revision: revision, succeeded: succeeded, logTime: logTime, result: CommandResult.withoutLeases(bytes)))
+      case .outcome(.notRemembered): break
+      }
       reply.body = .read(result)
+    case .applied(let bytes, let logTime):
+      reply.body = .applied(result: CommandResult.withoutLeases(bytes), logTime: logTime)
     case .failed(var failure):
       failure.isUndone = false
       reply.body = .failed(failure)

@@ -59,13 +59,14 @@ extension Value: WirePart {
   }
 }
 
-/// Key (blob, not empty), whether there is a value (1), the value, create revision (8), mod revision (8), version (8).
+/// Key (blob, not empty), flags (1: 1 for a value, 2 for a lease), the lease (8), the value, create revision (8), mod revision (8), version (8).
 extension KeyValue: WirePart {
   static let byteCountMin = 30
 
   func write(to writer: inout ByteWriter) {
     writer.blob(key.bytes)
-    writer.bool(value != nil)
+    writer.u8((value == nil ? 0 : 1) | (lease == nil ? 0 : 2))
+    if let lease { writer.u64(lease.rawValue) }
     value?.write(to: &writer)
     writer.u64(createRevision.rawValue)
     writer.u64(modRevision.rawValue)
@@ -74,12 +75,16 @@ extension KeyValue: WirePart {
 
   init(from reader: inout ByteReader) throws(DecodeError) {
     let key = try reader.key("key")
-    let value = try reader.bool("value's presence") ? try Value(from: &reader) : nil
+    let flags = try reader.u8("value's presence")
+    guard flags <= 3 else { throw .invalid(field: "value's presence") }
+    let lease = flags & 2 == 0 ? nil : LeaseID(try reader.u64("row's lease"))
+    let value = flags & 1 == 1 ? try Value(from: &reader) : nil
     let createRevision = try reader.revision("create revision")
     let modRevision = try reader.revision("mod revision")
     self.init(
       key: key, value: value, createRevision: createRevision, modRevision: modRevision,
       version: try reader.counter("row's version"))
+    self.lease = lease
   }
 }
 

@@ -1,3 +1,4 @@
+import QuartetRig
 import QuartetBase
 public import QuartetModel
 public import QuartetClient
@@ -6,7 +7,7 @@ public import QuartetWire
 
 /// A keyspace without any node: the production state machine over rows in memory, at once and in this process. For tests
 /// of what is built on ``QuartetClient/KeyValueStore``; what can go wrong on the way is put in by ``intercept(_:)``.
-public final class MemoryKeyspace: KeyValueStore {
+public final class MemoryKeyspace: ChangeSource {
   /// What is about to happen.
   public enum Call: Sendable {
     case read(ReadRequest.Query)
@@ -29,6 +30,8 @@ public final class MemoryKeyspace: KeyValueStore {
   private let hook = Mutex<(@Sendable (Call) async -> Fate)?>(nil)
   private let clock = Mutex<(@Sendable () -> WallTime)?>(nil)
   private let calls = Atomic<Int>(0)
+  /// Watches that wait for the next write.
+  private let waiting = Mutex<[AsyncStream<Never>.Continuation]>([])
 
   public init(_ name: String) {
     self.name = name
@@ -45,6 +48,14 @@ public final class MemoryKeyspace: KeyValueStore {
 
   /// Tells `clock` as the cluster's time with each answer. Nil: none is told, as by nodes of an earlier version.
   public func tellTime(_ clock: (@Sendable () -> WallTime)?) { self.clock.withLock { $0 = clock } }
+
+  /// Lets time pass for leases, and ends those that are due. Nothing else ends them here, so a test decides when.
+  public func advance(by interval: Interval) {
+    state.withLock { $0.header.logTime = $0.header.logTime + interval }
+    while state.withLock({ memory in memory.leases().contains { $0.head.expires <= memory.header.logTime } }) {
+      _ = try? execute(.transaction(Transaction(.expire)), WriteOptions())
+    }
+  }
 
   /// Reads and writes so far.
   public var callCount: Int { calls.load(ordering: .relaxed) }
@@ -81,6 +92,7 @@ public final class MemoryKeyspace: KeyValueStore {
   public func write(
     _ command: CommandBody, options: WriteOptions
   ) async throws(QuartetError) -> Reply<CommandResult> {
+    if let problem = command.leaseProblem { throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem) }
     switch await fate(of: .write(command)) {
     case .normal: return try execute(command, options)
     case .refused: throw unavailable(.notApplied)
@@ -89,6 +101,29 @@ public final class MemoryKeyspace: KeyValueStore {
       _ = try execute(command, options)
       throw unavailable(.unknown)
     }
+  }
+
+  /// ``intercept(_:)`` sees a watch's question as a read of its range.
+  public func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
+    guard case .normal = await fate(of: .read(.range(RangeQuery(range: query.range)))) else { throw unavailable(.notApplied) }
+    let (written, signal) = AsyncStream<Never>.makeStream()
+    // The watch signs up first, so that no write slips between its look and its wait.
+    waiting.withLock { $0.append(signal) }
+    let reply = try page(of: query)
+    guard query.wait > .zero, reply.page.through == query.after, !reply.page.more else { return reply }
+    let timer = Task {
+      try? await Task.sleep(nanoseconds: UInt64(query.wait.nanoseconds))
+      signal.finish()
+    }
+    for await _ in written {}
+    timer.cancel()
+    return try page(of: query)
+  }
+
+  private func page(of query: ChangeQuery) throws(QuartetError) -> ChangeReply {
+    let (page, applied) = state.withLock { (try? $0.page(of: query), $0.header.applied) }
+    guard let page else { throw QuartetError(code: .compacted, outcome: .notApplied, message: "that revision is compacted") }
+    return ChangeReply(page, origin: origin(applied), age: page.more ? nil : .zero)
   }
 
   private func fate(of call: Call) async -> Fate {
@@ -121,9 +156,10 @@ public final class MemoryKeyspace: KeyValueStore {
     }
     let result = state.withLock { memory in
       let index = memory.header.applied + 1
-      let logTime = LogTime(nanoseconds: Int64(index) * 1_000_000)
+      let logTime = max(LogTime(nanoseconds: Int64(index) * 1_000_000), memory.header.logTime + .milliseconds(1))
       return try? memory.execute(command, index: index, term: 1, logTime: logTime, entryHash: .zero)
     }
+    for signal in waiting.withLock({ exchange(&$0, with: []) }) { signal.finish() }
     guard let evaluation = result else { preconditionFailure("rows in memory cannot be read") }
     let reply = Reply(
       evaluation.result, origin: origin(evaluation.revision.rawValue), logTime: evaluation.logTime)

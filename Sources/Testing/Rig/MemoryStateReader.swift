@@ -1,9 +1,9 @@
 internal import QuartetBase
-internal import QuartetModel
-internal import QuartetReplica
+package import QuartetModel
+package import QuartetReplica
 internal import QuartetStorage
 internal import Synchronization
-internal import QuartetWire
+package import QuartetWire
 
 /// Reads a state in memory, on any one thread.
 final class MemoryStateReader: StateReader {
@@ -98,12 +98,7 @@ final class MemoryStateReader: StateReader {
 
   func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision) {
     let state = file.committed
-    var gathering = try ChangeGathering(query, state.header)
-    for row in state.changes(after: query.after, limit: .max) {
-      guard gathering.take(row.revision, row.ordinal, row.key, row: { row }) else { break }
-    }
-    var page = gathering.page
-    page.compactions = state.contents.compactions.filter { $0.revision > query.after && $0.revision <= page.through }
+    let page = try state.page(of: query)
     try checkSeals(of: page.rows.lazy.map(\.key))
     return (page, state.header.revision)
   }
@@ -131,5 +126,21 @@ final class MemoryStateReader: StateReader {
     let rotten = file.images.withLock { $0.rotten }.filter(covered.contains).sorted()
     for key in rotten where !result.damaged.contains(key.hash) { result.damaged.append(key.hash) }
     return result
+  }
+}
+
+extension MemoryState {
+  package func page(of query: ChangeQuery) throws(ReadError) -> ChangePage {
+    var gathering = try ChangeGathering(query, header)
+    for row in changes(after: query.after, limit: .max) {
+      let wantsMore = gathering.take(row.revision, row.ordinal, row.key) { row } previous: {
+        let rows = history(row.key, before: Revision(row.revision.rawValue + 1))
+        return rows.first { ($0.revision, $0.ordinal) < (row.revision, row.ordinal) } ?? row
+      }
+      guard wantsMore else { break }
+    }
+    var page = gathering.page
+    page.compactions = contents.compactions.filter { $0.revision > query.after && $0.revision <= page.through }
+    return page
   }
 }

@@ -220,6 +220,8 @@ public final class MemoryStateStore: StateStore {
     state.expiredRequests(before: time, limit: limit)
   }
 
+  public func leases() -> [(id: LeaseID, head: SessionHead)] { state.leases() }
+
   public func expiredSessions(before time: LogTime, limit: Int) throws(StorageError) -> [UInt64] {
     state.expiredSessions(before: time, limit: limit)
   }

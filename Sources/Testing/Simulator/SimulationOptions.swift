@@ -10,6 +10,8 @@ public enum SimulationProfile: String, Hashable, Sendable, CaseIterable {
   case encounters
   /// Stores as in `core`; nodes are replaced, removed and added by control rows.
   case members
+  /// As `core`, with watchers and with holders of leases and locks beside the other clients.
+  case watches
 }
 
 /// What one seed is run with. Everything that is not given is drawn from the seed.

@@ -11,6 +11,8 @@ extension World {
 
   /// Starts a client's next operation.
   func act(_ position: Int) {
+    if let watcher = watchers[position] { return poll(position, watcher) }
+    if let holder = holders[position] { return hold(position, holder) }
     guard clients[position].machine == nil else { return actByMachine(position) }
     guard clients[position].current == nil, let wish = nextWish(position, clients[position].group) else { return }
     // Nothing can be named in a session before there is one.

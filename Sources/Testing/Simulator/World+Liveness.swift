@@ -128,6 +128,7 @@ extension World {
 
   var whatIsMissing: String {
     if case let change = unfinishedChange, !change.isEmpty { return change }
+    if case let watching = unfinishedWatching, !watching.isEmpty { return watching }
     if administrator?.lost.isEmpty == false { return "a configuration names a lost store" }
     for client in clients where !client.isIdle || !checks.finished.contains(client.position) {
       return "client \(client.position) has no answer"

@@ -17,7 +17,7 @@ extension World {
     }
   }
 
-  private func newMachine(_ client: Int, width: Int, isRoaming: Bool) -> MachineClient {
+  func newMachine(_ client: Int, width: Int, isRoaming: Bool) -> MachineClient {
     // A service carries out one request at a time, one step after the other.
     let width = shift == nil ? width : 1
     let client = MachineClient(
@@ -198,6 +198,8 @@ extension World {
   // MARK: Ends of calls
 
   private func finished(_ position: Int, _ call: UInt64, _ result: Result<ClientReply, CallFailure>) {
+    if let watcher = watchers[position] { return polled(position, watcher, result) }
+    if let holder = holders[position] { return held(position, holder, result) }
     guard let pending = clients[position].machine?.calls.removeValue(forKey: call) else {
       violation = violation ?? "answers: a call of client \(position) ended twice"
       return

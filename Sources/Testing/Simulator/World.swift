@@ -80,6 +80,9 @@ public final class World {
   var workload: Workload
   /// What clients do in profile `encounters`; nil in others.
   var shift: EncounterShift?
+  /// The clients that profile `watches` adds, by their positions.
+  var watchers: [Int: SimulatedWatcher] = [:]
+  var holders: [Int: SimulatedHolder] = [:]
   /// Of profile `members`; nil in others.
   var administrator: Administrator?
   /// Connections of the clients that run the production machine.
@@ -197,6 +200,10 @@ public final class World {
       if client / 2 % 2 == 0 || shift != nil { useMachine(client) }
       queue.schedule(.clientActs(client: client), at: now + .milliseconds(Int64(client)))
     }
+    if options.profile == .watches {
+      checks.keepsChanges = true
+      addWatchersAndHolders()
+    }
     queue.schedule(.fault, at: now + .milliseconds(random.oneIn(2) ? 1_500 : 700))
     if disks != nil { queue.schedule(.diskFault, at: now + .milliseconds(700)) }
     if let pause = plan.haltEvery { queue.schedule(.machineStops, at: now + pause) }
@@ -242,7 +249,9 @@ public final class World {
     if violation == nil, !hasComeRight { violation = "liveness: \(whatIsMissing)" }
     let whole = core.map { nodes[$0] }
     for node in whole { node.damaged = disks?.guardian.groups(of: node.position) ?? [] }
-    if violation == nil { violation = checks.judgeHistories(keys: workload.keys) }
+    for (position, holder) in holders.sorted(by: { $0.key < $1.key }) { judgePromises(position, holder) }
+    // The model of these histories knows no leases.
+    if violation == nil, holders.isEmpty { violation = checks.judgeHistories(keys: workload.keys) }
     if violation == nil { violation = checks.judgeContents(nodes: whole, genesis: genesis, isMember: isMember) }
     if violation == nil { violation = judgeShift(whole) }
     for node in nodes where node.isUp { node.end(.killed) }

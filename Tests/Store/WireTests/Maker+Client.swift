@@ -40,6 +40,7 @@ extension Maker {
     case 11:
       var query = ChangeQuery(range: range(), after: revision(), through: revision())
       (query.skip, query.limit, query.keysOnly, query.takesCompacted) = (u32(), below(99), flag(), flag())
+      (query.wantsPrevious, query.wait) = (flag(), .milliseconds(Int64(below(999))))
       body = .changes(keyspace: text(), query, read().consistency)
     case 12: body = .cut(SupplierCut(supplier: text(), purpose: SupplierCut.Purpose.allCases[below(3)]))
     case 0: body = .hello(ClientHello(versions: versions(), name: text()))
@@ -124,6 +125,7 @@ extension Maker {
     }
     page.compactions = list { Compaction(revision: $0.revision(), target: $0.revision(), stamp: $0.stamp()) }
     (page.skip, page.more) = (u32(), flag())
+    (page.previous, page.held) = (page.rows.reversed(), .milliseconds(Int64(below(999))))
     return page
   }
 

@@ -40,6 +40,14 @@ import Testing
     }
   }
 
+  @Test("watchers get each change once, leases last their time, and fences hold, whatever goes wrong")
+  func watches() async throws {
+    for report in try await Seeds.run(Seeds.smoke(.watches, first: max(1, Seeds.smokeCount / 3))) {
+      guard let violation = report.violation else { continue }
+      Issue.record("seed \(report.seed): \(violation)\nreplay: \(Seeds.replay(report.seed)) --profile watches")
+    }
+  }
+
   private func expectEveryFault(_ reports: [SimulationReport]) {
     for (place, kind) in FaultKind.allCases.enumerated() where kind.occurs(in: .core) {
       let count = reports.reduce(0) { $0 + $1.faults[place].count }

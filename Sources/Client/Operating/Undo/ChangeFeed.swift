@@ -40,7 +40,7 @@ struct ChangeFeed {
 
   /// Reads several lists of keys at once, each as of its revision. `reduce` lets the caller keep less than the values.
   func values<Kept: Sendable>(
-    of lists: [(keys: [Key], asOf: Revision)], _ reduce: @escaping @Sendable (Value?) -> Kept
+    of lists: [(keys: [Key], asOf: Revision)], _ reduce: @escaping @Sendable (KeyValue?) -> Kept
   ) async throws -> [[Kept]] {
     let store = client.keyspace(keyspace)
     var found = [[Kept]](repeating: [], count: lists.count)
@@ -52,7 +52,7 @@ struct ChangeFeed {
           var kept: [Kept] = []
           for start in stride(from: 0, to: list.keys.count, by: Limits.readKeysMax) {
             let keys = Array(list.keys[start...].prefix(Limits.readKeysMax))
-            kept += try await store.get(keys, asOf: list.asOf).value.map { reduce($0?.value) }
+            kept += try await store.get(keys, asOf: list.asOf).value.map(reduce)
           }
           return (place, kept)
         }

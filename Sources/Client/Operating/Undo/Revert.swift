@@ -79,7 +79,9 @@ package struct Revert {
     }
     let unread = Array(ledger.unread)
     progress("\(keyspace): reading the earlier values")
-    let digests = try await feed.values(of: unread.map { ($1, Revision($0.rawValue - 1)) }) { $0?.digest }
+    let digests = try await feed.values(of: unread.map { ($1, Revision($0.rawValue - 1)) }) {
+      $0?.lease == nil ? $0?.value?.digest : nil
+    }
     for (list, digests) in zip(unread, digests) { ledger.learn(digests, before: list.key) }
     (self.ledger, self.gaps, self.span, plan) = (ledger, gaps, span, ledger.plan())
   }
@@ -102,7 +104,7 @@ package struct Revert {
       }
       rest = rest.dropFirst(steps.count)
       let lists = steps.map { ($0.keys.filter(\.existed).map(\.key), Revision($0.revision.rawValue - 1)) }
-      let values = try await feed.values(of: lists) { $0 }
+      let values = try await feed.values(of: lists) { $0?.value }
       // A compare cannot tell that an absent key was put and deleted again, but the changes do.
       disturbed.formUnion(try await catchUp(waiting))
       let wanted = zip(steps, values).filter { !disturbed.contains($0.0.family) }

@@ -37,8 +37,9 @@ package struct RevertLedger {
   }
 
   private struct Trail {
-    /// The digest of the key's value now. It is nil if the key is absent.
+    /// The digest of the key's value now. It is nil if the key is absent or leased.
     var digest: Digest?
+    /// The revision of the key's row now. It is zero if the key is absent.
     var revision = Revision.zero
     /// The newest change that belongs to no unit.
     var foreign = Revision.zero
@@ -74,7 +75,7 @@ package struct RevertLedger {
       if trails[row.key] == nil, row.version != 1 { unread[row.revision, default: []].append(row.key) }
       var trail = trails.removeValue(forKey: row.key) ?? Trail()
       trail.earlier.append(trail.digest)
-      (trail.digest, trail.revision) = (row.value?.digest, row.revision)
+      (trail.digest, trail.revision) = (row.lastingDigest, row.value == nil ? .zero : row.revision)
       trails[row.key] = trail
     }
   }
@@ -82,8 +83,8 @@ package struct RevertLedger {
   /// Takes rows that stay.
   package mutating func pass(_ rows: [StateRow]) {
     for row in rows {
-      trails[row.key]?.digest = row.value?.digest
-      trails[row.key]?.revision = row.revision
+      trails[row.key]?.digest = row.lastingDigest
+      trails[row.key]?.revision = row.value == nil ? .zero : row.revision
       trails[row.key]?.foreign = row.revision
     }
   }
@@ -121,7 +122,7 @@ package struct RevertLedger {
       var step = Step(revision: unit.revision, family: family)
       for key in unit.keys where targets[key] == unit.revision {
         guard let now = self.trails[key], let then = trails[key], now.digest != then.digest else { continue }
-        step.keys.append((key, now.digest == nil ? .zero : now.revision, then.digest != nil))
+        step.keys.append((key, now.revision, then.digest != nil))
       }
       if !step.keys.isEmpty { plan.steps.append(step) }
     }
@@ -145,4 +146,9 @@ package struct RevertLedger {
     }
     return units.indices.map(root)
   }
+}
+
+extension StateRow {
+  /// A revert takes a leased key for absent. So it neither breaks a lock, nor brings one back that nothing would end.
+  fileprivate var lastingDigest: Digest? { lease == nil ? value?.digest : nil }
 }

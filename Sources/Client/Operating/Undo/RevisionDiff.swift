@@ -26,7 +26,7 @@ package struct RevisionDiff {
         existing.append(row.key)
       }
     }
-    let digests = try await feed.values(of: [(existing, after)]) { $0?.digest }[0]
+    let digests = try await feed.values(of: [(existing, after)]) { $0?.value?.digest }[0]
     let before = Dictionary(uniqueKeysWithValues: zip(existing, digests))
     differences = last.values.sorted { $0.key < $1.key }.compactMap { row in
       let old = before[row.key] ?? nil

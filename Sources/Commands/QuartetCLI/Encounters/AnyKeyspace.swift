@@ -4,7 +4,7 @@ import QuartetClient
 import QuartetWire
 
 /// Any keyspace, so that one table of commands serves a cluster and the tests' keyspaces in memory.
-struct AnyKeyspace: KeyValueStore {
+struct AnyKeyspace: ChangeSource {
   private let store: any KeyValueStore
   private let warning: SealWarning?
 
@@ -25,6 +25,13 @@ struct AnyKeyspace: KeyValueStore {
     _ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions
   ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
     try await store.readStale(query, within: bound, options: options)
+  }
+
+  func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
+    guard let source = store as? any ChangeSource else {
+      throw QuartetError(code: .unsupported, outcome: .notApplied, message: "this view of the keyspace cannot be watched")
+    }
+    return try await source.changes(query, options: options)
   }
 
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {

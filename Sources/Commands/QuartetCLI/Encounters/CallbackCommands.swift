@@ -19,7 +19,7 @@ enum CallbackCommands {
 
   private static let list = DeskCommand(
     "list", "List the callbacks that wait, most urgent first",
-    arguments: [DeskWords.queue], options: [DeskWords.limit, DeskWords.at] + DeskWords.asking,
+    arguments: [DeskWords.queue], options: [DeskWords.follow, DeskWords.limit, DeskWords.at] + DeskWords.asking,
     examples: [.init("quartet callback list england/X26 --json", "For a screen.")],
     work: { desk in
       try await desk.listCallbacks(try desk.service(desk.invocation.required(0), called: "NATION/ODS"))
@@ -130,6 +130,7 @@ enum CallbackCommands {
 
 extension EncounterDesk {
   func listCallbacks(_ provider: Service) async throws {
+    if invocation.has("--follow") { return try await follow(store.callbackFeed(of: provider, timeout: try invocation.timeout())) }
     let (limit, timeout, now) = (try limit(), try invocation.timeout(), try await clusterTime(provider.nation))
     printQueue(
       try await reading { () async throws(EncounterError) in

@@ -26,7 +26,7 @@ enum DispatchCommands {
     arguments: [DeskWords.queue],
     options: [
       OptionSpec("--breaching-in", "TIME", "Those whose target passes within this time, soonest first.", .duration),
-      DeskWords.limit, DeskWords.at,
+      DeskWords.follow, DeskWords.limit, DeskWords.at,
     ] + DeskWords.asking,
     examples: [.init("quartet dispatch list wales/RT4 --breaching-in 5m", "Who is late in five minutes.")],
     work: { desk in
@@ -186,6 +186,9 @@ enum DispatchCommands {
 
 extension EncounterDesk {
   func listDispatch(_ service: Service) async throws {
+    if invocation.has("--follow") {
+      return try await follow(store.dispatchFeed(of: service, timeout: try invocation.timeout()), placesOf: service)
+    }
     let (limit, timeout, now) = (try limit(), try invocation.timeout(), try await clusterTime(service.nation))
     let late = try invocation.interval("--breaching-in")
     let agent = try agent()

@@ -11,15 +11,7 @@ extension EncounterDesk {
 
   /// - Parameter places: where the patients are, by task. Nil for callbacks.
   func printQueue(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]? = nil) {
-    if invocation.isJSON {
-      let rows = items.map { item in
-        var row = json(item, now)
-        if let places { row.setMember("place", to: places[item.task].map { .string($0) } ?? .null) }
-        return row
-      }
-      console.json(["queue": .array(rows)])
-      return
-    }
+    if invocation.isJSON { return console.json(["queue": json(items, at: now, places: places)]) }
     var table = TextTable(
       ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY"] + (places == nil ? [] : ["PLACE"]))
     for item in items {
@@ -34,6 +26,15 @@ extension EncounterDesk {
         ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))
     }
     console.write(table.text)
+  }
+
+  func json(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]?) -> JSONValue {
+    .array(
+      items.map { item in
+        var row = json(item, now)
+        if let places { row.setMember("place", to: places[item.task].map { .string($0) } ?? .null) }
+        return row
+      })
   }
 
   private func json(_ item: QueueItem, _ now: Instant) -> JSONValue {

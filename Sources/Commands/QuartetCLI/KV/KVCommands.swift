@@ -14,11 +14,11 @@ enum KVCommands {
       .init("quartet kv get r/Patient/1 --keyspace wales", "Read them back."),
       .init("quartet kv range r/Patient/ --prefix --limit 10 --keyspace wales", "Ten rows that begin so."),
     ],
-    children: [get, put, delete, range, txn, history, outcome, RevertCommand.spec, compact])
+    children: [get, put, delete, range, txn, history, WatchCommand.spec, outcome, RevertCommand.spec, compact])
 
   private static let keyspace = OptionSpec("--keyspace", "NAME", "The keyspace. Default england.", .keyspace)
-  private static let hexKeys = OptionSpec("--hex-keys", nil, "Keys on the command line are hexadecimal.")
-  private static let base = [keyspace, CommandTree.timeoutOption, CommandTree.clusterOption]
+  static let hexKeys = OptionSpec("--hex-keys", nil, "Keys on the command line are hexadecimal.")
+  static let base = [keyspace, CommandTree.timeoutOption, CommandTree.clusterOption]
   private static let reading =
     [
       OptionSpec(
@@ -37,7 +37,7 @@ enum KVCommands {
         "--keep-for", "TIME", "How long the outcome is remembered under --request-id; at most 7d. Default 1h with it.",
         .duration),
     ] + base
-  private static let forms = [
+  static let forms = [
     OptionSpec("--hex", nil, "Print values in hexadecimal."),
     OptionSpec("--base64", nil, "Print values in Base64."),
   ]

@@ -17,6 +17,7 @@ struct RowOutput {
       JSONMember("mod_revision", .integer(row.modRevision.rawValue)),
       JSONMember("version", .integer(row.version)),
     ]
+    if let lease = row.lease { members.append(JSONMember("lease", .integer(lease.rawValue))) }
     if let value = row.value {
       members.append(JSONMember("bytes", .integer(value.bytes.count)))
       members.append(JSONMember("digest", .string(value.digest.description)))

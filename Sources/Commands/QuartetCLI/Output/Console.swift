@@ -27,10 +27,14 @@ public struct Console: Sendable {
   }
 
   private static let lost = Atomic<Int32>(0)
+  private static let hasWriteFailed = Atomic<Bool>(false)
+  /// A command that prints without an end stops when its output is closed or full.
+  var isOutputGone: Bool { Self.hasWriteFailed.load(ordering: .relaxed) }
   public static let standard = Console(
     isInteractive: isatty(2) == 1, outputIsTerminal: isatty(1) == 1,
     output: { bytes in
       let code = LocalFiles.writeAll(bytes, to: 1)
+      if code != 0 { hasWriteFailed.store(true, ordering: .relaxed) }
       // Whoever reads only the first lines has all that was wanted.
       if code != 0, code != EPIPE { lost.store(code, ordering: .relaxed) }
     }, errors: { LocalFiles.writeAll($0, to: 2) }, lostOutput: { lost.load(ordering: .relaxed) })

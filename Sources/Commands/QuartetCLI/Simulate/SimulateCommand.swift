@@ -8,7 +8,7 @@ enum SimulateCommand {
       the seed has drawn, and every rule is checked at every step; then the cluster is healed and must come right. Profile \
       'core' keeps data in memory; 'disk' keeps it in SQLite on a made-up disk; in 'encounters' the clients are services \
       that open encounters, send ambulances, book and prescribe, and the rules of the domain are judged too; in \
-      'members' nodes are replaced, removed and added.
+      'members' nodes are replaced, removed and added; in 'watches' clients also watch keys and hold leases and locks.
 
       A seed that breaks a rule is printed with the command that repeats it, event by event, on any machine. --minimise \
       looks for the shortest time and the fewest faults that still break the same rule. --keep, --without, --until and \
@@ -23,7 +23,7 @@ enum SimulateCommand {
       OptionSpec("--seed", "N", "This seed alone.", .wholeNumber),
       OptionSpec("--seeds", "A..B", "Seeds A through B. Default 1..20."),
       OptionSpec("--minutes", "M", "Fresh random seeds until M minutes have passed.", .wholeNumber),
-      OptionSpec("--profile", "NAME", "core, disk, encounters or members. Default core."),
+      OptionSpec("--profile", "NAME", "core, disk, encounters, members or watches. Default core."),
       OptionSpec("--jobs", "J", "Run in J processes at once. Default: one for each processor.", .wholeNumber),
       OptionSpec("--record", "FILE", "Keep each run in FILE as it ends. The same command with the same FILE goes on where it was."),
       OptionSpec("--trace", nil, "Print everything that happens, one line each; with --seed."),

@@ -48,9 +48,19 @@ extension EncounterStore {
   func queue(
     _ range: KeyRange, of nation: Nation, _ limit: Int, _ timeout: Interval
   ) async throws(EncounterError) -> [QueueItem] {
-    try await list(R4.Task.type, range, of: nation, timeout, limit: limit).compactMap { row in
-      if let task = row.resource.flatMap({ R4.Task(json: $0) }) { return QueueItem(task, row.id) }
-      return row.json.flatMap { QueueItem($0, home: nation) }
+    try await list(R4.Task.type, range, of: nation, timeout, limit: limit).compactMap {
+      QueueItem(listed: $0, at: nation)
+    }
+  }
+}
+
+extension QueueItem {
+  init?(listed row: ListedRow, at nation: Nation) {
+    if let task = row.resource.flatMap({ R4.Task(json: $0) }) {
+      self.init(task, row.id)
+    } else {
+      guard let json = row.json else { return nil }
+      self.init(json, home: nation)
     }
   }
 }

@@ -192,7 +192,7 @@ extension EncounterStore {
 }
 
 extension EncounterError {
-  fileprivate init(reading error: QuartetError) {
+  init(reading error: QuartetError) {
     let code: Code = error.code == .unauthorised ? .unauthorised : error.code == .deadlineExceeded ? .deadline : .unavailable
     self.init(code, error.message)
   }

@@ -133,7 +133,7 @@ enum EtcdAnswer {
     return .object(present: [
       "key": .base64(item.key.bytes), "create_revision": number(item.createRevision.rawValue),
       "mod_revision": number(item.modRevision.rawValue), "version": number(item.version),
-      "value": bytes.isEmpty ? nil : .base64(bytes),
+      "value": bytes.isEmpty ? nil : .base64(bytes), "lease": item.lease?.json,
     ])
   }
 

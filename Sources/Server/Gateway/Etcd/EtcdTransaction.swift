@@ -19,8 +19,10 @@ struct EtcdTransaction: Hashable, Sendable {
     }
     transaction = Transaction(success: [])
     for var compare in compares { transaction.compares.append(try Compare(etcd: &compare)) }
-    for var operation in success { transaction.success.append(try Operation(etcd: &operation)) }
-    for var operation in failure { transaction.failure.append(try Operation(etcd: &operation)) }
+    var leases: [Key: LeaseID?] = [:]
+    for var operation in success { transaction.success.append(try Operation(etcd: &operation, &leases)) }
+    for var operation in failure { transaction.failure.append(try Operation(etcd: &operation, &leases)) }
+    transaction.leases = leases.compactMapValues(\.self)
   }
 }
 
@@ -82,7 +84,7 @@ extension Compare {
         throw .unimplemented("field '\(reader.name(of: "result"))': values are compared for EQUAL and NOT_EQUAL here")
       }
       ours = .value(Digest(of: value ?? []))
-    case .lease: throw .unimplemented("field '\(reader.name(of: "target"))': keys have no leases here")
+    case .lease: throw .unimplemented("field '\(reader.name(of: "target"))': leases are not compared here")
     }
     self.init(key: Key(key), relation: result.relation, target: ours)
   }
@@ -90,7 +92,8 @@ extension Compare {
 
 extension Operation {
   /// One element of a list: exactly one of etcd's kinds of request.
-  fileprivate init(etcd reader: inout MessageReader) throws(GatewayError) {
+  /// - Parameter leases: takes the key of a put, with its lease or nil.
+  fileprivate init(etcd reader: inout MessageReader, _ leases: inout [Key: LeaseID?]) throws(GatewayError) {
     let range = try reader.message("request_range")
     let put = try reader.message("request_put")
     let delete = try reader.message("request_delete_range")
@@ -107,6 +110,9 @@ extension Operation {
       let request = try EtcdPut(from: &put)
       guard !request.mustExist else {
         throw .unimplemented("field '\(put.name(of: "ignore_lease"))' is not served within a transaction")
+      }
+      if let other = leases.updateValue(request.lease, forKey: request.key), other != request.lease {
+        throw .unimplemented("field '\(put.name(of: "lease"))': all puts of one key must have the same lease")
       }
       self = request.operation
     } else if var delete {

@@ -6,13 +6,14 @@ struct EtcdPut: Hashable, Sendable {
   var key: Key
   var value: [UInt8]
   var wantsPrevious: Bool
-  /// Put only if the key exists: what is left of etcd's `ignore_lease` where keys have no leases.
+  var lease: LeaseID?
+  /// The key must exist, and keeps its lease: etcd's `ignore_lease`.
   var mustExist: Bool
 
   init(from reader: inout MessageReader) throws(GatewayError) {
     let key = try reader.bytes("key") ?? []
     value = try reader.bytes("value") ?? []
-    let lease = try reader.int64("lease") ?? 0
+    lease = LeaseID(etcd: try reader.int64("lease"))
     wantsPrevious = try reader.bool("prev_kv")
     let ignoresValue = try reader.bool("ignore_value")
     mustExist = try reader.bool("ignore_lease")
@@ -23,11 +24,10 @@ struct EtcdPut: Hashable, Sendable {
       throw .invalid(
         "field '\(reader.name(of: "ignore_value"))' excludes a value", error: EtcdText.valueProvided)
     }
-    if mustExist, lease != 0 {
+    if mustExist, lease != nil {
       throw .invalid(
         "field '\(reader.name(of: "ignore_lease"))' excludes a lease", error: EtcdText.leaseProvided)
     }
-    guard lease == 0 else { throw .unimplemented("field '\(reader.name(of: "lease"))': keys have no leases here") }
     guard !ignoresValue else {
       throw .unimplemented("field '\(reader.name(of: "ignore_value"))' is not served: send the value")
     }
@@ -37,7 +37,9 @@ struct EtcdPut: Hashable, Sendable {
 
   var transaction: Transaction {
     let exists = Compare(key: key, relation: .greater, target: .version(0))
-    return Transaction(compares: mustExist ? [exists] : [], success: [operation])
+    var transaction = Transaction(compares: mustExist ? [exists] : [], success: [operation])
+    transaction.leases[key] = lease
+    return transaction
   }
 }
 

@@ -18,6 +18,9 @@ struct ControlWriteCheck {
     guard case .transaction(let transaction) = command.body,
       command.touched.contains(where: { $0.contains(ControlKey.range.start) || ControlKey.range.contains($0.start) })
     else { return nil }
+    guard !transaction.leases.keys.contains(where: ControlKey.range.contains) else {
+      return Failure(code: .invalidArgument, outcome: .notApplied, message: "rows under 'c/' in 'system' take no lease")
+    }
     guard let reason = objection(to: transaction.success, by: caller) ?? objection(to: transaction.failure, by: caller)
     else { return nil }
     return Failure(code: .invalidArgument, outcome: .notApplied, message: reason)

@@ -48,7 +48,7 @@ extension Replicas {
     }
   }
 
-  private func inadmissible(_ range: KeyRange, limit: Int) -> Failure? {
+  func inadmissible(_ range: KeyRange, limit: Int) -> Failure? {
     guard limit >= 0 else {
       return Failure(code: .invalidArgument, outcome: .notApplied, message: "a limit cannot be negative")
     }
@@ -154,6 +154,9 @@ extension Replicas {
     }
     if let slot = slot(done.group), groups[slot].scrub.job == done.id {
       return scrubbed(slot, done.result, at: now, into: &effects)
+    }
+    if let slot = slot(done.group), let reading = groups[slot].watches.finishReading(done.id) {
+      return watchRead(slot, reading, done, at: now, into: &effects)
     }
     guard let slot = slot(done.group), let read = groups[slot].reads.takeRunning(done.id) else { return }
     // Begun on a state file that was replaced meanwhile, perhaps because it was wrong. What it says counts for nothing, of

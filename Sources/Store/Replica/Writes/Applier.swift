@@ -14,11 +14,14 @@ public enum Applier {
   ) throws(ApplyError) -> ApplyReport {
     do throws(StorageError) { try store.begin() } catch { throw .storage(error) }
     do throws(ApplyError) {
-      let report = ApplyReport(group: batch.group, header: store.header, results: [], digests: [])
+      var report = ApplyReport(group: batch.group, header: store.header, results: [], digests: [])
+      if batch.wantsKeys { report.changedKeys = [] }
       var run = Run(header: store.header, report: report, digestInterval: digestInterval)
       for entry in batch.entries { try run.apply(entry, to: store, wantsResult: wantsResult(batch, entry)) }
       do throws(StorageError) { try store.commit(run.header) } catch { throw .storage(error) }
       run.report.header = run.header
+      run.report.changedKeys?.sort()
+      if run.looksAtLeases { run.report.firstLeaseEnd = .some(store.leases().map(\.head.expires).min()) }
       return run.report
     } catch {
       store.rollback()
@@ -34,6 +37,8 @@ public enum Applier {
     var header: StateHeader
     var report: ApplyReport
     let digestInterval: UInt64
+    /// A leader begins with an entry that is no command. After that only a grant or an expiry tells it something new.
+    var looksAtLeases = false
 
     mutating func apply(_ entry: Entry, to store: some StateStore, wantsResult: Bool) throws(ApplyError) {
       guard entry.index.rawValue == header.applied + 1, entry.header.previousHash == header.entryHash else {
@@ -51,6 +56,13 @@ public enum Applier {
       if let evaluation {
         do throws(StorageError) { try store.apply(evaluation.effects, revision: revision) } catch { throw .storage(error) }
         header.absorb(evaluation.effects, revision: revision)
+        report.changedKeys?.append(
+          contentsOf: evaluation.effects.compactMap { effect in
+            switch effect {
+            case .put(_, let key, _, _, _, _, _), .delete(_, let key, _): key
+            default: nil
+            }
+          })
       }
       header.chainHead = Chain.next(head: header.chainHead, entryHash: entry.hash, evaluation: evaluation)
       if wantsResult {
@@ -71,6 +83,7 @@ public enum Applier {
     {
       switch entry.kind {
       case .noop:
+        looksAtLeases = true
         return nil
       case .configuration:
         header.configuration = entry.payload
@@ -79,6 +92,13 @@ public enum Applier {
       case .command:
         let (command, body, writer): (Command, ArraySlice<UInt8>, ProvenWriter)
         do { (command, body, writer) = try Command.reading(entry.payload) } catch { throw .unknownCommand(entry.index) }
+        if case .transaction(let transaction) = command.body, transaction.usesLeases {
+          guard header.featureLevel >= 2 else { throw .unknownCommand(entry.index) }
+          switch transaction.leaseStep {
+          case .grant, .expire: looksAtLeases = true
+          default: break
+          }
+        }
         var context = EvaluationContext(revision: revision, logTime: header.logTime, header: header)
         context.encodedBody = body
         if header.featureLevel >= 2 { context.stamp = Stamp(time: entry.header.wallTime, writer: writer) }

@@ -9,6 +9,8 @@ public struct ApplyBatch: Hashable, Sendable {
   public var entries: [Entry]
   /// Results are wanted from this index on (this node has callers waiting); nil: none.
   public var resultsFrom: LogIndex?
+  /// Watchers want to know which keys change.
+  var wantsKeys = false
   public init(group: GroupID, entries: [Entry], resultsFrom: LogIndex?) {
     self.group = group
     self.entries = entries
@@ -23,6 +25,10 @@ public struct ApplyReport: Hashable, Sendable {
   public var results: [Applied]
   /// Digests at indexes that are multiples of `Limits.digestInterval`.
   public var digests: [DigestAt]
+  /// The keys that changed, ascending. It is nil unless the batch asked for them.
+  var changedKeys: [Key]?
+  /// When the first lease ends, or that there is none. The outer nil says that the batch did not look.
+  var firstLeaseEnd: LogTime??
   public init(group: GroupID, header: StateHeader, results: [Applied], digests: [DigestAt]) {
     self.group = group
     self.header = header

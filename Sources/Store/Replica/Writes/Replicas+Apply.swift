@@ -17,9 +17,9 @@ extension Replicas {
 
   private mutating func apply(_ slot: Int, _ entries: [Entry], into effects: inout [ReplicaEffect]) {
     groups[slot].isApplying = true
-    effects.append(
-      .state(
-        .apply(ApplyBatch(group: groups[slot].group, entries: entries, resultsFrom: groups[slot].proposals.first))))
+    var batch = ApplyBatch(group: groups[slot].group, entries: entries, resultsFrom: groups[slot].proposals.first)
+    batch.wantsKeys = groups[slot].watches.isInUse
+    effects.append(.state(.apply(batch)))
   }
 
   mutating func loaded(
@@ -111,7 +111,11 @@ extension Replicas {
   private mutating func applied(_ report: ApplyReport, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard let slot = slot(report.group) else { return }
     groups[slot].isApplying = false
+    let before = groups[slot].revision
     groups[slot].header = report.header
+    groups[slot].watches.applied(from: before, through: groups[slot].revision, changing: report.changedKeys)
+    groups[slot].leaseTimer.applied(report, at: now)
+    if report.firstLeaseEnd != nil { expireLeases(slot, at: now) }
     groups[slot].raft.markApplied(min(groups[slot].applied, groups[slot].applicable))
     let settled = groups[slot].proposals.settle(through: groups[slot].applied, results: report.results)
     groups[slot].pace.settled(settled.count, leaving: waitingProposals(slot), at: now)
@@ -195,13 +199,13 @@ extension Replicas {
       case .acknowledgedBefore: (.acknowledgedBefore, "the session waits for this request no longer, and whether it was applied is forgotten")
       case .sessionWindowFull:
         (.memoryFull, "more than \(Limits.sessionWindowMax) requests of the session are without acknowledgement")
-      case .tooManySessions: (.memoryFull, "the keyspace has its \(Limits.sessionsMax) sessions; close some")
+      case .tooManySessions: (.memoryFull, "the keyspace has its \(Limits.sessionsMax) sessions, or half as many for a lease; end some")
       case .requestReused: (.requestReused, "the request id was used before with another body")
       case .requestMemoryFull: (.memoryFull, "the memory for request ids is full; some must expire first")
       case .compacted(let oldest): (.compacted, "that revision is compacted; the oldest that can be read is \(oldest)")
       case .futureRevision(let newest): (.futureRevision, "that revision is not reached; the newest is \(newest)")
       case .tooManyKeys:
-        (.tooLarge, "a range delete touches at most \(Limits.rangeDeleteKeysMax) keys; delete in parts")
+        (.tooLarge, "a range delete touches at most \(Limits.rangeDeleteKeysMax) keys, and a lease has at most \(LeaseState.keysMax)")
       case .resultTooLarge: (.tooLarge, "the transaction's result is larger than \(Limits.rangeBytesMax) bytes")
       }
     return Failure(code: code, outcome: refusal.outcome, message: message)

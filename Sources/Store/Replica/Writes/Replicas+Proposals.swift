@@ -86,6 +86,7 @@ extension Replicas {
     } catch {
       return Failure(code: error.isTooLarge ? .tooLarge : .invalidArgument, outcome: .notApplied, message: "\(error)")
     }
+    if let refusal = refusalOfLeases(slot, command.body) { return refusal }
     caller = caller?.acting(for: command.envelope.actor)
     if let refusal = refusal(of: .write(command.body), in: groups[slot].keyspace, by: caller, into: &effects) {
       return refusal

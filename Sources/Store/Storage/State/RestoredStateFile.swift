@@ -65,7 +65,7 @@ package final class RestoredStateFile {
       row.value.map {
         .put(
           ordinal: row.ordinal, key: row.key, value: $0, createRevision: row.createRevision, version: row.version,
-          replaced: replaced)
+          replaced: replaced, lease: row.lease)
       } ?? replaced.map { .delete(ordinal: row.ordinal, key: row.key, replaced: $0) }
     if let effect { header.absorb([effect], revision: row.revision) }
   }

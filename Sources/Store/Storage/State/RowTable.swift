@@ -63,12 +63,21 @@ final class RowTable {
     guard let size = UInt32(exactly: statement.int64(3)) else { throw .damaged }
     return RowHead(
       createRevision: Revision(UInt64(bitPattern: statement.int64(1))), modRevision: id.revision, ordinal: id.ordinal,
-      version: UInt64(bitPattern: statement.int64(2)), valueDigest: try digest(statement, 4), valueBytes: size)
+      version: UInt64(bitPattern: statement.int64(2)), valueDigest: try digest(statement, 4), valueBytes: size,
+      lease: statement.withBlob(4, lease))
+  }
+
+  /// The column `digest` holds the digest, then perhaps a stamp, and behind a stamp perhaps a lease.
+  private static let leaseOffset = 32 + StampTable.Packed.byteCount
+
+  private static func lease(in column: UnsafeRawBufferPointer) -> LeaseID? {
+    guard column.count == leaseOffset + 8 else { return nil }
+    return LeaseID(UInt64(littleEndian: column.loadUnaligned(fromByteOffset: leaseOffset, as: UInt64.self)))
   }
 
   private static func digest(_ statement: Statement, _ column: Int32) throws(SQLiteError) -> Digest {
     try statement.withBlob(column) { (bytes) throws(SQLiteError) -> Digest in
-      guard bytes.count == 32 || bytes.count == 32 + StampTable.Packed.byteCount else { throw .damaged }
+      guard bytes.count == 32 || bytes.count == leaseOffset || bytes.count == leaseOffset + 8 else { throw .damaged }
       func word(_ index: Int) -> UInt64 {
         UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self))
       }
@@ -91,15 +100,16 @@ final class RowTable {
       throw .damaged
     }
     // The stamp stands behind the digest, which a deletion lacks.
+    let lease = id.isDeletion ? nil : statement.withBlob(5, Self.lease)
     let packed = try statement.withBlob(5) { (column) throws(SQLiteError) -> StampTable.Packed? in
-      let rest = UnsafeRawBufferPointer(rebasing: column.dropFirst(id.isDeletion ? 0 : 32))
+      let rest = UnsafeRawBufferPointer(rebasing: column.dropFirst(id.isDeletion ? 0 : 32).dropLast(lease == nil ? 0 : 8))
       guard rest.isEmpty || rest.count == StampTable.Packed.byteCount else { throw .damaged }
       return rest.isEmpty ? nil : StampTable.Packed(rest)
     }
     var row = StateRow(
       revision: id.revision, ordinal: id.ordinal, key: Key(statement.bytes(7)), value: value,
       createRevision: Revision(UInt64(bitPattern: statement.int64(1))),
-      version: UInt64(bitPattern: statement.int64(2)))
+      version: UInt64(bitPattern: statement.int64(2)), lease: lease)
     guard statement.int64(6) == row.seal(with: packed).rawValue else { throw .damaged }
     if let packed { row.stamp = try stamps.unpack(packed) }
     return row
@@ -179,11 +189,16 @@ final class RowTable {
     if row.value == nil, stamp == nil {
       try insertion.bind(6, [])
     } else {
-      try withUnsafeTemporaryAllocation(byteCount: 48, alignment: 8) { column in
+      try withUnsafeTemporaryAllocation(byteCount: Self.leaseOffset + 8, alignment: 8) { column in
         var count = row.value == nil ? 0 : 32
         row.value?.digest.withBytes { column.copyMemory(from: $0) }
         stamp?.store(in: column, at: count)
         if stamp != nil { count += StampTable.Packed.byteCount }
+        if let lease = row.lease {
+          precondition(count == Self.leaseOffset, "a leased row lacks its value or its stamp")
+          column.storeBytes(of: lease.rawValue.littleEndian, toByteOffset: count, as: UInt64.self)
+          count += 8
+        }
         return Result { () throws(SQLiteError) in
           try insertion.bind(6, copyOf: UnsafeRawBufferPointer(rebasing: column[..<count]))
         }

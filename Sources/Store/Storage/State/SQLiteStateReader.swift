@@ -272,8 +272,14 @@ final class SQLiteStateReader: StateReader {
       var position = RowID(lastOf: query.after)
       walk: while case let some = try rows.changes(after: position, through: end, limit: 256), !some.isEmpty {
         for (id, key) in some {
-          guard try gathering.take(id.revision, id.ordinal, key, row: { () throws(SQLiteError) in try rows.row(id) })
-          else { break walk }
+          let wantsMore = try gathering.take(id.revision, id.ordinal, key) { () throws(SQLiteError) in
+            try rows.row(id)
+          } previous: { () throws(SQLiteError) in
+            guard let before = try rows.index.previous(key, before: id), case let row = try rows.row(before), row.key == key
+            else { throw .damaged }
+            return row
+          }
+          guard wantsMore else { break walk }
           position = id
         }
       }

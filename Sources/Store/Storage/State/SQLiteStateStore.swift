@@ -169,16 +169,16 @@ public final class SQLiteStateStore: StateStore {
     switch effect {
     case .stamp(let new):
       stamp = (new, try tables.rows.stamps.pack(new))
-    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced):
+    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced, let lease):
       try tables.rows.insert(
         StateRow(
           revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision,
-          version: version), stamp?.packed, replacing: replaced)
+          version: version, lease: lease), stamp?.packed, replacing: replaced)
       heads.set(
         key,
         RowHead(
           createRevision: createRevision, modRevision: revision, ordinal: ordinal, version: version,
-          valueDigest: value.digest, valueBytes: UInt32(value.bytes.count)))
+          valueDigest: value.digest, valueBytes: UInt32(value.bytes.count), lease: lease))
     case .delete(let ordinal, let key, let replaced):
       try tables.rows.insert(
         StateRow(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0),
@@ -404,6 +404,8 @@ public final class SQLiteStateStore: StateStore {
   public func expiredSessions(before time: LogTime, limit: Int) throws(StorageError) -> [UInt64] {
     tables.sessions.expired(before: time, limit: limit)
   }
+
+  public func leases() -> [(id: LeaseID, head: SessionHead)] { tables.sessions.leases }
 }
 
 extension RowID {
@@ -417,12 +419,7 @@ extension RowID {
 extension RowTable {
   /// A live row as clients see it.
   func item(_ key: Key, _ id: RowID, keysOnly: Bool) throws(SQLiteError) -> KeyValue {
-    if keysOnly {
-      let head = try head(id)
-      return KeyValue(
-        key: key, value: nil, createRevision: head.createRevision, modRevision: head.modRevision,
-        version: head.version)
-    }
+    if keysOnly { return try head(id).item(key, value: nil) }
     let row = try row(id)
     guard row.key == key else { throw .damaged }
     return row.item()

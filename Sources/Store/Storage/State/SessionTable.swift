@@ -119,12 +119,16 @@ final class SessionTable {
 
   func head(_ id: UInt64) -> SessionHead? { heads[id] }
 
+  var leases: [(id: LeaseID, head: SessionHead)] {
+    heads.compactMap { id, head in head.isLease ? (LeaseID(id), head) : nil }.sorted { $0.id < $1.id }
+  }
+
   /// Up to `limit` sessions that end before `time`, by id.
   func expired(before time: LogTime, limit: Int) -> [UInt64] {
     guard earliestEnd < time, limit > 0 else { return [] }
     var expired: [UInt64] = []
     var earliest = LogTime(nanoseconds: .max)
-    for (id, head) in heads {
+    for (id, head) in heads where !head.isLease {
       let end = head.expires
       earliest = min(earliest, end)
       if end < time { expired.append(id) }
@@ -146,7 +150,7 @@ final class SessionTable {
   private func change(_ id: UInt64, _ head: SessionHead?) {
     if before.index(forKey: id) == nil { before.updateValue(heads[id], forKey: id) }
     heads[id] = head
-    if let head { earliestEnd = min(earliestEnd, head.expires) }
+    if let head, !head.isLease { earliestEnd = min(earliestEnd, head.expires) }
   }
 
   func put(_ id: UInt64, _ head: SessionHead) { change(id, head) }

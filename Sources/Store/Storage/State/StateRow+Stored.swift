@@ -16,6 +16,7 @@ extension StateRow {
       checksum.update(stamp.milliseconds)
       checksum.update(UInt64(stamp.number))
     }
+    if let lease { checksum.update(lease.rawValue) }
     guard let value else { return Seal(checksum) }
     checksum.update(value.form)
     checksum.update(value.digest)

@@ -11,6 +11,8 @@ struct Checks {
   var answeredReads = 0
   var unknownOutcomes = 0
   var finished: Set<Int> = []
+  var keepsChanges = false
+  var changes = ByGroup(ChangeLedger())
 
   let facts: Facts
   private var elections = ElectionSafety()
@@ -97,9 +99,9 @@ struct Checks {
     case .applying:
       durableOrder.observe(observation, facts) ?? safety.observe(observation, facts)
         ?? applied.observe(observation, facts)
-    case .committed:
+    case .committed(let group, let committed):
       exactlyOnce.observe(observation, facts) ?? outcomes.observe(observation, facts)
-        ?? replicaIDs.observe(observation, facts)
+        ?? replicaIDs.observe(observation, facts) ?? (keepsChanges ? changes[group].note(committed, at: facts.now) : nil)
     case .told:
       durability.observe(observation, facts) ?? outcomes.observe(observation, facts)
         ?? monotonicReads.observe(observation, facts)

@@ -15,6 +15,7 @@ struct Committed {
   var logTime: LogTime
   /// Whether it ran, here and for the first time.
   var isExecuted: Bool
+  var effects: [StateEffect] = []
 
   /// What the command is known by: nil when nothing names it.
   var name: CommandName? { command.flatMap { CommandName($0.envelope) } }
@@ -131,6 +132,7 @@ final class CommittedLog {
     }
     committed.command = command
     committed.result = evaluation.result
+    committed.effects = evaluation.effects
     committed.isExecuted = evaluation.revision == revision && evaluation.result.isExecution
     committed.revision = evaluation.revision
     committed.logTime = evaluation.logTime

@@ -71,15 +71,22 @@ struct Tutorial {
 
   /// Watches one queue and sends units. Claims keep desks out of each other's way: of fifty that reach for the same task
   /// one gets it, and the others are told to take the next.
-  struct DispatchDesk<Store: KeyValueStore> {
+  struct DispatchDesk<Store: ChangeSource> {
     let store: EncounterStore<Store>
     let service: Service
     let name: String
     let agent: Agent
 
-    /// Sends the unit to the most urgent task that nobody has claimed; nil when there is none.
+    /// Waits until a task is free, and sends the unit to the most urgent one. The feed tells the desk; it need not ask.
     func send(_ unit: QuartetEncounters.Unit, at: Instant) async throws -> ResourceID? {
-      for item in try await store.dispatchQueue(of: service) where item.isFree(at: at) {
+      for try await queue in store.dispatchFeed(of: service) {
+        if let task = try await send(unit, toFirstOf: queue.items, at: queue.clusterTime ?? at) { return task }
+      }
+      return nil
+    }
+
+    private func send(_ unit: QuartetEncounters.Unit, toFirstOf items: [QueueItem], at: Instant) async throws -> ResourceID? {
+      for item in items where item.isFree(at: at) {
         do {
           let claim = try await store.perform(ClaimTask(item.task, holder: name), as: Request(by: agent, at: at))
           try await store.perform(
@@ -245,7 +252,10 @@ struct Tutorial {
       as: Request(by: agent, at: at))
     let desks = (1...2).map { DispatchDesk(store: store, service: trust, name: "desk \($0)", agent: agent) }
     let task = try #require(try await desks[0].send(unit("A1"), at: at))
-    #expect(try await desks[1].send(unit("A2"), at: at) == nil)
+    // Nothing is left for the second desk, so it waits until its shift ends.
+    let waiting = Task { try await desks[1].send(unit("A2"), at: at) }
+    waiting.cancel()
+    #expect(try await waiting.value == nil)
     for status in [UnitStatus.mobile, .onScene, .clear] { try await desks[0].report(unit("A1"), on: task, status, at: at) }
     #expect(try await store.task(of: unit("A1")) == nil)
   }

@@ -1,0 +1,75 @@
+public import QuartetBase
+public import QuartetModel
+
+/// Keys that are put with a lease are deleted when it ends. Only the caller that was granted it can use it.
+public struct KeyLease<Store: KeyValueStore>: Sendable {
+  public let store: Store
+  public let id: LeaseID
+
+  /// Takes up a lease that another process of the same caller was granted.
+  public init(_ id: LeaseID, of store: Store) {
+    self.id = id
+    self.store = store
+  }
+
+  /// Once this returns, the lease lasts its whole time to live from when the call began.
+  /// - Throws: `leaseNotFound` if it has ended, as do the other calls.
+  @discardableResult
+  public func renew(options: WriteOptions = .standard) async throws(QuartetError) -> Reply<LeaseState> {
+    try await store.oneLease(.renew(id), options)
+  }
+
+  /// Ends the lease and deletes its keys, in one revision.
+  @discardableResult
+  public func revoke(options: WriteOptions = .standard) async throws(QuartetError) -> Reply<Void> {
+    try await store.transaction(Transaction(.revoke(id)), options: options).map { _ in () }
+  }
+
+  public func inspect(options: WriteOptions = .standard) async throws(QuartetError) -> Reply<LeaseState> {
+    try await store.oneLease(.inspect(id), options)
+  }
+}
+
+extension KeyValueStore {
+  /// - Parameter timeToLive: 2 seconds to 7 days. The lease ends when it has not been renewed for so long.
+  public func grantLease(_ timeToLive: Interval, options: WriteOptions = .standard) async throws(QuartetError)
+    -> KeyLease<Self>
+  {
+    KeyLease(try await oneLease(.grant(timeToLive: timeToLive), options).value.id, of: self)
+  }
+
+  /// Lists the caller's leases, without their keys.
+  public func leases(options: WriteOptions = .standard) async throws(QuartetError) -> Reply<[LeaseState]> {
+    try await leaseStep(.list, options)
+  }
+
+  /// Sets `key` to `value` until the lease ends, or the key is put again.
+  @discardableResult
+  public func put(
+    _ key: Key, _ value: Value, lease: LeaseID, wantsPrevious: Bool = false, options: WriteOptions = .standard
+  ) async throws(QuartetError) -> Reply<PutResult> {
+    var transaction = Transaction(success: [.put(key: key, value: value, wantsPrevious: wantsPrevious)])
+    transaction.leases[key] = lease
+    let reply = try await self.transaction(transaction, options: options)
+    guard case .put(let previous)? = reply.value.responses.first else { throw .mismatch(reply) }
+    return reply.map { _ in PutResult(previous: previous) }
+  }
+
+  package func leaseStep(_ step: LeaseStep, _ options: WriteOptions) async throws(QuartetError) -> Reply<[LeaseState]> {
+    do throws(QuartetError) {
+      return try await transaction(Transaction(step), options: options).map(\.leases)
+    } catch {
+      // Only a list or an inspection is too long to be remembered, and these change nothing.
+      guard error.code == .resultNotKept else { throw error }
+      return try await transaction(Transaction(step), options: options).map(\.leases)
+    }
+  }
+
+  package func oneLease(_ step: LeaseStep, _ options: WriteOptions) async throws(QuartetError) -> Reply<LeaseState> {
+    let reply = try await leaseStep(step, options)
+    guard let lease = reply.value.first else {
+      throw .malformed("the result names no lease", outcome: .applied, node: reply.node)
+    }
+    return reply.map { _ in lease }
+  }
+}

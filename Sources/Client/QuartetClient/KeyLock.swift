@@ -1,0 +1,138 @@
+public import QuartetBase
+public import QuartetModel
+import QuartetNetwork
+
+/// A lock that this process holds. It is a key that was created with a lease.
+public struct KeyLock: Hashable, Sendable {
+  public let key: Key
+  public let lease: LeaseID
+  /// Each later holder has a greater token. Give it to other systems, so that they can refuse an earlier holder.
+  public let token: Revision
+
+  /// Holds only while the lock does. A holder may be paused at any moment, so put it into each transaction that needs the lock.
+  public var fence: Compare { Compare(key: key, relation: .equal, target: .createRevision(token)) }
+}
+
+extension ChangeSource {
+  /// Waits for the lock, runs `body`, and frees the lock. Waiters get it in no particular order. Cancel the task to stop waiting.
+  ///
+  /// - Parameters:
+  ///   - timeToLive: the lock of a holder that dies passes on after this time.
+  ///   - holder: the key's value, which tells others who has the lock.
+  /// - Throws: `lockLost` if the lock may have been lost. `body` is cancelled then, and has ended before this returns.
+  public func withLock<Result: Sendable>(
+    _ key: Key, timeToLive: Interval = .seconds(10), holder: Value = "",
+    _ body: @escaping @Sendable (KeyLock) async throws -> Result
+  ) async throws -> Result {
+    let (lock, renewed) = try await acquire(key, timeToLive, holder)
+    do {
+      let result = try await withThrowingTaskGroup(of: Result?.self) { group in
+        group.addTask { try await body(lock) }
+        group.addTask { try await keepAlive(lock, timeToLive, since: renewed) }
+        group.addTask { try await watchForLoss(of: lock) }
+        defer { group.cancelAll() }
+        // The two guards return nil only when the caller is cancelled. The body then decides how to end.
+        for try await case let result? in group { return result }
+        throw CancellationError()
+      }
+      await release(lock.lease)
+      return result
+    } catch {
+      await release(lock.lease)
+      throw error
+    }
+  }
+
+  /// Also returns when the last answered renewal was sent. A waiter holds no lease, so waiting costs the log nothing.
+  private func acquire(_ key: Key, _ timeToLive: Interval, _ holder: Value) async throws -> (KeyLock, Moment) {
+    while true {
+      try Task.checkCancellation()
+      var lease: LeaseID?
+      do throws(QuartetError) {
+        try await waitUntilAbsent(key)
+        let options = WriteOptions(timeout: timeToLive / 3)
+        let (sent, id) = (Clock.now(), try await grantLease(timeToLive, options: options).id)
+        lease = id
+        var claim = Transaction(
+          compares: [Compare(key: key, relation: .equal, target: .version(0))],
+          success: [.put(key: key, value: holder, wantsPrevious: false)])
+        claim.leases[key] = id
+        let reply = try await transaction(claim, options: options)
+        if reply.value.succeeded, Clock.now() < Self.end(of: timeToLive, since: sent) {
+          return (KeyLock(key: key, lease: id, token: reply.revision), sent)
+        }
+      } catch {
+        guard error.code.isPassing || error.code == .leaseNotFound || Task.isCancelled else {
+          if let lease { await release(lease) }
+          throw error
+        }
+        try? await Task.sleep(nanoseconds: 100_000_000)
+      }
+      // The claim may have succeeded without an answer.
+      if let lease { await release(lease) }
+    }
+  }
+
+  private func waitUntilAbsent(_ key: Key) async throws(QuartetError) {
+    let found = try await get(key)
+    guard found.value != nil else { return }
+    do throws(QuartetError) {
+      for try await update in watch(key, after: found.revision) where update.changes.last?.isDeletion == true { return }
+    } catch {
+      guard error.code == .compacted else { throw error }
+    }
+  }
+
+  /// A tenth is left for clocks that differ in rate.
+  private static func end(of timeToLive: Interval, since sent: Moment) -> Moment { sent + timeToLive * 9 / 10 }
+
+  private func keepAlive<Result>(_ lock: KeyLock, _ timeToLive: Interval, since first: Moment) async throws -> Result? {
+    var (renewed, next) = (first, first + timeToLive / 3)
+    while (try? await Task.sleep(nanoseconds: UInt64(max(next - Clock.now(), .zero).nanoseconds))) != nil {
+      let (sent, end) = (Clock.now(), Self.end(of: timeToLive, since: renewed))
+      guard sent < end else { throw QuartetError.lockLost("its lease could not be renewed in time") }
+      do throws(QuartetError) {
+        try await KeyLease(lock.lease, of: self).renew(options: WriteOptions(timeout: end - sent))
+        (renewed, next) = (sent, sent + timeToLive / 3)
+      } catch {
+        if error.code == .leaseNotFound { throw QuartetError.lockLost("its lease has ended") }
+        next = min(Clock.now() + .milliseconds(100), end)
+      }
+    }
+    return nil
+  }
+
+  /// An administrator may break a lock by deleting its key.
+  private func watchForLoss<Result>(of lock: KeyLock) async throws -> Result? {
+    while !Task.isCancelled {
+      var isLost = false
+      do throws(QuartetError) {
+        let found = try await get(lock.key)
+        isLost = found.value?.createRevision != lock.token
+        if !isLost {
+          for try await update in watch(lock.key, after: found.revision)
+          where update.changes.contains(where: \.isDeletion) {
+            isLost = true
+            break
+          }
+        }
+      } catch {
+        // The renewals tell whether the cluster is out of reach for too long.
+        try? await Task.sleep(nanoseconds: 500_000_000)
+      }
+      if isLost { throw QuartetError.lockLost("its key was deleted") }
+    }
+    return nil
+  }
+
+  /// It runs also if the caller is cancelled. If it fails, the lease ends by its time.
+  private func release(_ lease: LeaseID) async {
+    await Task { _ = try? await KeyLease(lease, of: self).revoke(options: WriteOptions(timeout: .seconds(2))) }.value
+  }
+}
+
+extension QuartetError {
+  fileprivate static func lockLost(_ reason: String) -> QuartetError {
+    QuartetError(code: .lockLost, outcome: .unknown, message: "another may hold the lock now, because \(reason)")
+  }
+}

@@ -1,0 +1,133 @@
+public import QuartetBase
+import QuartetModel
+import QuartetNetwork
+import QuartetWire
+
+/// What a watch tells, about once a second at least.
+public struct WatchUpdate: Hashable, Sendable {
+  /// Whole revisions, oldest first. It is empty if the update only tells how far the watch is.
+  public var changes: [KeyChange]
+  /// All changes through this revision have been delivered. A new watch can resume after it.
+  public var through: Revision
+  /// Whether changes that are older than ``WatchOptions/maxAge`` may still be missing.
+  public var isBehind: Bool
+  /// All that was committed so long ago has been delivered. It is nil until a node has vouched for that.
+  public var age: Interval?
+  /// Where the answer came from, with the keyspace's revision and the cluster's time. It is nil if no node answered.
+  public var origin: Origin?
+}
+
+public struct WatchOptions: Hashable, Sendable {
+  /// Each change comes with the row that it replaced.
+  public var wantsPrevious: Bool
+  /// An update is behind unless a majority has vouched for it within this time.
+  public var maxAge: Interval
+
+  public init(wantsPrevious: Bool = false, maxAge: Interval = .seconds(2)) {
+    self.wantsPrevious = wantsPrevious
+    self.maxAge = maxAge
+  }
+}
+
+extension ChangeSource {
+  /// Tells each change of the range once, in order, whichever nodes come and go. It ends when its task is cancelled.
+  ///
+  /// It throws only what no retry cures: `compacted`, `unauthorised`, `unsupported` from a leader before 0.3.0, and
+  /// `memoryFull` if there are too many watchers.
+  ///
+  /// - Parameter revision: nil stands for now. Then the start fails as a read does if the cluster does not answer.
+  public func watch(_ range: KeyRange, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
+    -> Watch<Self>
+  {
+    Watch(source: self, range: range, start: revision, options: options)
+  }
+
+  public func watch(_ key: Key, after revision: Revision? = nil, options: WatchOptions = WatchOptions()) -> Watch<Self>
+  {
+    watch(KeyRange(only: key), after: revision, options: options)
+  }
+}
+
+/// A watch asks only when its caller wants the next update. So a slow caller costs the cluster nothing.
+public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
+  fileprivate let source: Source
+  fileprivate let range: KeyRange
+  fileprivate let start: Revision?
+  fileprivate let options: WatchOptions
+
+  /// A node ends a wait at its next tick, so this makes about one second.
+  private static var wait: Interval { .milliseconds(900) }
+  private static var patience: Interval { .milliseconds(1_600) }
+
+  public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
+
+  public struct AsyncIterator: AsyncIteratorProtocol, Sendable {
+    private let watch: Watch
+    private var cursor: WatchCursor?
+
+    fileprivate init(_ watch: Watch) { self.watch = watch }
+
+    public mutating func next() async throws(QuartetError) -> WatchUpdate? { try await next(isolation: #isolation) }
+
+    public mutating func next(isolation actor: isolated (any _Concurrency.Actor)?) async throws(QuartetError)
+      -> WatchUpdate?
+    {
+      do throws(QuartetError) {
+        return Task.isCancelled ? nil : try await advance()
+      } catch {
+        guard Task.isCancelled else { throw error }
+        return nil
+      }
+    }
+
+    private mutating func advance() async throws(QuartetError) -> WatchUpdate {
+      let begun = Clock.now()
+      if cursor == nil, let start = watch.start { cursor = cursor(after: start) }
+      guard var position = cursor else {
+        // Any key tells the revision, but the caller may have no right to one outside the range.
+        let key = watch.range.start.bytes.isEmpty ? [0] : Array(watch.range.start.bytes.prefix(Limits.keyBytesMax))
+        let reply = try await watch.source.range(RangeQuery(range: KeyRange(only: Key(key)), countOnly: true))
+        let first = cursor(after: reply.revision, vouched: begun)
+        cursor = first
+        return update([], first, reply.origin)
+      }
+      defer { cursor = position }
+      while true {
+        let reply = try await ask(position.query)
+        let changes =
+          try reply.map { (reply) throws(QuartetError) in try position.take(reply.page, age: reply.age, at: Clock.now())
+          } ?? []
+        // A watch that catches up goes through many pages without a change of its own.
+        if changes.isEmpty, reply?.page.more == true, Clock.now() - begun < Watch.wait { continue }
+        return update(changes, position, reply?.origin)
+      }
+    }
+
+    /// Returns nil if no node answers now.
+    private func ask(_ query: ChangeQuery) async throws(QuartetError) -> ChangeReply? {
+      let end = Clock.now() + Watch.wait
+      while true {
+        do throws(QuartetError) {
+          return try await watch.source.changes(query, options: ReadOptions(timeout: Watch.patience))
+        } catch {
+          guard error.code.isPassing, !Task.isCancelled else { throw error }
+        }
+        guard Clock.now() < end else { return nil }
+        try? await Task.sleep(nanoseconds: 100_000_000)
+      }
+    }
+
+    private func cursor(after revision: Revision, vouched: Moment? = nil) -> WatchCursor {
+      var query = ChangeQuery(range: watch.range, after: revision)
+      (query.wantsPrevious, query.wait) = (watch.options.wantsPrevious, Watch.wait)
+      return WatchCursor(query, vouched: vouched)
+    }
+
+    private func update(_ changes: [KeyChange], _ cursor: WatchCursor, _ origin: Origin?) -> WatchUpdate {
+      let isBehind = cursor.isBehind(by: watch.options.maxAge, at: Clock.now())
+      return WatchUpdate(
+        changes: changes, through: cursor.query.after, isBehind: isBehind, age: cursor.age(at: Clock.now()),
+        origin: origin)
+    }
+  }
+}

@@ -1,0 +1,67 @@
+package import QuartetBase
+public import QuartetModel
+package import QuartetWire
+
+/// One change of one key.
+public struct KeyChange: Hashable, Sendable {
+  /// Its `modRevision` is the revision of the change. A deletion has no value.
+  public var item: KeyValue
+  public var isDeletion: Bool
+  /// The row that was replaced, if there was one and the watch asks for it.
+  public var previous: KeyValue?
+}
+
+/// The position of a watch. It joins the revisions that did not fit into one answer.
+package struct WatchCursor: Sendable {
+  private static let revisionBytesMax = 64 << 20
+
+  /// The next question.
+  package private(set) var query: ChangeQuery
+  /// The changes of the revision after `query.after` that have come so far.
+  private var begun: [KeyChange] = []
+  private var begunBytes = 0
+
+  /// All that was committed before this moment has been delivered.
+  private var vouched: Moment?
+
+  package init(_ query: ChangeQuery, vouched: Moment? = nil) {
+    self.query = query
+    self.vouched = vouched
+  }
+
+  package func isBehind(by maxAge: Interval, at now: Moment) -> Bool { age(at: now).map { $0 > maxAge } ?? true }
+
+  func age(at now: Moment) -> Interval? { vouched.map { now - $0 } }
+
+  /// Returns the changes of the revisions that are whole now.
+  package mutating func take(_ page: ChangePage, age: Interval?, at now: Moment) throws(QuartetError) -> [KeyChange] {
+    if let age { vouched = max(vouched ?? now - age, now - age) }
+    var replaced = page.previous[...]
+    let changes = page.rows.map { row in
+      KeyChange(
+        item: row.item(), isDeletion: row.value == nil, previous: row.version == 1 ? nil : replaced.popFirst()?.item())
+    }
+    let whole = changes.prefix { $0.item.modRevision <= page.through }
+    var ended: [KeyChange] = []
+    if page.through > query.after { (ended, begun, begunBytes) = (begun + whole, [], 0) }
+    for change in changes.dropFirst(whole.count) {
+      begun.append(change)
+      begunBytes +=
+        change.item.key.bytes.count + (change.item.value?.bytes.count ?? 0) + (change.previous?.value?.bytes.count ?? 0)
+    }
+    guard begunBytes <= Self.revisionBytesMax else {
+      throw QuartetError(
+        code: .tooLarge, outcome: .notApplied,
+        message: "one revision has more than 64 MiB: watch without the previous rows")
+    }
+    (query.after, query.skip) = (page.through, page.skip)
+    return ended
+  }
+}
+
+extension ChangePage {
+  /// Adds the way there and back to the age that the node has told.
+  package func age(_ told: Staleness?, afterAsking elapsed: Interval) -> Interval? {
+    told.map { $0.age + max(.zero, elapsed - held) }
+  }
+}

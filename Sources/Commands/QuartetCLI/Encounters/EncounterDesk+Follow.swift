@@ -1,0 +1,52 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+extension DeskWords {
+  static let follow = OptionSpec(
+    "--follow", nil, "Print the queue again whenever it changes, until you stop it. With --json, one line each time.")
+}
+
+extension EncounterDesk {
+  /// - Parameter service: whose tasks' places are shown. Callbacks have none.
+  func follow(_ feed: QueueFeed<AnyKeyspace>, placesOf service: Service? = nil) async throws {
+    for option in ["--at", "--breaching-in", "--max-age"] where invocation.has(option) {
+      throw CommandFailure.usage("--follow shows the whole queue as it is now: leave \(option) out")
+    }
+    let limit = try limit()
+    var lag = LagNotice(console)
+    var places: [ResourceID: String] = [:]
+    var shown: (free: [Bool], isBehind: Bool)?
+    for try await update in feed {
+      let (items, now) = (Array(update.items.prefix(limit)), try update.clusterTime ?? time())
+      let free = items.map { $0.isFree(at: now) }
+      // A terminal is drawn anew each time, so that the time left runs down.
+      let redraws = console.outputIsTerminal && !invocation.isJSON
+      guard redraws || update.hasChanges || shown?.free != free || shown?.isBehind != update.isBehind else { continue }
+      shown = (free, update.isBehind)
+      if let service, !update.isBehind {
+        for item in update.changed + update.left { places[item.task] = nil }
+        let unknown = items.map(\.task).filter { places[$0] == nil }
+        // A call must not stay off the screen because its place cannot be read.
+        let found =
+          unknown.isEmpty ? nil : try? await store.places(of: unknown, in: service.nation, timeout: .seconds(1))
+        places.merge(found ?? [:]) { $1 }
+      }
+      if invocation.isJSON {
+        func names(_ items: [QueueItem]) -> JSONValue { .array(items.map { .string("Task/\($0.task)") }) }
+        console.jsonLine([
+          "queue": json(items, at: now, places: service.map { _ in places }), "entered": names(update.entered),
+          "changed": names(update.changed), "left": names(update.left), "behind": .bool(update.isBehind),
+        ])
+      } else {
+        if redraws {
+          console.clearScreen()
+          lag = LagNotice(console)
+        }
+        lag.note(isBehind: update.isBehind, through: update.revision)
+        printQueue(items, at: now, places: service.map { _ in places })
+      }
+      if console.isOutputGone { return }
+    }
+  }
+}

@@ -1,0 +1,91 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+extension LeaseID {
+  /// Returns nil for zero, which is etcd's word for no lease.
+  init?(etcd number: Int64?) {
+    guard let number, number != 0 else { return nil }
+    self.init(UInt64(bitPattern: number))
+  }
+
+  var json: JSONValue { .protobuf(Int64(bitPattern: rawValue)) }
+}
+
+/// Carries out the requests of etcd's service Lease.
+extension EtcdCalls {
+  func grant(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
+    let (seconds, chosen) = (try reader.int64("TTL") ?? 0, try reader.int64("ID") ?? 0)
+    try reader.finish()
+    guard chosen == 0 else { throw .unimplemented("field 'ID': the store chooses the ids of leases") }
+    let allowed = LeaseState.timesToLive
+    guard seconds <= allowed.upperBound.milliseconds / 1_000 else {
+      throw GatewayError(
+        .outOfRange, reason: "invalidArgument", error: EtcdText.leaseTooLong, "a lease lives for 7 days at most")
+    }
+    // As in etcd, a time that is too short is raised, and the answer says so.
+    let step = LeaseStep.grant(timeToLive: max(.seconds(max(seconds, 0)), allowed.lowerBound))
+    guard let reply = try await lease(step, writeOptions) else { throw .mismatch(.applied) }
+    return ["header": EtcdAnswer.header(reply.origin), "ID": reply.value.id.json, "TTL": whole(reply.value.timeToLive)]
+  }
+
+  func keepAlive(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
+    let id = try Self.id(&reader)
+    guard let reply = try await lease(.renew(id), unnamedOptions) else { return ["result": ["ID": id.json]] }
+    return ["result": ["header": EtcdAnswer.header(reply.origin), "ID": id.json, "TTL": whole(reply.value.timeToLive)]]
+  }
+
+  func revoke(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
+    let id = try Self.id(&reader)
+    do {
+      return ["header": EtcdAnswer.header(try await store.leaseStep(.revoke(id), writeOptions).origin)]
+    } catch {
+      throw GatewayError(error)
+    }
+  }
+
+  func timeToLive(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
+    let wantsKeys = try reader.bool("keys")
+    let id = try Self.id(&reader)
+    guard let reply = try await lease(.inspect(id), unnamedOptions) else { return ["ID": id.json, "TTL": "-1"] }
+    let keys = wantsKeys ? reply.value.keys.map { JSONValue.base64($0.bytes) } : []
+    // Clients read `TTL` without looking whether it is there, so zero is written too.
+    return .object(present: [
+      "header": EtcdAnswer.header(reply.origin), "ID": id.json, "TTL": whole(reply.value.remaining),
+      "grantedTTL": whole(reply.value.timeToLive), "keys": keys.isEmpty ? nil : .array(keys),
+    ])
+  }
+
+  func leases(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
+    try reader.finish()
+    do {
+      let reply = try await store.leases(options: unnamedOptions)
+      let all: [JSONValue] = reply.value.map { ["ID": $0.id.json] }
+      return .object(present: ["header": EtcdAnswer.header(reply.origin), "leases": all.isEmpty ? nil : .array(all)])
+    } catch {
+      throw GatewayError(error)
+    }
+  }
+
+  /// A renewal that was answered from the memory of an earlier one would promise time that the lease does not have.
+  private var unnamedOptions: WriteOptions { WriteOptions(actor: writeOptions.actor, timeout: deadline.remaining) }
+
+  /// Returns nil if the lease has ended.
+  private func lease(_ step: LeaseStep, _ options: WriteOptions) async throws(GatewayError) -> Reply<LeaseState>? {
+    do {
+      return try await store.oneLease(step, options)
+    } catch {
+      guard error.code == .leaseNotFound else { throw GatewayError(error) }
+      return nil
+    }
+  }
+
+  private static func id(_ reader: inout MessageReader) throws(GatewayError) -> LeaseID {
+    let id = LeaseID(etcd: try reader.int64("ID")) ?? LeaseID(0)
+    try reader.finish()
+    return id
+  }
+
+  private func whole(_ time: Interval) -> JSONValue { .protobuf(time.milliseconds / 1_000) }
+}

@@ -1,0 +1,125 @@
+import QuartetBase
+
+/// Runs a transaction that uses leases.
+///
+/// A lease is a session with a set of keys. It lives until an entry ends it, also beyond its time. The set may name keys that
+/// were put again or deleted since, so only a key's live row tells whether it ends with the lease.
+struct LeaseRun<View: StateView> {
+  /// It bounds the rows of one revision to 8,192.
+  private static var endedMax: Int { 64 }
+
+  private let context: EvaluationContext
+  private let view: View
+  /// The sessions and leases that are left after this entry's expiries.
+  private let sessionCount: UInt64
+  private(set) var effects: [StateEffect] = []
+  private var ordinal: UInt32 = 0
+
+  init(context: EvaluationContext, view: View, sessionCount: UInt64) {
+    self.context = context
+    self.view = view
+    self.sessionCount = sessionCount
+  }
+
+  /// Ids can be guessed, so a lease belongs to the proven writer of its grant. It is empty without TLS.
+  private var caller: String { context.stamp?.writer.name ?? "" }
+
+  mutating func run(_ transaction: Transaction) throws(StorageError) -> CommandResult {
+    switch transaction.leaseStep {
+    case nil: return try attach(transaction)
+    case .grant(let timeToLive):
+      // Clients need the other half for their sessions.
+      guard sessionCount < UInt64(Limits.sessionsMax / 2) else { return .refused(.tooManySessions) }
+      var head = SessionHead(
+        timeToLive: max(timeToLive, .zero), lastActive: context.logTime, lowestUnacknowledged: 1, highest: 0)
+      (head.owner, head.leasedKeys) = (caller, [])
+      return keep(LeaseID(context.revision.rawValue), head)
+    case .renew(let id):
+      guard var head = try owned(id) else { return missing(id) }
+      head.lastActive = context.logTime
+      return keep(id, head)
+    case .revoke(let id):
+      guard let head = try owned(id) else { return missing(id) }
+      try end([(id, head)], by: context.stamp)
+      return told([])
+    case .inspect(let id):
+      guard let head = try owned(id) else { return missing(id) }
+      var found = state(id, head)
+      found.keys = try rows(of: id, head).map(\.key)
+      return told([found])
+    case .list: return told(view.leases().filter { $0.head.owner == caller }.map { state($0.id, $0.head) })
+    case .expire:
+      let due = view.leases().filter { $0.head.expires < context.logTime }
+      // A revision has one writer. Audit and revert must see whose lease has deleted a key.
+      let owner = due.min { $0.head.expires < $1.head.expires }?.head.owner ?? ""
+      let stamp = context.stamp.map { Stamp(time: $0.time, writer: ProvenWriter(name: owner)) }
+      try end(Array(due.filter { $0.head.owner == owner }.prefix(Self.endedMax)), by: stamp)
+      return told([])
+    }
+  }
+
+  /// Only the list that runs is checked, as in etcd.
+  private mutating func attach(_ transaction: Transaction) throws(StorageError) -> CommandResult {
+    var run = TransactionRun(context: context, view: view)
+    let result = try run.run(transaction)
+    var added: [LeaseID: Set<Key>] = [:]
+    for case .put(_, let key, _, _, _, _, let id?) in run.effects { added[id, default: []].insert(key) }
+    var grown: [StateEffect] = []
+    for (id, keys) in added.sorted(by: { $0.key < $1.key }) {
+      guard var head = try owned(id) else { return missing(id) }
+      var all = keys.union(head.leasedKeys ?? [])
+      if all.count > LeaseState.keysMax { all = keys.union(try rows(of: id, head).map(\.key)) }
+      guard all.count <= LeaseState.keysMax else { return .refused(.tooManyKeys) }
+      head.leasedKeys = all.sorted()
+      grown.append(.putSession(id: id.rawValue, head))
+    }
+    if let stamp = context.stamp, !run.effects.isEmpty { effects.append(.stamp(stamp)) }
+    effects += run.effects + grown
+    return result
+  }
+
+  private mutating func end(_ leases: [(id: LeaseID, head: SessionHead)], by stamp: Stamp?) throws(StorageError) {
+    for (id, head) in leases {
+      for (key, row) in try rows(of: id, head) {
+        if let stamp, ordinal == 0 { effects.append(.stamp(stamp)) }
+        effects.append(.delete(ordinal: ordinal, key: key, replaced: row))
+        ordinal += 1
+      }
+      effects.append(.removeSession(id: id.rawValue))
+    }
+  }
+
+  /// Returns the live rows that name the lease.
+  private func rows(of id: LeaseID, _ head: SessionHead) throws(StorageError) -> [(key: Key, row: RowHead)] {
+    var found: [(key: Key, row: RowHead)] = []
+    for key in head.leasedKeys ?? [] {
+      if let row = try view.head(key), row.lease == id { found.append((key, row)) }
+    }
+    return found
+  }
+
+  private func owned(_ id: LeaseID) throws(StorageError) -> SessionHead? {
+    try view.session(id.rawValue).flatMap { $0.isLease && $0.owner == caller ? $0 : nil }
+  }
+
+  private mutating func keep(_ id: LeaseID, _ head: SessionHead) -> CommandResult {
+    effects.append(.putSession(id: id.rawValue, head))
+    return told([state(id, head)])
+  }
+
+  private func state(_ id: LeaseID, _ head: SessionHead) -> LeaseState {
+    LeaseState(id: id, timeToLive: head.timeToLive, remaining: max(head.expires - context.logTime, .zero))
+  }
+
+  private func told(_ leases: [LeaseState]) -> CommandResult {
+    var result = TransactionResult(succeeded: true, responses: [])
+    result.leases = leases
+    return .transaction(result)
+  }
+
+  private func missing(_ id: LeaseID) -> CommandResult {
+    var result = TransactionResult(succeeded: false, responses: [])
+    result.missingLease = id
+    return .transaction(result)
+  }
+}

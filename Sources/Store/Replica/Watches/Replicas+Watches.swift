@@ -1,0 +1,99 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetRights
+import QuartetWire
+
+/// Watches are long polls. Only the leader holds them, because a follower applies its entries up to half a second late.
+extension Replicas {
+  mutating func watch(
+    _ token: ClientToken, _ keyspace: String, _ asked: ChangeQuery, by caller: Caller?, at now: Moment,
+    into effects: inout [ReplicaEffect]
+  ) {
+    guard let slot = serving(token, keyspace, into: &effects) else { return }
+    if let refusal = inadmissible(asked.range, limit: 0) ?? whyNoWatches(slot) {
+      return reply(slot, token, refusal, into: &effects)
+    }
+    var query = ChangeQuery(range: asked.range, after: asked.after)
+    (query.skip, query.keysOnly, query.wantsPrevious) = (asked.skip, asked.keysOnly, asked.wantsPrevious)
+    query.limit = asked.limit
+    let poll = WatchTable.Poll(
+      client: token, caller: caller, arrived: now, due: now + min(asked.wait, WatchTable.waitMax), query: query)
+    guard !groups[slot].watches.add(poll, applied: groups[slot].revision) else { return }
+    let message =
+      "too many watchers: a keyspace takes \(WatchTable.pollsMax) on \(WatchTable.rangesMax) ranges; let one watch a prefix"
+    reply(slot, token, Failure(code: .memoryFull, outcome: .notApplied, message: message), into: &effects)
+  }
+
+  private func whyNoWatches(_ slot: Int) -> Failure? {
+    guard groups[slot].raft.role == .leader else { return failure(slot, .notLeader(hint: groups[slot].raft.leader)) }
+    return whyNotServing(slot).map { Failure(code: .notServing, outcome: .notApplied, message: $0) }
+  }
+
+  /// Returns false if the replica has sent its watchers away.
+  private mutating func keepsWatches(_ slot: Int, into effects: inout [ReplicaEffect]) -> Bool {
+    guard let refusal = whyNoWatches(slot) else { return true }
+    for poll in groups[slot].watches.takeAll() { reply(slot, poll.client, refusal, into: &effects) }
+    return false
+  }
+
+  private func confirmedBasis(_ slot: Int, at now: Moment) -> Moment? {
+    basis(slot, at: now) ?? groups[slot].reads.freshness.basis(applied: groups[slot].applied)
+  }
+
+  mutating func tendWatches(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard keepsWatches(slot, into: &effects) else { return }
+    let basis = confirmedBasis(slot, at: now)
+    while let query = groups[slot].watches.beginReading(job: nextJob, basis: basis, at: now) {
+      effects.append(.read(ReadJob(id: nextJob, group: groups[slot].group, work: .changes(query))))
+      nextJob += 1
+    }
+  }
+
+  mutating func endWaits(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard keepsWatches(slot, into: &effects) else { return }
+    let (basis, revision) = (confirmedBasis(slot, at: now), groups[slot].revision)
+    for poll in groups[slot].watches.takeDue(at: now) {
+      var page = ChangePage(through: poll.query.after, compacted: groups[slot].header.compacted)
+      (page.skip, page.more) = (poll.query.skip, poll.query.after < revision)
+      answer(slot, poll, page, basis: page.more || page.skip > 0 ? nil : basis, at: now, into: &effects)
+    }
+  }
+
+  mutating func watchRead(
+    _ slot: Int, _ reading: WatchTable.Reading, _ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]
+  ) {
+    // What was read of a state file that has been replaced counts for nothing.
+    let result = done.id < groups[slot].firstJob ? .failed(.storage(.locked(holder: nil))) : done.result
+    if case .failed(.storage(.corrupt(let what))) = result { foundDamage(slot, "\(what)", at: now, into: &effects) }
+    let refusal = whyNoWatches(slot)
+    for poll in reading.polls {
+      switch result {
+      case .failed(let error): reply(slot, poll.client, refusal ?? failure(error), into: &effects)
+      case .changes(let page, _):
+        if let refusal {
+          reply(slot, poll.client, refusal, into: &effects)
+        } else {
+          let isComplete = page.skip == 0 && page.through >= reading.revision
+          answer(slot, poll, page, basis: isComplete ? reading.basis : nil, at: now, into: &effects)
+        }
+      case .value, .digest: preconditionFailure("job \(done.id) was a watch's")
+      }
+    }
+  }
+
+  private func answer(
+    _ slot: Int, _ poll: WatchTable.Poll, _ page: ChangePage, basis: Moment?, at now: Moment,
+    into effects: inout [ReplicaEffect]
+  ) {
+    // A grant may have been taken back while the question was held.
+    let read = AccessRules.Act.read(.range(RangeQuery(range: poll.query.range)))
+    if let refusal = refusal(of: read, in: groups[slot].keyspace, by: poll.caller, into: &effects) {
+      return reply(slot, poll.client, refusal, into: &effects)
+    }
+    var page = page
+    page.held = now - poll.arrived
+    let body = ClientReply.Body.changes(page, basis.map { Staleness(age: now - $0) })
+    answer(slot, poll.client, revision: groups[slot].revision, body, into: &effects)
+  }
+}

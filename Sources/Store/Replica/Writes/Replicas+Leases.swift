@@ -1,0 +1,49 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetWire
+
+/// Tells a leader when to propose that leases expire. The entry names no lease, so one that comes too early does no harm.
+struct LeaseTimer: Sendable {
+  /// Log time stands still from a leader's last entry to its successor's first. This bounds what a lease gains by that.
+  private static let entryPauseMax = Interval.seconds(1)
+
+  /// No lease ends before it. It is nil if there is none.
+  private var firstEnd: LogTime?
+  private(set) var due = Moment.never
+  private var proposed: Moment?
+
+  mutating func applied(_ report: ApplyReport, at now: Moment) {
+    if let found = report.firstLeaseEnd { (firstEnd, proposed) = (found, nil) }
+    guard let firstEnd else { return due = .never }
+    // The entry was stamped before now, so the leader's log time has come at least so far by then.
+    let left = min(firstEnd - report.header.logTime + .milliseconds(1), Self.entryPauseMax)
+    due = proposed.map { $0 + Self.entryPauseMax } ?? now + left
+  }
+
+  mutating func noteProposal(at now: Moment) { (proposed, due) = (now, now + Self.entryPauseMax) }
+}
+
+extension Replicas {
+  private static let expiry: [UInt8] = Command(envelope: Envelope(), body: .transaction(Transaction(.expire))).bytes
+
+  mutating func expireLeases(_ slot: Int, at now: Moment) {
+    guard groups[slot].leaseTimer.due <= now, groups[slot].raft.role == .leader, !disk.isFull else { return }
+    groups[slot].leaseTimer.noteProposal(at: now)
+    groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
+    groups[slot].queuedProposals.append(
+      Proposal(payload: Self.expiry, wallTime: clusterTime(slot), token: Self.ownProposal))
+  }
+
+  /// The token of a proposal whose fate nobody waits for.
+  static let ownProposal = UInt64.max
+
+  func refusalOfLeases(_ slot: Int, _ body: CommandBody) -> Failure? {
+    guard body.usesLeases else { return nil }
+    guard groups[slot].raft.featureLevel >= 2 else {
+      let message = "leases need feature level 2: upgrade every node, then run 'quartet cluster upgrade --finish'"
+      return Failure(code: .unsupported, outcome: .notApplied, message: message)
+    }
+    return body.leaseProblem.map { Failure(code: .invalidArgument, outcome: .notApplied, message: $0) }
+  }
+}

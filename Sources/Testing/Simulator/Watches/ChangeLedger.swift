@@ -1,0 +1,68 @@
+import QuartetBase
+import QuartetClient
+import QuartetModel
+
+/// Keeps every change of one keyspace as it is committed, and holds leases and locks to their promises.
+struct ChangeLedger {
+  /// Holders of the lock write their token here, behind their fence.
+  static let guardedKey = Key("guarded")
+
+  private var changes: [StateRow] = []
+  private var replaced: [KeyValue?] = []
+  private var live: [Key: StateRow] = [:]
+  private(set) var leases: Set<LeaseID> = []
+  /// When each lease expired. Revoked ones are not here.
+  private(set) var expired: [LeaseID: Moment] = [:]
+  private var lastToken: UInt64 = 0
+
+  /// Returns how the entry breaks a rule, or nil.
+  mutating func note(_ committed: Committed, at now: Moment) -> String? {
+    var step: LeaseStep?
+    if case .transaction(let transaction)? = committed.command?.body { step = transaction.leaseStep }
+    var (ended, deleted): (Set<LeaseID>, [StateRow]) = ([], [])
+    for effect in committed.effects {
+      switch effect {
+      case .putSession(let id, let head) where head.isLease: leases.insert(LeaseID(id))
+      case .removeSession(let id): if let lease = leases.remove(LeaseID(id)) { ended.insert(lease) }
+      case .put(let ordinal, let key, let value, let created, let version, _, let lease):
+        add(
+          StateRow(
+            revision: committed.revision, ordinal: ordinal, key: key, value: value, createRevision: created,
+            version: version, lease: lease))
+        guard key == Self.guardedKey, let token = Workload.number(value) else { continue }
+        guard token >= lastToken else { return "locks: the holder \(token) has written after the holder \(lastToken)" }
+        lastToken = token
+      case .delete(let ordinal, let key, _):
+        deleted += [live[key]].compactMap(\.self)
+        add(
+          StateRow(
+            revision: committed.revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0))
+      default: continue
+      }
+    }
+    if step == .expire { for lease in ended { expired[lease] = now } }
+    if step == nil, !ended.isEmpty { return "leases: an ordinary command has ended a lease at \(committed.revision)" }
+    if step != nil, deleted.contains(where: { $0.lease.map(ended.contains) != true }) {
+      return "leases: the end of a lease has deleted a key of another at \(committed.revision)"
+    }
+    let isOrphan = live.values.contains { $0.lease.map(leases.contains) == false }
+    return isOrphan ? "leases: a live row names a lease that has ended, at \(committed.revision)" : nil
+  }
+
+  private mutating func add(_ row: StateRow) {
+    changes.append(row)
+    replaced.append(live[row.key]?.item())
+    live[row.key] = row.value == nil ? nil : row
+  }
+
+  /// Whether a watcher has got exactly what was committed.
+  func matches(_ got: [KeyChange], _ range: KeyRange, after: Revision, through: Revision, withPrevious: Bool) -> Bool {
+    let first = changes.lastIndex { $0.revision <= after }.map { $0 + 1 } ?? 0
+    let due = changes.indices[first...].filter { changes[$0].revision <= through && range.contains(changes[$0].key) }
+    return got.count == due.count
+      && zip(got, due).allSatisfy { change, place in
+        change.item == changes[place].item() && change.isDeletion == (changes[place].value == nil)
+          && change.previous == (withPrevious ? replaced[place] : nil)
+      }
+  }
+}

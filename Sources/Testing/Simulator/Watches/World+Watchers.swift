@@ -1,0 +1,112 @@
+import QuartetBase
+import QuartetClient
+import QuartetClientCore
+import QuartetModel
+import QuartetRaft
+import QuartetWire
+
+/// A client of profile `watches` that follows a range with the production cursor.
+struct SimulatedWatcher {
+  var cursor: WatchCursor
+  /// The longest that it takes before it asks again.
+  let pauseMax: Interval
+  var asked = Moment.zero
+}
+
+extension World {
+  private static let maxAge = Interval.seconds(2)
+
+  /// Adds watchers and lock holders. Each has a machine of its own.
+  func addWatchersAndHolders() {
+    for number in 0..<(6 + random.below(4)) {
+      let (position, group) = (clients.count, clientGroups[number / 2 % min(2, clientGroups.count)])
+      clients.append(SimulatedClient(position: position, group: group.group, keyspace: group.keyspace, target: 0))
+      homes.append(random.below(nodes.count))
+      if number % 2 == 0 {
+        watchers[position] = newWatcher(after: .zero)
+      } else {
+        holders[position] = SimulatedHolder()
+      }
+      checks.finished.insert(position)
+      clients[position].machine = newMachine(position, width: 1, isRoaming: false)
+      tell(position, .started)
+      queue.schedule(.clientActs(client: position), at: now + .milliseconds(Int64(position)))
+    }
+  }
+
+  private func newWatcher(after revision: Revision) -> SimulatedWatcher {
+    let key = workload.keys[random.below(workload.keys.count)]
+    var query = ChangeQuery(
+      range: [.all, KeyRange(only: key), KeyRange(start: key, end: nil)][random.below(3)], after: revision)
+    // A small limit splits revisions.
+    (query.wantsPrevious, query.limit, query.wait) = (random.oneIn(2), random.below(4), .milliseconds(900))
+    return SimulatedWatcher(cursor: WatchCursor(query), pauseMax: .milliseconds([1, 1, 100, 4_000][random.below(4)]))
+  }
+
+  func poll(_ position: Int, _ watcher: SimulatedWatcher) {
+    let keyspace = clients[position].keyspace
+    let question = ClientRequest.Body.changes(keyspace: keyspace, watcher.cursor.query, .linearizable)
+    watchers[position]?.asked = now
+    let call = Call(.ask(question, of: .leader(keyspace)), timeout: .milliseconds(1_600))
+    tell(position, .call(CallID(workload.nextCall()), call))
+  }
+
+  func polled(_ position: Int, _ watcher: SimulatedWatcher, _ result: Result<ClientReply, CallFailure>) {
+    var (watcher, pause) = (
+      watcher, isHealing ? .milliseconds(1) : random.interval(.microseconds(100), watcher.pauseMax)
+    )
+    let (log, query) = (checks.facts.committed(clients[position].group), watcher.cursor.query)
+    switch result {
+    case .success(let reply):
+      if let problem = take(reply, into: &watcher, clients[position].group) {
+        violation = violation ?? "watches: \(problem)"
+      }
+      // A new watcher has a range that the leader does not know yet.
+      if !isHealing, watcher.cursor.query.skip == 0, random.oneIn(8) {
+        watcher = newWatcher(after: watcher.cursor.query.after)
+      }
+    case .failure(let failure) where failure.code == .compacted:
+      let compacted = log.header(at: log.last)?.compacted ?? .zero
+      if compacted <= query.after { violation = violation ?? "watches: \(query.after) is called compacted, and is not" }
+      watcher = newWatcher(after: compacted)
+    case .failure: pause = .milliseconds(100)
+    }
+    watchers[position] = watcher
+    queue.schedule(.clientActs(client: position), at: now + pause)
+  }
+
+  /// Returns how the answer breaks a rule, or nil.
+  private func take(_ reply: ClientReply, into watcher: inout SimulatedWatcher, _ group: GroupID) -> String? {
+    let (log, query) = (checks.facts.committed(group), watcher.cursor.query)
+    guard case .changes(let page, let staleness) = reply.body,
+      let got = try? watcher.cursor.take(page, age: page.age(staleness, afterAsking: now - watcher.asked), at: now)
+    else { return "an answer cannot be used" }
+    guard page.through >= query.after, page.through.rawValue <= log.last.rawValue,
+      checks.changes[group].matches(
+        got, query.range, after: query.after, through: page.through, withPrevious: query.wantsPrevious)
+    else {
+      return "the changes of \(group) after \(query.after) through \(page.through) are not those that were committed"
+    }
+    let hasClockStood = [FaultKind.clockHalt, .machineHalt].contains { checks.faults[$0.rawIndex] > 0 }
+    guard !hasClockStood, !watcher.cursor.isBehind(by: Self.maxAge, at: now) else { return nil }
+    let due = log.last(before: now - Self.maxAge - clockError(over: Self.maxAge))
+    return page.through.rawValue >= due.rawValue
+      ? nil : "a watcher at \(page.through) of \(group) is not behind, and lacks \(due)"
+  }
+
+  /// How far a node's clock may be off after so long, in this world.
+  func clockError(over length: Interval) -> Interval {
+    length * plan.clocks.fastest / 500_000 + plan.clocks.stepMax * Int64(checks.faults[FaultKind.clockLeap.rawIndex])
+  }
+
+  /// Says which watcher or lease has not come to its end. It is empty if all have.
+  var unfinishedWatching: String {
+    for (position, watcher) in watchers.sorted(by: { $0.key < $1.key }) {
+      let last = checks.facts.committed(clients[position].group).last
+      if watcher.cursor.query.after.rawValue < last.rawValue { return "watcher \(position) has not reached \(last)" }
+    }
+    guard !watchers.isEmpty, let group = genesis.groups.first(where: { !checks.changes[$0.group].leases.isEmpty })
+    else { return "" }
+    return "a lease of '\(group.keyspace)' has not expired"
+  }
+}
