@@ -58,6 +58,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
   public var rule: Int?
   /// Where in the resource that was given, in FHIRPath's form; of ``Code/invalid``.
   public var path: String?
+  /// Whether a ``Code/conflict`` is about the version that the request expects.
+  package var isWrongVersion = false
 
   public init(
     _ code: Code, _ message: String, about: [String] = [], rule: Int? = nil, path: String? = nil,
@@ -81,6 +83,12 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
 extension EncounterError {
   static func notFound(_ type: String, _ id: ResourceID) -> EncounterError {
     EncounterError(.notFound, "there is no such \(type)", about: ["\(type)/\(id)"])
+  }
+
+  static func wrongVersion(_ found: UInt64, not expected: UInt64, of reference: String) -> EncounterError {
+    var error = EncounterError(.conflict, "the resource has version \(found), not \(expected): read it again", about: [reference])
+    error.isWrongVersion = true
+    return error
   }
 
   /// An id that was not made here names one in each of several nations.

@@ -1,21 +1,20 @@
-import QuartetBase
+package import QuartetBase
 import QuartetEncounters
 import QuartetIdentifiers
-import QuartetJSON
+package import QuartetJSON
 
 /// The home nation according to a resource's own content.
 ///
 /// In this order: an id that Quartet made, a tag with the nation's name, a patient's number.
-struct ContentHome {
+package struct ContentHome {
   /// For NHS numbers, which England and Wales share.
   let nhs: Nation
 
-  /// The system of tags whose code is a nation's name.
-  static let tagSystem = "https://quartet.example/CodeSystem/home"
+  package init(nhs: Nation) { self.nhs = nhs }
 
-  func told(by resource: JSONValue) -> Nation? {
+  package func told(by resource: JSONValue) -> Nation? {
     if let home = resource["id"]?.string.flatMap({ ResourceID($0) })?.home { return home }
-    let tag = resource["meta"]?["tag"]?.array?.first { $0["system"]?.string == Self.tagSystem }
+    let tag = resource["meta"]?["tag"]?.array?.first { $0["system"]?.string == Vocabulary.homeTag }
     if let home = tag?["code"]?.string.flatMap({ Nation($0) }) { return home }
     return resource["resourceType"]?.string == R4.Patient.type ? home(ofPatient: resource) : nil
   }

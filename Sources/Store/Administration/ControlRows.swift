@@ -99,6 +99,14 @@ public struct ControlRows: Hashable, Sendable {
     access = AccessRules(grants: grants, roles: Array(roles.values), tokens: valid)
   }
 
+  /// What callers may do at `quartet serve`. The roles that were given for it alone count too.
+  package var accessAtServe: AccessRules {
+    let valid = access.tokens.mapValues {
+      AccessRules.Token(principal: $0.principal, roles: $0.roles.map(Role.plainName), expires: $0.expires)
+    }
+    return AccessRules(grants: grants.mapValues { $0.map(Role.plainName) }, roles: Array(roles.values), tokens: valid)
+  }
+
   /// The stores that were removed, isolated or replaced. None of them becomes a member again.
   public var departed: Set<Identifier> {
     Set(nodes.values.flatMap { $0.replaced + ($0.state == .member ? [] : [$0.store]) })

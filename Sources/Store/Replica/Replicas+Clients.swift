@@ -52,7 +52,7 @@ extension Replicas {
   }
 
   /// The node that passes a request on may have missed that its caller is shut out.
-  private func revocation(of caller: Caller) -> Failure? {
+  func revocation(of caller: Caller) -> Failure? {
     guard caller.isPassedOn,
       [caller.principal.description, caller.principal.supplier].contains(where: { control.view.revocations.names[$0] == [] })
     else { return nil }

@@ -57,6 +57,14 @@ public struct AccessRules: Hashable, Sendable {
     tokens = tokens.filter { $0.value.principal.supplier != label }
   }
 
+  /// Returns the one for whom a server with the role `serve` writes, or nil. A lease stays with the key that asked for it.
+  package func served(_ command: Command, by caller: Caller) -> Caller? {
+    guard command.envelope.actor.isAuthenticated, !caller.isPassedOn, !command.body.usesLeases,
+      hasRole(caller, { $0.name == Role.serve.name })
+    else { return nil }
+    return Principal(command.envelope.actor.principal).map { Caller($0, via: caller.principal) }
+  }
+
   /// Whether a grant makes the caller an administrator.
   public func isAdministrator(_ caller: Caller) -> Bool {
     hasRole(caller) { $0.name == Role.administrator.name }

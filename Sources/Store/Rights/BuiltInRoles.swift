@@ -4,7 +4,9 @@ extension Role {
   public static let administrator = Role(
     "administrator", [Right(.deleteRanges, ""), Right(.deleteRanges, in: AccessRules.system, "")])
 
-  public static let builtIn: [Role] = [administrator, callHandling, dispatch, booking, prescribing, records, auditor]
+  public static let builtIn: [Role] = [
+    administrator, callHandling, dispatch, booking, prescribing, records, auditor, serve,
+  ]
 
   private static let callHandling = desk(
     "call-handling",
@@ -38,6 +40,17 @@ extension Role {
       + ["ix/", "un/", "q/", "u/", "ob/", "rc/", "quartet/"].map { Right(.delete, $0) })
 
   private static let auditor = Role("auditor", [Right(.read, ""), Right(.read, in: AccessRules.system, "")])
+
+  /// For the certificate of `quartet serve`, which checks its callers itself. Its writes are recorded under their names.
+  public static let serve = Role(
+    "serve", records.rights.filter { $0.keyspace == nil } + [Right(.read, in: AccessRules.system, "c/")])
+
+  /// A grant or token may name a role behind this prefix. Nodes know no role of that name, so it counts at `quartet serve` alone.
+  package static let servePrefix = "serve."
+
+  package static func plainName(_ name: String) -> String {
+    name.hasPrefix(servePrefix) ? String(name.dropFirst(servePrefix.count)) : name
+  }
 
   /// Every desk finds patients and their encounters, and leaves a record of each request.
   private static func desk(_ name: String, reads: [String], writes: [String], deletes: [String]) -> Role {

@@ -1,4 +1,5 @@
 package import QuartetBase
+import QuartetModel
 
 extension NodeStatus {
   /// What protocol 3 adds to a node's status, so that programs need not read its sentences.

@@ -1,3 +1,4 @@
+import QuartetHTTP
 import Testing
 
 @testable import QuartetGateway

@@ -15,7 +15,7 @@ package struct AccessChange {
   package var roles: [Role] { Role.builtIn + rows.roles.values.sorted { $0.name < $1.name } }
 
   package func role(_ name: String) throws(OperatingError) -> Role {
-    guard let role = roles.first(where: { $0.name == name }) else {
+    guard let role = roles.first(where: { $0.name == Role.plainName(name) }) else {
       throw OperatingError(
         .notApplied, "unknownRole", "there is no role '\(name)'; there are \(roles.map(\.name).joined(separator: ", "))"
       )
@@ -26,7 +26,8 @@ package struct AccessChange {
   package func grant(_ pairs: [(grantee: String, role: String)]) throws(OperatingError) -> [ControlRows.Change] {
     var grants = rows.grants
     for (grantee, name) in pairs {
-      grants[grantee] = Set((grants[grantee] ?? []) + [try role(name).name]).sorted()
+      _ = try role(name)
+      grants[grantee] = Set((grants[grantee] ?? []) + [name]).sorted()
     }
     return changes(to: grants)
   }
@@ -60,11 +61,15 @@ package struct AccessChange {
 
   package func set(_ role: Role) throws(OperatingError) -> [ControlRows.Change] {
     try refuseBuiltIn(role.name)
+    guard !role.name.hasPrefix(Role.servePrefix) else {
+      throw .refused("a role's name must not begin with '\(Role.servePrefix)'")
+    }
     return rows.roles[role.name] == role ? [] : [.role(role)]
   }
 
   package func deleteRole(_ name: String) throws(OperatingError) -> [ControlRows.Change] {
-    try refuseBuiltIn(try role(name).name)
+    let name = try role(name).name
+    try refuseBuiltIn(name)
     guard holders(of: name).isEmpty else {
       throw .refused("the role \(name) is in use: take it from \(WriteProblem.list(holders(of: name))) first")
     }
@@ -73,8 +78,8 @@ package struct AccessChange {
 
   /// The principals, prefixes and tokens that have a role.
   package func holders(of role: String) -> [String] {
-    let tokens = rows.tokens.values.filter { $0.roles.contains(role) }.map(\.principal.description)
-    return (rows.grants.filter { $0.value.contains(role) }.keys + tokens).sorted()
+    let tokens = rows.tokens.values.filter { $0.roles.map(Role.plainName).contains(role) }.map(\.principal.description)
+    return (rows.grants.filter { $0.value.map(Role.plainName).contains(role) }.keys + tokens).sorted()
   }
 
   private func refuseBuiltIn(_ name: String) throws(OperatingError) {

@@ -82,6 +82,18 @@ public final class TLSCredentials: Sendable {
     return true
   }
 
+  /// Makes new handshakes show a certificate of any authority, as browsers need it. The roots for clients are those of `own`.
+  package func show(certificate: String, key: String, trustingAs own: TLSCredentials) throws(TLSError) {
+    let (chain, secret) = (
+      try Certificate.chain(in: try SmallFile(certificate)), try PrivateKey(try SmallFile(key, isSecret: true))
+    )
+    guard secret.belongs(to: chain[0]) else {
+      throw TLSError("the key '\(key)' does not belong to the certificate '\(certificate)'")
+    }
+    let context = try TLSContext(roots: own.context.roots, chain: chain, key: secret)
+    state.withLock { $0.context = context }
+  }
+
   /// Hashes of the keys that are refused.
   public var revoked: Set<Digest> {
     get { revocations.keys }

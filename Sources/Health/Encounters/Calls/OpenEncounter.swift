@@ -93,7 +93,7 @@ public struct ReopenEncounter: EncounterOperation {
 
 extension DecisionView {
   /// A new encounter in the role `encounter`, counted as a call of its patient.
-  fileprivate mutating func open(
+  mutating func open(
     _ draft: R4.Encounter, of patientID: ResourceID, _ patient: R4.Patient, at service: String?, status: EncounterStatus
   ) throws(DecisionStop) -> Opened {
     // A link computes the id of the encounter that was opened together with its patient's record.

@@ -47,10 +47,7 @@ extension DecisionView {
   ) throws(DecisionStop) -> Loaded<Resource> {
     let loaded = try require(type, id)
     if let expected = request.expectedVersion, expected != loaded.version {
-      throw .refused(
-        EncounterError(
-          .conflict, "the resource has version \(loaded.version), not \(expected): read it again",
-          about: [loaded.reference]))
+      throw .refused(.wrongVersion(loaded.version, not: expected, of: loaded.reference))
     }
     return loaded
   }

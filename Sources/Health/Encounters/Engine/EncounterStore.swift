@@ -13,10 +13,10 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   let stores: [Store]
   let secrets: IndexKeys
   let clock: @Sendable () -> Instant
-  let sealed = SealedKeyspaces()
-  let times = ClusterTimes()
-  let knownQueues = KnownQueues()
-  let recent = RecentRows()
+  private(set) var sealed = SealedKeyspaces()
+  private(set) var times = ClusterTimes()
+  private(set) var knownQueues = KnownQueues()
+  private(set) var recent = RecentRows()
 
   /// - Parameters:
   ///   - secrets: the same for every process that works with the store, for ever.
@@ -34,6 +34,13 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   /// The same store over other keyspaces, which `wrap` makes of these.
   package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
     EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, store(of: $0)) }
+  }
+
+  /// The same, but it shares what this store remembers. So the other keyspaces must hold the same rows.
+  package func sharing<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
+    var other = over(wrap)
+    (other.sealed, other.times, other.knownQueues, other.recent) = (sealed, times, knownQueues, recent)
+    return other
   }
 
   func store(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }

@@ -30,6 +30,9 @@ public enum Vocabulary {
   public static let channel = "https://quartet.example/CodeSystem/channel"
   public static let needCode = "https://quartet.example/CodeSystem/need"
 
+  /// The code of such a tag names the nation where a resource is to be at home.
+  package static let homeTag = "https://quartet.example/CodeSystem/home"
+
   static let extensionBase = "https://quartet.example/StructureDefinition/"
   static let outcome = "https://fhir.hl7.org.uk/StructureDefinition/Extension-UKCore-OutcomeOfAttendance"
   static let numberVerification = "https://fhir.hl7.org.uk/StructureDefinition/Extension-UKCore-NHSNumberVerificationStatus"

@@ -1,3 +1,4 @@
+import QuartetHTTP
 import QuartetBase
 import QuartetWire
 

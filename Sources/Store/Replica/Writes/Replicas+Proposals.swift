@@ -91,6 +91,11 @@ extension Replicas {
     if let refusal = refusal(of: .write(command.body), in: groups[slot].keyspace, by: caller, into: &effects) {
       return refusal
     }
+    if slot != control.slot, let served = caller.flatMap({ control.access.served(command, by: $0) }) {
+      // The server's own rights count, because its callers' roles may be unknown here.
+      if let refusal = revocation(of: served) { return refusal }
+      caller = served
+    }
     if slot == control.slot {
       let check = ControlWriteCheck(copy: control.copy, rows: control.rows, level: groups[slot].raft.featureLevel)
       if let refusal = check.refusal(of: command, by: caller) { return refusal }

@@ -95,7 +95,7 @@ enum Made {
   }
 
   static func home(_ nation: Nation) -> JSONValue {
-    ["meta": ["tag": [["system": .string(ContentHome.tagSystem), "code": .string(nation.description)]]]]
+    ["meta": ["tag": [["system": .string(Vocabulary.homeTag), "code": .string(nation.description)]]]]
   }
 }
 
