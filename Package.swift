@@ -144,6 +144,13 @@ let layers: KeyValuePairs<String, [Target]> = [
         "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
         "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights", "Archive",
       ]),
+    .target(
+      name: name("Serve"),
+      dependencies: dependencies([
+        "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
+        "Encounters", "Import",
+      ]), path: "Serve", exclude: ["README.md", "board.png"],
+      resources: ["html", "css", "js"].map { .embedInCode("Board/Page/board.\($0)") }, swiftSettings: cold),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],
@@ -152,7 +159,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "QuartetCLI",
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
-        "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Archive", "Restore",
+        "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Archive", "Restore", "Serve",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     tests(
@@ -228,7 +235,7 @@ let package = Package(
       "ClusterTests",
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
-        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System",
+        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve",
       ], exclude: ["Stored"]),
   ]
 )

@@ -16,6 +16,8 @@ public enum Transport: String, Hashable, Sendable, CaseIterable {
   case native
   /// etcd's v3 JSON shape, on keep-alive connections.
   case http
+  /// Through the processes of `quartet serve`.
+  case fhir
 }
 
 public enum KillKind: String, Hashable, Sendable, CaseIterable {
@@ -92,8 +94,8 @@ public struct RunOptions: Hashable, Sendable {
   public static let table: [(name: String, value: String?, meaning: String)] = [
     ("--target", "quartet|etcd|postgres", "whom to measure (default quartet)"),
     (
-      "--protocol", "native|http",
-      "Quartet: the client library, or HTTP on connections spread over all nodes (default native)"
+      "--protocol", "native|http|fhir",
+      "Quartet: the client library, HTTP on connections spread over all nodes, or FHIR for winter-weekend (default native)"
     ),
     ("--tls", nil, "run and failover: Quartet with mutual TLS between nodes and to clients"),
     ("--roles", nil, "run: as --tls, and the clients are a service whose rights are checked"),
@@ -277,9 +279,12 @@ public struct RunOptions: Hashable, Sendable {
     if usesTLS, target != .quartet || transport != .native {
       throw UsageError("--tls measures Quartet through the client library: no --target or --protocol http")
     }
+    if transport == .fhir, workload != "winter-weekend" || history != nil || hasHotSpots || backlog > 0 {
+      throw UsageError("--protocol fhir goes with --workload winter-weekend, and without --history, --hot or --backlog")
+    }
     if transport == .http {
       if workload == "winter-weekend" {
-        throw UsageError("winter-weekend runs through the client library alone: no --protocol http")
+        throw UsageError("winter-weekend runs through the client library or FHIR: no --protocol http")
       }
       if target != .quartet {
         throw UsageError("--protocol is Quartet's: \(target.rawValue) is driven by a protocol of its own")

@@ -82,7 +82,7 @@ struct CallDesk: Sendable {
   }
 
   /// Makes a person who has not called before. Numbers that begin with 9 are given to nobody.
-  private static func newPatient() -> R4.Patient {
+  static func newPatient() -> R4.Patient {
     while true {
       let serial = calls.add(1, ordering: .relaxed).newValue
       guard let number = PatientNumber(stem: "\(900_000_000 + serial)".compactMap(\.wholeNumberValue)) else { continue }

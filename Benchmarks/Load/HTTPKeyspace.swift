@@ -25,7 +25,7 @@ final class HTTPPool: Sendable {
     }
   }
 
-  func exchange(_ request: GatewayRequest, until deadline: Moment) async -> Result<HTTPAnswer, HTTPCall.Failure> {
+  func exchange(_ request: some WrittenRequest, until deadline: Moment) async -> Result<HTTPAnswer, HTTPCall.Failure> {
     await withCheckedContinuation { waiter in
       let call = HTTPCall(request: request, timeout: deadline - Clock.now(), deadline: deadline, waiter: waiter)
       let isLate = isClosed.withLock { isClosed in

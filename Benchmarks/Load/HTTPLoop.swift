@@ -2,6 +2,13 @@ import QuartetBase
 import QuartetBenchmarking
 import QuartetNetwork
 
+/// A request that writes its own head and body.
+protocol WrittenRequest: Sendable {
+  func append(to bytes: inout [UInt8], host: String, timeout: Interval)
+}
+
+extension GatewayRequest: WrittenRequest {}
+
 /// One request on its way.
 struct HTTPCall: Sendable {
   enum Failure: Error, Sendable {
@@ -10,7 +17,7 @@ struct HTTPCall: Sendable {
     /// It was sent, and no answer came.
     case lost(String)
   }
-  var request: GatewayRequest
+  var request: any WrittenRequest
   /// How long the node may take; the answer must come a second later at the latest.
   var timeout: Interval
   var deadline: Moment

@@ -18,6 +18,7 @@ struct QuartetCluster {
     var client: String
     /// Empty where the cluster file knows none.
     var http: String
+    var serve: String?
   }
 
   var nodes: [Node]
@@ -104,7 +105,7 @@ struct QuartetCluster {
       nodes.append(
         Node(
           name: name, nation: nation, supplier: supplier, pid: Int32(pid), client: client,
-          http: node["http"]?.string ?? ""))
+          http: node["http"]?.string ?? "", serve: node["serve"]?.string))
     }
     self.directory = directory
     self.isOwn = isOwn

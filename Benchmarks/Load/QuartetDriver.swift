@@ -79,7 +79,7 @@ struct QuartetDriver: QuartetLoad {
     keepsHistory = options.history != nil
     let connections = options.connectionCount(of: .quartet)
     switch options.transport {
-    case .native:
+    case .native, .fhir:
       clients = try Self.connect(connections, cluster, options)
       pool = nil
     case .http:

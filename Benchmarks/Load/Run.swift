@@ -46,6 +46,8 @@ enum Run {
       driver = try QuartetDriver(options, workload, cluster)
     } else if options.workload == "calls" {
       driver = try CallsDriver(options, cluster)
+    } else if options.transport == .fhir {
+      driver = try FHIRDriver(options, cluster)
     } else {
       driver = try WinterDriver(options, cluster)
     }
@@ -58,6 +60,7 @@ enum Run {
     // Times of the filling count from an earlier moment.
     events += seen.map { $0.shifted(by: (begun - origin).nanoseconds) }
     if let winter = driver as? WinterDriver { report.options.rate = winter.model.rate }
+    if let winter = driver as? FHIRDriver { report.options.rate = winter.model.rate }
     report.machine.fileSystem = fileSystem
     report.server.disk = cluster.diskBytes
     if let node = try? await driver.clients[0].status(at: cluster.addresses[cluster.addresses.count - 1]) {

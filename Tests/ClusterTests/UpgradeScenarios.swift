@@ -29,15 +29,24 @@ extension ClusterScenarios {
         try await lab.refuses("cluster", "upgrade", "--finish", saying: "upgrade")
         try await lab.refuses("grant", "a/person/x", "administrator", saying: "")
         try await restart(lab.nodes.prefix(3), with: released)
+        var watch = lab.client.keyspace("wales").watch("level").makeAsyncIterator()
+        #expect(await #expect(throws: QuartetError.self) { try await watch.next() }?.code == .unsupported)
+        #expect(
+          await #expect(throws: QuartetError.self) { try await lab.client.keyspace("wales").grantLease(.seconds(60)) }?
+            .code == .unsupported)
         try await restart(lab.nodes, with: nil)
         let wales = lab.client.keyspace("wales")
         try await wales.put("level", "1")
+        #expect(
+          await #expect(throws: QuartetError.self) { try await wales.grantLease(.seconds(60)) }?.code == .unsupported)
         #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 2 now"))
         _ = try await eventually("a write is stamped") {
           try await wales.put("level", "2")
           return try await wales.history("level").value.items.first?.stamp
         }
         #expect(try await wales.history("level").value.items.last?.stamp == nil)
+        try await wales.put("level", "3", lease: wales.grantLease(.seconds(600)).id)
+        try LabFiles.run(released, "kv", "get", "level", "--keyspace", "wales", "--cluster", lab.clusterFile)
         try LabFiles.run(released, "kv", "history", "level", "--keyspace", "wales", "--cluster", lab.clusterFile)
         let judgement = try await HistoryJudgement.of(try await clients.stop(), through: lab.client)
         #expect(judgement.isGood && judgement.acknowledged > 0, "\(judgement.summary)")

@@ -17,6 +17,8 @@ package struct ClusterFile: Hashable, Sendable {
     package var client: String
     package var peer: String
     package var http: String
+    /// Where `quartet dev` runs a `quartet serve` beside the node.
+    package var serve: String?
 
     package init(
       name: String, nation: String, supplier: String, pid: Int32, client: String, peer: String, http: String
@@ -87,6 +89,7 @@ package struct ClusterFile: Hashable, Sendable {
           name: try text("name"), nation: try text("nation"), supplier: try text("supplier"),
           pid: node["pid"]?.int64.flatMap { Int32(exactly: $0) } ?? 0, client: try address("client"),
           peer: try text("peer"), http: try text("http")))
+      nodes[position].serve = node["serve"]?.string
     }
     let tls: TLSFiles?
     do {
@@ -101,10 +104,11 @@ package struct ClusterFile: Hashable, Sendable {
     var document: JSONValue = [
       "nodes": .array(
         nodes.map {
-          [
+          .object(present: [
             "name": .string($0.name), "nation": .string($0.nation), "supplier": .string($0.supplier),
             "pid": .integer($0.pid), "client": .string($0.client), "peer": .string($0.peer), "http": .string($0.http),
-          ]
+            "serve": $0.serve.map { .string($0) },
+          ])
         })
     ]
     if let tls { document.setMember("tls", to: tls.json) }

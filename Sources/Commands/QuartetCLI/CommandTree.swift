@@ -18,7 +18,7 @@ enum CommandTree {
       .init("quartet kv get greeting --keyspace wales", "The value goes to standard output, byte for byte."),
       .init("quartet cluster status", "Who leads, who lags, and what may be lost now without harm."),
     ],
-    children: [DevCommands.spec, NodeCommand.spec, ClusterCommands.spec, KVCommands.spec, AsideCommands.spec]
+    children: [DevCommands.spec, NodeCommand.spec, ServeCommand.spec, ClusterCommands.spec, KVCommands.spec, AsideCommands.spec]
       + [CertCommands.spec, GrantCommand.spec, RoleCommands.spec, TokenCommands.spec, AuditCommand.spec, DiffCommand.spec]
       + [BackupCommands.spec, RestoreCommand.spec] + DeskGroup.all.map(\.spec)
       + [FHIRCommands.spec, GenerateCommand.spec, SimulateCommand.spec, HelpCommand.version, HelpCommand.help])

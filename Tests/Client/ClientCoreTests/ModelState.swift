@@ -26,7 +26,7 @@ final class ModelState: StateView {
 
   private func store(_ effect: StateEffect) {
     switch effect {
-    case .put(let ordinal, let key, let value, let created, let version, _):
+    case .put(let ordinal, let key, let value, let created, let version, _, _):
       let head = RowHead(
         createRevision: created, modRevision: Revision(applied), ordinal: ordinal, version: version,
         valueDigest: value.digest, valueBytes: UInt32(value.bytes.count))

@@ -23,6 +23,8 @@ final class RawHTTP {
   struct Answer: Sendable {
     var status: Int
     var body: [UInt8]
+    /// The names are in lower case.
+    var headers: [String: String] = [:]
     var json: JSONValue? { try? JSONValue(parsing: body) }
   }
 
@@ -61,13 +63,13 @@ final class RawHTTP {
     try exchange("GET", path, [], [], timeout)
   }
 
-  private func exchange(
+  func exchange(
     _ method: String, _ path: String, _ body: [UInt8], _ headers: [String], _ timeout: Interval
   ) throws(Failure) -> Answer {
     let deadline = Clock.now() + timeout
     do {
       if descriptor < 0 { try connect(deadline) }
-      var head = "\(method) \(path) HTTP/1.1\r\nhost: lab\r\ncontent-length: \(body.count)\r\n"
+      var head = "\(method) \(path) HTTP/1.1\r\nhost: 127.0.0.1:\(port)\r\ncontent-length: \(body.count)\r\n"
       for header in headers { head += header + "\r\n" }
       try send(Array((head + "\r\n").utf8) + body, deadline)
       return try answer(deadline)
@@ -154,7 +156,8 @@ final class RawHTTP {
     while received.count < end + 4 + length { try more(deadline) }
     let body = Array(received[(end + 4)..<(end + 4 + length)])
     received.removeFirst(end + 4 + length)
-    return Answer(status: status, body: body)
+    let fields = lines.dropFirst().map { $0.split(separator: ": ", maxSplits: 1) }.filter { $0.count == 2 }
+    return Answer(status: status, body: body, headers: Dictionary(fields.map { ($0[0].lowercased(), String($0[1])) }) { "\($0), \($1)" })
   }
 }
 

@@ -61,7 +61,7 @@ struct RoleTests {
       RequestAmbulance(for: incident, from: trust, priority(.england, "C2"), at: R4.Location("by the bandstand")),
       as: ward.request())
     let desk = Tutorial.DispatchDesk(store: try store("dispatch"), service: trust, name: "desk 1", agent: agent)
-    let task = try #require(try await desk.send(unit("A1"), at: at))
+    let task = try #require(try await desk.send(unit("A1"), toFirstOf: desk.store.dispatchQueue(of: trust), at: at))
     for status in [UnitStatus.mobile, .onScene] { try await desk.report(unit("A1"), on: task, status, at: at) }
     try await only("dispatch") {
       try await $0.perform(UpdateUnitStatus(unit("A1"), on: task, .clear), as: ward.request())

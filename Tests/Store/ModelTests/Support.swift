@@ -96,7 +96,7 @@ extension Evaluation {
   var ordinals: [UInt32] {
     effects.compactMap { effect in
       switch effect {
-      case .put(let ordinal, _, _, _, _, _): ordinal
+      case .put(let ordinal, _, _, _, _, _, _): ordinal
       case .delete(let ordinal, _, _): ordinal
       case .putSession, .removeSession, .rememberInSession, .forgetInSession, .remember, .forget, .compact, .stamp: nil
       }

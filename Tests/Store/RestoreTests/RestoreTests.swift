@@ -49,6 +49,20 @@ struct RestoreTests {
     }
   }
 
+  @Test("A restore deletes the keys that had a lease at its point")
+  func leased() throws {
+    let bench = try Bench()
+    let node = try Bench.Node("wales-1", bench)
+    try bench.write(.transaction(Transaction(.grant(timeToLive: .seconds(600)))), on: node)
+    var locking = Transaction(success: ["kept", "lock"].map { .put(key: $0, value: "x", wantsPrevious: false) })
+    locking.leases = ["kept": LeaseID(node.revision.rawValue), "lock": LeaseID(node.revision.rawValue)]
+    try bench.write(.transaction(locking), on: node)
+    try bench.write(.put("kept"), on: node)
+    node.backUp()
+    let state = try bench.restore().state
+    #expect(try node.store.head("lock")?.lease != nil && state.head("lock") == nil && state.head("kept") != nil)
+  }
+
   @Test("Revisions that a restore has skipped are refused as compacted, and earlier ones can be read")
   func skipped() throws {
     let bench = try Bench()

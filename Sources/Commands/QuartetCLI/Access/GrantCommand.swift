@@ -18,7 +18,10 @@ enum GrantCommand {
       A change counts within a second, also on open connections. It needs TLS and feature level 2.
       """,
     arguments: [ArgumentSpec("PAIR", "A principal and then a role.", .any)],
-    options: [OptionSpec("--undo", nil, "Take the roles back."), CommandTree.timeoutOption, CommandTree.clusterOption],
+    options: [
+      OptionSpec("--undo", nil, "Take the roles back."), .atServeAlone, CommandTree.timeoutOption,
+      CommandTree.clusterOption,
+    ],
     examples: [
       .init("quartet grant health/person/on-call administrator a/service/dispatch dispatch", "The first grants."),
       .init("quartet grant b/service/booking booking", "One more."),
@@ -39,7 +42,7 @@ enum GrantCommand {
           "'\(words[place])' is no principal: write SUPPLIER/service/NAME, SUPPLIER/person/NAME, or a prefix such as "
             + "b/service/. Nodes need no grant, and a token has the roles that it was made with")
       }
-      return (grantee: grantee, role: words[place + 1].trimmed.lowercased())
+      return (grantee: grantee, role: invocation.role(words[place + 1]))
     }
     var isFirst = false
     let isChanged = try await invocation.changeAccess { access in

@@ -3,6 +3,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetNetwork
 import QuartetOperating
+import QuartetRights
 
 /// What the commands about rights share.
 extension Invocation {
@@ -45,5 +46,19 @@ extension Invocation {
   func report(_ json: JSONValue, _ lines: [String]) -> ExitCode {
     if isJSON { console.json(json) } else { for line in lines { console.line(line) } }
     return .ok
+  }
+}
+
+extension OptionSpec {
+  static let atServeAlone = OptionSpec(
+    "--serve", nil,
+    "The roles count at 'quartet serve' alone, so their holder cannot write plain keys. They are listed as serve.ROLE.")
+}
+
+extension Invocation {
+  /// Returns the name under which a typed role is granted.
+  func role(_ typed: String) -> String {
+    let name = typed.trimmed.lowercased()
+    return has("--serve") ? Role.servePrefix + Role.plainName(name) : name
   }
 }

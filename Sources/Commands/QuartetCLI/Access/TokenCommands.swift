@@ -25,6 +25,7 @@ enum TokenCommands {
     arguments: [ArgumentSpec("NAME", "Whose it is.")],
     options: [
       OptionSpec("--role", "ROLES", "Its roles, with commas between."),
+      .atServeAlone,
       OptionSpec("--expires", "TIME", "How long it lasts. Default 90d.", .duration),
       OptionSpec("--supplier", "NAME", "The supplier that holds it. Default: that of your certificate."),
     ] + options,
@@ -70,7 +71,7 @@ enum TokenCommands {
     guard let principal = Principal("\(supplier)/token/\(invocation.required(0).trimmed)") else {
       throw CommandFailure.usage("the names of a token and of its supplier have letters, digits, '-', '_' and '.'")
     }
-    let roles = (invocation.text("--role") ?? "").split(separator: ",").map { String($0).trimmed.lowercased() }
+    let roles = (invocation.text("--role") ?? "").split(separator: ",").map { invocation.role(String($0)) }
     guard !roles.isEmpty else { throw CommandFailure.usage("--role ROLES is needed; see 'quartet role list'") }
     let life = try invocation.interval("--expires") ?? .seconds(90 * 86_400)
     guard life > .zero, life <= lifeMax else { throw CommandFailure.usage("--expires takes a time up to 3650d") }

@@ -15,6 +15,9 @@ struct DevCertificates {
   /// What commands use.
   var person: TLSFiles { folder(Self.administrators, "developer", .person).files }
 
+  /// What the processes of `quartet serve` use.
+  var server: TLSFiles { folder(Self.administrators, "serve", .service).files }
+
   private func folder(_ supplier: String, _ name: String, _ kind: TLSName.Kind) -> CertificateFolder {
     CertificateFolder("\(directory)/\(TLSName.label(ofSupplier: supplier))/\(name)", stem: kind.rawValue)
   }
@@ -47,5 +50,7 @@ struct DevCertificates {
     }
     try Issuing(into: folder(Self.administrators, "developer", .person))
       .holder(.person, "developer", by: authority(Self.administrators))
+    try Issuing(into: folder(Self.administrators, "serve", .service))
+      .holder(.service, "serve", by: authority(Self.administrators))
   }
 }

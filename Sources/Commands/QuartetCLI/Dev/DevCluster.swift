@@ -39,6 +39,7 @@ final class DevCluster {
   private let queue: BlockingQueue<Event>
   private let dead = DevStartup.DeadNodes()
   private var children: [Child]
+  private var servers: DevServers
   private var phase = Phase.starting
   private var failure: CommandFailure?
   private let announce: (DevStartup.Summary, ClusterFile) -> Void
@@ -57,7 +58,10 @@ final class DevCluster {
     self.executable = executable
     self.queue = queue
     self.announce = announce
-    children = ClusterFile(plan.topology.cluster).nodes.map { Child(node: $0) }
+    let nodes = ClusterFile(plan.topology.cluster).nodes
+    children = nodes.map { Child(node: $0) }
+    servers = DevServers(plan, console: console)
+    for position in nodes.indices { children[position].node.serve = servers.address(for: nodes[position], among: nodes) }
   }
 
   private var file: ClusterFile { ClusterFile(nodes: children.map(\.node), tls: plan.certificates?.person) }
@@ -66,6 +70,8 @@ final class DevCluster {
   func run() throws -> ExitCode {
     for position in children.indices { try start(position) }
     try publish()
+    defer { servers.killAll() }
+    try servers.start(beside: file.nodes, executable: executable)
     let startup = DevStartup(plan: plan, nodes: file.nodes, console: console, dead: dead)
     let queue = queue
     let task = Task.detached {
@@ -138,6 +144,7 @@ final class DevCluster {
   // MARK: Ends
 
   private func reapAll() throws {
+    servers.reap()
     var hasChanged = false
     for position in children.indices where children[position].node.pid != 0 {
       guard let end = ChildProcess.reap(children[position].node.pid) else { continue }
@@ -227,6 +234,7 @@ final class DevCluster {
   private func stopAll(_ exit: ExitCode) {
     if case .stopping = phase { return }
     phase = .stopping(exit)
+    servers.killAll()
     console.say("stopping \(children.count { $0.node.pid != 0 }) nodes")
     let pids = children.map(\.node.pid).filter { $0 != 0 }
     for pid in pids { ChildProcess.stop(pid) }

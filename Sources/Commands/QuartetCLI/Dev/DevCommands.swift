@@ -17,7 +17,8 @@ enum DevCommands {
       all. A node that dies is reported and the others go on.
 
       Data, settings and logs are kept in one directory, so the next 'quartet dev' goes on with what is there. Node i, \
-      from 0, has its client port at base-port + 10 i, its peer port one above, its HTTP port two above.
+      from 0, has its client port at base-port + 10 i, its peer port one above, its HTTP port two above. Three above it, a \
+      'quartet serve' has FHIR and the dispatch board.
       """,
     arguments: [
       ArgumentSpec(
@@ -30,6 +31,7 @@ enum DevCommands {
       OptionSpec("--base-port", "PORT", "The first node's client port. Default 7400.", .wholeNumber),
       OptionSpec("--nodes", "5|7", "How many nodes. Default 5.", .word(["5", "7"])),
       OptionSpec("--encounters", "N", "How many encounters there shall be. Default 1000.", .wholeNumber),
+      OptionSpec("--calls", "N", "Let N synthetic calls a minute arrive and be worked, to watch on the board.", .wholeNumber),
       OptionSpec("--fresh", nil, "First remove what an earlier 'quartet dev' made in the directory, and only that."),
       OptionSpec(
         "--power-loss-vfs", nil, "Nodes keep what is not synced in memory only, so that kill -9 is a power loss."),
@@ -140,7 +142,7 @@ enum DevCommands {
   /// A founded cluster keeps its nodes' names and addresses for ever.
   private static func checkSame(_ previous: ClusterFile, _ plan: DevPlan) throws(CommandFailure) {
     var before = ClusterFile(nodes: previous.nodes)
-    for position in before.nodes.indices { before.nodes[position].pid = 0 }
+    for position in before.nodes.indices { (before.nodes[position].pid, before.nodes[position].serve) = (0, nil) }
     guard before != ClusterFile(plan.topology.cluster) else { return }
     let ports = previous.nodes.first?.client ?? ""
     throw .usage(
@@ -191,8 +193,13 @@ enum DevCommands {
     var lines = [""] + table.lines
     lines += [
       "", "Serving after \(Quantities.text(summary.took)), with \(summary.encounters)\(loading).",
-      "Data and logs are in \(layout.directory). Ctrl-C stops all.", "", "Try next, from another shell:",
+      "Data and logs are in \(layout.directory). Ctrl-C stops all.",
     ]
+    if let server = file.nodes.compactMap(\.serve).first {
+      lines += ["", "The dispatch board: http://\(server)/board#\(DevCalls.service)", "FHIR: http://\(server)/fhir/R4/metadata"]
+      if file.tls != nil { lines.append("Both ask for a token: quartet token create desk --role dispatch --serve") }
+    }
+    lines += ["", "Try next, from another shell:"]
     // The tour is short because the shell finds the program and the cluster by itself.
     var steps = ["export QUARTET_CLUSTER=\(DevTour.quoted(layout.clusterFile))"]
     if let indexKeys { steps.append("export QUARTET_INDEX_KEYS=\(DevTour.quoted(indexKeys))") }

@@ -12,6 +12,7 @@ struct DevLayout: Hashable, Sendable {
   var socket: String { "\(directory)/dev.sock" }
   func settings(_ node: String) -> String { "\(directory)/\(node).conf" }
   func log(_ node: String) -> String { "\(directory)/\(node).log" }
+  func serveLog(_ node: String) -> String { "\(directory)/\(node).serve.log" }
   func data(_ node: String) -> String { "\(directory)/\(node)" }
 
   /// The words after the executable's name that run a node.
@@ -36,6 +37,7 @@ struct DevLayout: Hashable, Sendable {
       guard NodeID(node) != nil, content.starts(with: Self.mark.utf8) else { continue }
       try LocalFiles.remove(data(node))
       try LocalFiles.remove(log(node))
+      try LocalFiles.remove(serveLog(node))
       try LocalFiles.remove(settings(node))
       removed.append(node)
     }
@@ -52,6 +54,7 @@ struct DevPlan: Sendable {
   var encounters: Int
   /// Whether the page waits for the last encounter. Scripts that ask for a count or for JSON rely on that.
   var loadsAllFirst: Bool
+  var callsPerMinute: Int
   var isFresh: Bool
   var usesPowerLoss: Bool
   /// nil: plaintext.
@@ -75,6 +78,7 @@ struct DevPlan: Sendable {
   init(_ invocation: Invocation) throws {
     encounters = try invocation.integer("--encounters", in: 0...10_000_000) ?? (invocation.has("--restored") ? 0 : 1_000)
     loadsAllFirst = invocation.isJSON || invocation.has("--encounters")
+    callsPerMinute = try invocation.integer("--calls", in: 0...1_000) ?? 0
     isFresh = invocation.has("--fresh")
     usesPowerLoss = invocation.has("--power-loss-vfs")
     let keyFile = try IndexKeyFile(invocation)

@@ -1,3 +1,4 @@
+import QuartetEncounters
 import QuartetBase
 import QuartetModel
 import QuartetNetwork
@@ -47,9 +48,11 @@ struct DevStartup: Sendable {
     defer { client.close() }
     try await found(client)
     let keyspaces = try await waitForLeaders(client)
+    async let calls: Void = DevCalls(store: EncounterStore(client, secrets: plan.indexKeys)).run(perMinute: plan.callsPerMinute)
     try await load(client) { count in
       ready(Summary(encounters: count, wanted: plan.encounters, keyspaces: keyspaces, took: Clock.now() - begun))
     }
+    await calls
   }
 
   private func waitUntilListening() async throws {

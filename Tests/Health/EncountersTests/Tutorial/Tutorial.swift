@@ -71,21 +71,21 @@ struct Tutorial {
 
   /// Watches one queue and sends units. Claims keep desks out of each other's way: of fifty that reach for the same task
   /// one gets it, and the others are told to take the next.
-  struct DispatchDesk<Store: ChangeSource> {
+  struct DispatchDesk<Store: KeyValueStore> {
     let store: EncounterStore<Store>
     let service: Service
     let name: String
     let agent: Agent
 
     /// Waits until a task is free, and sends the unit to the most urgent one. The feed tells the desk; it need not ask.
-    func send(_ unit: QuartetEncounters.Unit, at: Instant) async throws -> ResourceID? {
+    func send(_ unit: QuartetEncounters.Unit, at: Instant) async throws -> ResourceID? where Store: ChangeSource {
       for try await queue in store.dispatchFeed(of: service) {
         if let task = try await send(unit, toFirstOf: queue.items, at: queue.clusterTime ?? at) { return task }
       }
       return nil
     }
 
-    private func send(_ unit: QuartetEncounters.Unit, toFirstOf items: [QueueItem], at: Instant) async throws -> ResourceID? {
+    func send(_ unit: QuartetEncounters.Unit, toFirstOf items: [QueueItem], at: Instant) async throws -> ResourceID? {
       for item in items where item.isFree(at: at) {
         do {
           let claim = try await store.perform(ClaimTask(item.task, holder: name), as: Request(by: agent, at: at))
@@ -242,7 +242,7 @@ struct Tutorial {
   }
 
   /// Another call needs an ambulance. Two desks watch the queue; one of them finds something to do.
-  private func dispatch<Store: KeyValueStore>(
+  private func dispatch<Store: ChangeSource>(
     with store: EncounterStore<Store>, _ agent: Agent, _ calls: UrgentCareService<Store>, at: Instant
   ) async throws {
     let trust = service(.england, "RX6")

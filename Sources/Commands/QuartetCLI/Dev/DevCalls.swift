@@ -1,0 +1,73 @@
+import Glibc
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetNetwork
+import QuartetSynthetic
+
+/// Lets synthetic calls arrive and be worked, so that the board has something to show.
+struct DevCalls: Sendable {
+  let store: EncounterStore<Keyspace>
+
+  static let service: String = "england/" + SyntheticEncounters.receivingService(of: .england)
+
+  private static let agent = Agent(
+    user: "synthetic desk", role: "dispatcher", organisation: "", software: "quartet dev")
+  /// The more urgent a call is, the fewer seconds it waits. A category stands here as often as it comes.
+  private static let categories: [(code: String, waitSeconds: Double)] = [
+    ("C1", 12), ("C2", 30), ("C2", 30), ("C2", 30), ("C2", 30), ("C3", 60), ("C3", 60), ("C4", 90),
+  ]
+  private static let spots: [String] = [
+    "Flat 3", "Bus stop", "Car park", "School gate", "Care home", "Corner shop", "Playing field",
+  ]
+  private static let streets: [String] = [
+    "Mill Lane", "Station Road", "Church Street", "Canal Walk", "Orchard Close", "High Street",
+  ]
+
+  /// Runs until it is cancelled.
+  func run(perMinute rate: Int) async {
+    guard rate > 0, let service = Service(.england, SyntheticEncounters.receivingService(of: .england)) else { return }
+    await withDiscardingTaskGroup { group in
+      // A unit that an earlier run has left on a task is not asked for again.
+      var unit = Int.random(in: 100..<9_000)
+      repeat {
+        unit += 1
+        // Somebody may take the call on the board, or stop the cluster. The call is then left as it is.
+        group.addTask { [unit] in try? await work(at: service, callsign: "S\(unit)") }
+      } while (try? await pause(about: 60 / Double(rate))) != nil
+    }
+  }
+
+  private func pause(about seconds: Double) async throws {
+    try await Task.sleep(for: .seconds(seconds * .random(in: 0.5...1.5)))
+  }
+
+  private func perform<Work: EncounterOperation>(_ work: Work) async throws -> Work.Result {
+    guard let now = Instant(milliseconds: Clock.wall().milliseconds) else { throw CancellationError() }
+    return try await store.perform(work, as: Request(by: Self.agent, at: now, deadline: .seconds(30))).result
+  }
+
+  private func work(at service: Service, callsign: String) async throws {
+    guard let category = Self.categories.randomElement(), let priority = Priority(.england, category.code),
+      let spot = Self.spots.randomElement(), let street = Self.streets.randomElement(),
+      let unit = Unit(callsign, of: service)
+    else { return }
+    let call = try await perform(
+      OpenEncounter(at: service, for: .new(R4.Patient(unknown: nil)), R4.Encounter(.emergency))
+    ).encounter.id
+    let place = R4.Location("\(spot), \(street)", postcode: "ZZ99 \(Int.random(in: 1...9))ZZ")
+    guard let task = try await perform(RequestAmbulance(for: call, from: service, priority, at: place)).task else {
+      return
+    }
+    try await pause(about: category.waitSeconds)
+    let claim = try await perform(ClaimTask(task, holder: Self.agent.user))
+    try await pause(about: 4)
+    _ = try await perform(AllocateUnit(unit, to: task, lease: claim.lease))
+    for status: UnitStatus in [.mobile, .onScene, .conveying, .atHospital, .clear] {
+      try await pause(about: 8)
+      _ = try await perform(UpdateUnitStatus(unit, on: task, status))
+    }
+    let outcome = Coding(system: Vocabulary.pathwaysDisposition, code: "Dx012")
+    _ = try await perform(CloseEncounter(call, outcome: outcome, message: .suppressed(reason: "a synthetic call")))
+  }
+}

@@ -1,0 +1,124 @@
+import Glibc
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetNetwork
+import QuartetOperating
+import QuartetServe
+import QuartetSystem
+
+/// `quartet serve`
+enum ServeCommand {
+  static let spec = CommandSpec(
+    "serve", "Serve FHIR R4 and the dispatch board over HTTP",
+    discussion: """
+      FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board. The process keeps no state, \
+      so run as many as you like. It has /livez, /readyz and /metrics. SIGTERM or Ctrl-C stops it.
+
+      If the cluster has TLS, this process needs a service's certificate with the role serve. Callers then show a \
+      certificate or a token, and their own roles count. Off loopback it also needs --http-certificate and real index keys.
+      """,
+    options: [
+      OptionSpec("--listen", "HOST:PORT", "Where it listens. Default 127.0.0.1:7403."),
+      OptionSpec("--url", "URL", "The address by which callers know it, as https://fhir.example.org."),
+      OptionSpec(
+        "--http-certificate", "FILE",
+        "Serve HTTPS with this certificate of any authority. It is read again when it changes."),
+      OptionSpec("--http-key", "FILE", "Its key."),
+      OptionSpec("--prefer-node", "NAME", "The node to read from first."),
+      OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
+      OptionSpec("--with-parent", "PID", "Stop when this process, its parent, has ended.", .wholeNumber),
+      IndexKeyFile.option, CommandTree.clusterOption,
+    ],
+    examples: [
+      .init("quartet serve --listen 127.0.0.1:8080", "One more server for the cluster of 'quartet dev'."),
+      .init(
+        "quartet serve --listen 0.0.0.0:8443 --url https://fhir.example.org:8443 --http-certificate web.crt --http-key web.key",
+        "For other machines."),
+    ],
+    action: .blocking { try run($0) })
+
+  private static let certificateCheckSeconds: UInt32 = 60
+
+  private static func run(_ invocation: Invocation) throws -> ExitCode {
+    let (found, console) = (try invocation.findCluster(), invocation.console)
+    let own = try invocation.tlsFiles(for: found).map { try TLSCredentials($0) }
+    var settings = try settings(invocation, hasTLS: own != nil)
+    settings.name = own?.name.principal
+    let parent = try invocation.integer("--with-parent", in: 1...Int32.max)
+    // No thread exists yet, so every thread inherits the mask.
+    var signals = Signals.heard(among: [SIGTERM, SIGINT])
+    signals.block()
+    Signals.ignore(SIGPIPE)
+    Signals.ignore(SIGHUP)
+    if let own, let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
+      let shown = TLSCredentials(own.context, name: own.name)
+      try shown.show(certificate: certificate, key: key, trustingAs: own)
+      settings.https = shown
+      _ = try WorkerThread(name: "certificate") {
+        while sleep(certificateCheckSeconds) == 0 {
+          do { try shown.show(certificate: certificate, key: key, trustingAs: own) } catch {
+            console.say("the certificate in use stays: \(error)")
+          }
+        }
+      }
+    }
+    let options = QuartetClient.Options(
+      name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
+    let client = try QuartetClient(
+      nodes: found.cluster.nodes.map(\.client), options: options, credentials: own, reloads: true)
+    defer { client.close() }
+    let server = FHIRServer(
+      settings, client: client, status: { await ClusterView.ask(client, found.cluster).json }, log: { console.say($0) })
+    let address: Address
+    do { address = try server.start() } catch {
+      throw CommandFailure(
+        .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Take another --listen")
+    }
+    let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
+    _ = invocation.report(
+      ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board")],
+      ["FHIR is at \(url)/fhir/R4", "The board is at \(url)/board"])
+    if let parent {
+      _ = try WorkerThread(name: "parent") {
+        while getppid() == parent { sleep(1) }
+        kill(getpid(), SIGTERM)
+      }
+    }
+    _ = signals.wait()
+    server.stop()
+    return .ok
+  }
+
+  private static func settings(_ invocation: Invocation, hasTLS: Bool) throws(CommandFailure) -> FHIRServer.Settings {
+    guard let address = try? Address(parsing: invocation.text("--listen") ?? "127.0.0.1:7403") else {
+      throw .usage("--listen takes HOST:PORT, as 127.0.0.1:8080")
+    }
+    var settings = FHIRServer.Settings(address: address)
+    let (keys, hasHTTPS) = (try IndexKeyFile(invocation), invocation.has("--http-certificate"))
+    settings.indexKeys = keys.keys
+    settings.timeout = try invocation.interval("--timeout") ?? settings.timeout
+    guard hasHTTPS == invocation.has("--http-key") else {
+      throw .usage("--http-certificate and --http-key go together")
+    }
+    if let url = invocation.text("--url")?.trimmed {
+      let parts = url.split(separator: "/")
+      guard parts.count > 1, url.hasPrefix("https://") || url.hasPrefix("http://"),
+        url.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || ":/.-_[]".contains($0)) })
+      else { throw .usage("--url takes an address such as https://fhir.example.org") }
+      settings.url = "\(parts[0])//" + parts.dropFirst().joined(separator: "/")
+    }
+    // Without the cluster's TLS nobody can be proven, so nothing may lead other machines here.
+    guard hasTLS || address.isLoopback && !hasHTTPS && settings.url == nil else {
+      throw .usage(
+        "the cluster has no TLS, so only this machine is served, without --url or HTTPS: see 'quartet help tls'")
+    }
+    guard address.isLoopback || hasHTTPS else {
+      throw .usage("off loopback it needs --http-certificate and --http-key")
+    }
+    guard keys.path != nil || address.isLoopback && settings.url == nil else {
+      throw .usage("for other machines it needs --index-keys: \(IndexKeyFile.notice)")
+    }
+    return settings
+  }
+}

@@ -1,0 +1,77 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+
+extension HTTPResponse {
+  static func fhir(_ status: HTTPStatus, _ resource: JSONValue) -> HTTPResponse {
+    HTTPResponse(status, headers: ["content-type": "application/fhir+json; charset=utf-8"], body: resource.serialized())
+  }
+
+  static func json(_ value: JSONValue) -> HTTPResponse {
+    HTTPResponse(.ok, headers: ["content-type": "application/json"], body: value.serialized())
+  }
+
+  static func fhir(_ status: HTTPStatus, _ version: StoredVersion) -> HTTPResponse {
+    var response = fhir(status, version.served)
+    response.headers.set("etag", version.name.entityTag)
+    return response
+  }
+}
+
+extension VersionedID {
+  var entityTag: String { "W/\"\(version)\"" }
+  var location: String { "\(reference)/_history/\(version)" }
+}
+
+extension StoredVersion {
+  /// The store keeps the version and its time beside the body. FHIR wants them inside.
+  var served: JSONValue {
+    var (resource, meta) = (json, json["meta"] ?? [:])
+    meta.setMember("versionId", to: .string("\(name.version)"))
+    meta.setMember("lastUpdated", to: .string("\(at)"))
+    resource.setMember("meta", to: meta)
+    return resource
+  }
+}
+
+extension JSONValue {
+  static func coding(_ system: String, _ code: String, display: String? = nil) -> JSONValue {
+    .object(present: [
+      "system": .string("https://quartet.example/CodeSystem/\(system)"), "code": .string(code),
+      "display": display.map { .string($0) },
+    ])
+  }
+
+  /// FHIR allows no empty list.
+  static func list(_ elements: [JSONValue]) -> JSONValue? { elements.isEmpty ? nil : .array(elements) }
+
+  /// Returns an OperationOutcome that reports a success and its warnings.
+  static func success(_ text: String, warnings: [EncounterWarning]) -> JSONValue {
+    let done: JSONValue = ["severity": "information", "code": "informational", "details": ["text": .string(text)]]
+    let issues = warnings.map { warning -> JSONValue in
+      let details: JSONValue = ["coding": [.coding("warning", warning.code.name)], "text": .string("\(warning)")]
+      return ["severity": "warning", "code": "business-rule", "details": details]
+    }
+    return ["resourceType": "OperationOutcome", "issue": .array([done] + issues)]
+  }
+
+  mutating func tag(_ code: String, _ text: String) {
+    var meta = self["meta"] ?? [:]
+    meta.setMember("tag", to: .array((meta["tag"]?.array ?? []) + [.coding("answer", code, display: text)]))
+    setMember("meta", to: meta)
+  }
+
+  /// Returns the resource without what the server adds on the way out.
+  var unserved: JSONValue {
+    guard var meta = self["meta"], meta.members != nil else { return self }
+    meta.setMember("versionId", to: nil)
+    meta.setMember("lastUpdated", to: nil)
+    if let tags = meta["tag"]?.array {
+      meta.setMember("tag", to: .list(tags.filter { $0["system"] != JSONValue.coding("answer", "")["system"] }))
+    }
+    var resource = self
+    resource.setMember("meta", to: meta.members?.isEmpty == true ? nil : meta)
+    return resource
+  }
+}

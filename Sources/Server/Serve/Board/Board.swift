@@ -1,0 +1,157 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+import QuartetRights
+import Synchronization
+
+/// Gives the board's page its data. Each event is a whole view, so nothing is resumed and a slow reader gets the newest.
+final class Board: Sendable {
+  private struct Viewer {
+    let service: Service
+    let caller: Principal?
+    let views: AsyncStream<BoardView>.Continuation
+  }
+
+  private struct State {
+    var viewers: [Identifier: Viewer] = [:]
+    var readers: [Service: Task<Void, Never>] = [:]
+    var newest: [Service: BoardView] = [:]
+  }
+
+  private static let viewersMax: Int = 1_000
+  private static let viewersOfCallerMax: Int = 4
+  private static let servicesMax: Int = 64
+
+  private let cluster: EncounterStore<Keyspace>
+  private let status: @Sendable () async -> JSONValue
+  private let state = Mutex(State())
+
+  init(cluster: EncounterStore<Keyspace>, status: @escaping @Sendable () async -> JSONValue) {
+    self.cluster = cluster
+    self.status = status
+  }
+
+  var viewerCount: Int { state.withLock { $0.viewers.count } }
+
+  func close() { for viewer in state.withLock({ $0.viewers.values }) { viewer.views.finish() } }
+
+  /// - Parameter admit: proves the caller again, for each event.
+  func answer(_ name: String, _ call: Call, admit: @escaping @Sendable () throws -> Pass?) async throws -> HTTPResponse
+  {
+    switch name {
+    case "cluster": return .json(await status())
+    case "queues": return .json(try await queues(call))
+    case "events":
+      guard
+        let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
+      else {
+        throw Problem.badRequest("'service' takes NATION/ODS, as england/RX6")
+      }
+      return try events(of: service, for: call.pass?.caller.principal, admit)
+    default: throw Problem.notFound("the board is at /board")
+    }
+  }
+
+  private func queues(_ call: Call) async throws -> JSONValue {
+    let ledger = Ledger(call.pass, pins: nil)
+    var (queues, silent): ([JSONValue], [JSONValue]) = ([], [])
+    for nation in Nation.allCases {
+      do {
+        queues += try await ledger.guarding(cluster).queues(in: nation, timeout: .seconds(1)).map {
+          [
+            "service": .string("\(nation)/\($0.service)"), "kind": .string($0.kind.rawValue),
+            "waiting": .integer($0.waiting),
+          ]
+        }
+      } catch {
+        silent.append(.string("\(nation)"))
+      }
+    }
+    if queues.isEmpty, let refusal = ledger.facts.withLock({ $0.refusal }) { throw refusal }
+    return ["queues": .array(queues), "silent": .array(silent)]
+  }
+
+  private func events(of service: Service, for caller: Principal?, _ admit: @escaping @Sendable () throws -> Pass?)
+    throws
+    -> HTTPResponse
+  {
+    let (views, sink) = AsyncStream<BoardView>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    let id = Identifier.random()
+    try join(Viewer(service: service, caller: caller, views: sink), as: id)
+    let stream = HTTPStream()
+    stream.run { [self] in
+      defer { leave(id) }
+      do {
+        for await view in views {
+          if let refusal = view.refusal(for: try admit()) { throw refusal }
+          guard await stream.send(view.event) else { return }
+        }
+      } catch {
+        let problem = Problem(error)
+        _ = await stream.send(
+          BoardView.event(["end": .string(problem.message), "status": .integer(problem.status.code)]))
+      }
+    }
+    var response = HTTPResponse(
+      .ok, headers: ["content-type": "text/event-stream", "x-caller": caller?.description ?? "desk"])
+    response.stream = stream
+    return response
+  }
+
+  private func join(_ viewer: Viewer, as id: Identifier) throws(Problem) {
+    try state.withLock { state throws(Problem) in
+      let service = viewer.service
+      guard state.viewers.count < Self.viewersMax,
+        state.readers[service] != nil || state.readers.count < Self.servicesMax
+      else { throw .overloaded("this server shows too many boards: use another") }
+      if let caller = viewer.caller,
+        state.viewers.values.count(where: { $0.caller == caller }) >= Self.viewersOfCallerMax
+      {
+        throw .overloaded("\(caller) has \(Self.viewersOfCallerMax) boards open: close one")
+      }
+      state.viewers[id] = viewer
+      if let view = state.newest[service] { viewer.views.yield(view) }
+      if state.readers[service] == nil { state.readers[service] = Task { await self.follow(service) } }
+    }
+  }
+
+  private func leave(_ id: Identifier) {
+    state.withLock { state in
+      guard let service = state.viewers.removeValue(forKey: id)?.service,
+        !state.viewers.values.contains(where: { $0.service == service })
+      else { return nil as Task<Void, Never>? }
+      state.newest[service] = nil
+      return state.readers.removeValue(forKey: service)
+    }?.cancel()
+  }
+
+  /// Reads the view each second, and at once when a queue changes, but four times a second at most.
+  private func follow(_ service: Service) async {
+    let (wakings, waker) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    await withDiscardingTaskGroup { group in
+      group.addTask {
+        repeat { waker.yield() } while (try? await Task.sleep(for: .seconds(1))) != nil
+      }
+      for feed in [cluster.dispatchFeed(of: service), cluster.callbackFeed(of: service)] {
+        group.addTask {
+          repeat {
+            // A feed that fails only makes the board slower. The reads of each second report the cause.
+            do { for try await update in feed where update.hasChanges { waker.yield() } } catch {}
+          } while (try? await Task.sleep(for: .seconds(2))) != nil
+        }
+      }
+      var view = BoardView()
+      for await _ in wakings {
+        await view.refresh(service, from: cluster)
+        state.withLock { [view] state in
+          guard !Task.isCancelled else { return }
+          state.newest[service] = view
+          for viewer in state.viewers.values where viewer.service == service { viewer.views.yield(view) }
+        }
+        try? await Task.sleep(for: .milliseconds(250))
+      }
+    }
+  }
+}

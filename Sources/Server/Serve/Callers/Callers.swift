@@ -1,0 +1,98 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetClient
+import QuartetHTTP
+import QuartetModel
+import QuartetNetwork
+import QuartetRights
+import QuartetWire
+import Synchronization
+
+/// A proven caller and the rights that counted when it was proven.
+struct Pass: Sendable {
+  let caller: Caller
+  let rules: AccessRules
+
+  func refusal(of act: AccessRules.Act, in keyspace: String) -> Problem? {
+    rules.refusal(of: act, in: keyspace, by: caller).map { Problem(.forbidden, "unauthorised", $0.message) }
+  }
+}
+
+/// Knows the cluster's grants, tokens and revocations. A cluster without TLS has none.
+final class Callers: Sendable {
+  private struct Known {
+    var rules: AccessRules
+    var revocations: Revocations
+    var revision: Revision
+  }
+
+  private static let ageMax: Interval = .seconds(7 * 86_400)
+
+  private let system: any KeyValueStore
+  private let server: Principal
+  private let known = Mutex<Result<Known, Problem>>(.failure(.unavailable("this server has not yet read who may call")))
+
+  init(system: any KeyValueStore, server: Principal) {
+    self.system = system
+    self.server = server
+  }
+
+  /// Says why nobody can be admitted now.
+  var problem: Problem? { known.withLock { if case .failure(let problem) = $0 { problem } else { nil } } }
+
+  /// Reads the control rows. Without a majority, a node's own rows count if they are no older than those read before.
+  func refresh() async {
+    let before = known.withLock { try? $0.get() }
+    let (query, options) = (
+      ReadRequest.Query.range(RangeQuery(range: ControlKey.range)), ReadOptions(timeout: .seconds(1))
+    )
+    let answer: Reply<ReadResult.Value>
+    do throws(QuartetError) {
+      do throws(QuartetError) { answer = try await system.read(query, options: options) } catch {
+        if error.code == .unauthorised { throw error }
+        let bound = StaleBound(maxAge: Self.ageMax, notBefore: before?.revision ?? .zero)
+        let stale = try await system.readStale(query, within: bound, options: options)
+        answer = Reply(stale.staleValue, origin: stale.origin)
+      }
+    } catch {
+      guard before == nil || error.code == .unauthorised else { return }
+      let advice = error.code == .unauthorised ? ". An administrator runs 'quartet grant \(server) serve'" : ""
+      return known.withLock {
+        $0 = .failure(.unavailable("this server cannot read who may call: \(error.message)\(advice)"))
+      }
+    }
+    guard answer.revision != before?.revision else { return }
+    guard case .range(let found) = answer.value, !found.more, let rows = try? ControlRows(found.items) else {
+      return known.withLock {
+        $0 = .failure(.unavailable("this server does not understand the control rows: upgrade it"))
+      }
+    }
+    known.withLock {
+      $0 = .success(Known(rules: rows.accessAtServe, revocations: rows.revocations, revision: answer.revision))
+    }
+  }
+
+  /// A token counts before a certificate, which may be that of a proxy.
+  func admit(_ request: HTTPRequest) throws(Problem) -> Pass {
+    func refusal(_ message: String) -> Problem { Problem(.unauthorized, "unauthenticated", message) }
+    let known = try known.withLock { $0 }.get()
+    let now = Clock.wall().milliseconds
+    if let identity = request.identity {
+      if let reason = identity.revocation(among: known.revocations) { throw refusal(reason) }
+      guard now < identity.expires.milliseconds else { throw refusal("the certificate has expired") }
+    }
+    guard let header = request.headers["authorization"] else {
+      guard let identity = request.identity else {
+        throw refusal("show a certificate of the cluster, or a token as 'Authorization: Bearer TOKEN'")
+      }
+      return Pass(caller: Caller(identity.name.principal, via: server), rules: known.rules)
+    }
+    guard let token = known.rules.tokens[Digest(of: Array((header.split(separator: " ").last ?? "").utf8))] else {
+      throw refusal("the token is unknown or revoked")
+    }
+    guard now < token.expires.milliseconds else {
+      throw refusal("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
+    }
+    return Pass(caller: Caller(token.principal, via: server), rules: known.rules)
+  }
+}

@@ -1,0 +1,114 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetHTTP
+import QuartetModel
+import QuartetRights
+import QuartetWire
+import Synchronization
+
+typealias GuardedStore = EncounterStore<GuardedKeyspace>
+
+/// Remembers what happened below the library during one request, because the library passes over some failed reads.
+final class Ledger: Sendable {
+  struct Facts {
+    /// Every read of a keyspace is as of the revision of its first.
+    var pins: [String: Revision] = [:]
+    var refusal: Problem?
+    var failure: Problem?
+    var clusterTime: WallTime?
+    var reads: [(keyspace: String, query: ReadRequest.Query)] = []
+  }
+
+  let pass: Pass?
+  /// A write must see the newest rows at each try.
+  let isPinning: Bool
+  let facts: Mutex<Facts>
+
+  init(_ pass: Pass?, pins: [String: Revision]?) {
+    self.pass = pass
+    isPinning = pins != nil
+    facts = Mutex(Facts(pins: pins ?? [:]))
+  }
+
+  func guarding<Store: KeyValueStore>(_ store: EncounterStore<Store>) -> GuardedStore {
+    store.sharing { GuardedKeyspace(store: $1, ledger: self) }
+  }
+
+  /// Runs a read. If any part of it failed, the whole fails, so that no answer is given in part.
+  func whole<Value>(_ read: () async throws -> Value) async throws -> Value {
+    let result: Result<Value, any Error>
+    do { result = .success(try await read()) } catch { result = .failure(error) }
+    if let problem = facts.withLock({ $0.refusal ?? $0.failure }) { throw problem }
+    return try result.get()
+  }
+}
+
+/// A keyspace as one caller may use it. The server asks with its own certificate, so it checks the caller itself.
+struct GuardedKeyspace: KeyValueStore {
+  let store: any KeyValueStore
+  let ledger: Ledger
+
+  var name: String { store.name }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    try require(.read(query))
+    guard ledger.isPinning else { return try await store.read(query, options: options) }
+    let pin = ledger.facts.withLock { $0.pins[name] }
+    let reply: Reply<ReadResult.Value>
+    do { reply = try await store.read(query.pinned(at: pin), options: options) } catch {
+      ledger.facts.withLock { $0.failure = $0.failure ?? Self.problem(error) }
+      throw error
+    }
+    let isAtPin = ledger.facts.withLock { facts in
+      facts.reads.append((name, query))
+      facts.clusterTime = reply.origin.clusterTime ?? facts.clusterTime
+      facts.pins[name] = facts.pins[name] ?? reply.revision
+      return pin != nil || facts.pins[name] == reply.revision
+    }
+    // Two first reads may have been under way together.
+    return isAtPin ? reply : try await read(query, options: options)
+  }
+
+  func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
+    async throws(QuartetError) -> StaleReply<ReadResult.Value>
+  {
+    try require(.read(query))
+    return try await store.readStale(query, within: bound, options: options)
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    try require(.write(command))
+    var options = options
+    if let caller = ledger.pass?.caller { options.actor = caller.actor(claiming: options.actor.principal) }
+    return try await store.write(command, options: options)
+  }
+
+  private func require(_ act: AccessRules.Act) throws(QuartetError) {
+    guard let refusal = ledger.pass?.refusal(of: act, in: name) else { return }
+    ledger.facts.withLock { $0.refusal = $0.refusal ?? refusal }
+    throw QuartetError(code: .unauthorised, outcome: .notApplied, message: refusal.message)
+  }
+
+  private static func problem(_ error: QuartetError) -> Problem {
+    switch error.code {
+    case .compacted: Problem(.gone, "compacted", "the moment of these pages is compacted: begin the search again")
+    case .futureRevision: .badRequest("'_page' names a moment that the cluster has not reached: use the link 'next'")
+    case .unauthorised: Problem(EncounterError(.unauthorised, error.message))
+    default: .unavailable(error.message)
+    }
+  }
+}
+
+extension ReadRequest.Query {
+  fileprivate func pinned(at revision: Revision?) -> Self {
+    guard let revision else { return self }
+    switch self {
+    case .range(var range):
+      range.revision = revision
+      return .range(range)
+    case .rows(let keys, _): return .rows(keys, revision: revision)
+    case .history, .outcome, .sessionOutcome: return self
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetFHIR
+import QuartetJSON
+import QuartetNetwork
+
+/// Describes the server from the tables that it runs on, so that it claims only what is served.
+enum Capabilities {
+  static let types: Set<String> = Set(ResourceValidator.resourceTypes).subtracting(["Parameters"])
+
+  static func statement(base: String) -> JSONValue {
+    [
+      "resourceType": "CapabilityStatement", "status": "active", "date": .string(UTCText.time(Clock.wall())),
+      "kind": "instance", "software": ["name": "Quartet", "version": .string(Versions.program)],
+      "implementation": ["description": "Urgent-care encounters of four nations", "url": .string(base)],
+      "fhirVersion": "4.0.1", "format": ["json"],
+      "rest": [
+        [
+          "mode": "server", "resource": .array(types.sorted().map { capabilities(of: $0, base: base) }),
+          "interaction": [
+            [
+              "code": "transaction",
+              "documentation": .string("POSTs of \(SaveResources.types.joined(separator: ", ")), for one patient."),
+            ]
+          ],
+        ]
+      ],
+    ]
+  }
+
+  private static func capabilities(of type: String, base: String) -> JSONValue {
+    var interactions = ["read", "vread", "history-instance", "search-type"]
+    if SaveResources.types.contains(type) { interactions.append("create") }
+    if Writer.updatedTypes.contains(type) { interactions.append("update") }
+    if type == R4.Encounter.type { interactions.append("delete") }
+    let parameters = Search.all(of: type).flatMap { search in
+      search.parameters.map { parameter -> JSONValue in
+        [
+          "name": .string(parameter.name), "type": .string(parameter.kind),
+          "documentation": .string("Only as: \(search.text)"),
+        ]
+      }
+    }
+    let reads = [R4.Patient.type: ["everything", "match"], R4.Encounter.type: ["everything"]][type] ?? []
+    let operations =
+      reads.map { ($0, "http://hl7.org/fhir/OperationDefinition/\(type)-\($0)") }
+      + Operation.all.filter { $0.type == type }.map { ($0.name, "\(base)/OperationDefinition/\($0.name)") }
+    return .object(present: [
+      "type": .string(type), "interaction": .array(interactions.map { ["code": .string($0)] }),
+      "versioning": Writer.updatedTypes.contains(type) ? "versioned-update" : "versioned", "readHistory": true,
+      "updateCreate": false, "conditionalCreate": .bool(type == R4.Patient.type), "conditionalRead": "not-match",
+      "searchParam": .array(parameters),
+      "operation": .list(operations.map { ["name": .string($0), "definition": .string($1)] }),
+    ])
+  }
+
+  static func definition(of operation: Operation, base: String) -> JSONValue {
+    [
+      "resourceType": "OperationDefinition", "id": .string(operation.name),
+      "url": .string("\(base)/OperationDefinition/\(operation.name)"),
+      "name": .string(operation.name.prefix(1).uppercased() + operation.name.dropFirst()), "status": "active",
+      "kind": "operation", "description": .string(operation.summary), "affectsState": true,
+      "code": .string(operation.name),
+      "resource": [.string(operation.type)], "system": false, "type": .bool(!operation.takesID),
+      "instance": .bool(operation.takesID),
+      "parameter": .array(
+        operation.inputs.map { $0.definition(use: "in") } + operation.outputs.map { $0.definition(use: "out") }),
+    ]
+  }
+}

@@ -1,0 +1,133 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+
+extension Call {
+  /// These operations make the types that cannot be written plainly.
+  private static let makers: [String: [String]] = [
+    "Task": [RequestAmbulance.name, RequestCallback.name], "ServiceRequest": [RequestAmbulance.name],
+    "Appointment": [BookAppointment.name], "Schedule": [PublishSlots.name],
+    "MedicationRequest": [IssuePrescription.name],
+    "MedicationDispense": [RecordDispense.name], "QuestionnaireResponse": [RecordTriage.name],
+    "CarePlan": [SetDisposition.name],
+  ]
+
+  private var isGet: Bool { request.method == .get || request.method == .head }
+
+  /// Answers a path below `/fhir/R4`.
+  func answer(_ path: [String]) async throws -> HTTPResponse {
+    guard let type = path.first else {
+      guard request.method == .post else {
+        throw Problem.notAllowed("the base takes a transaction; see 'metadata'", allow: "POST")
+      }
+      try requireNoQuery()
+      return try await writing(needsID: false) { try await $0.transaction() }
+    }
+    guard Capabilities.types.contains(type) else {
+      throw Problem.notFound("the name \(Problem.naming(type)) is no type of R4, and nothing else is served here")
+    }
+    guard path.count > 1 else { return try await answer(type: type) }
+    if path.count == 2, path[1] == "_search" { return try await searchByForm(type) }
+    if path.count == 2, path[1].hasPrefix("$") { return try await answer(operation: path[1], type, nil) }
+    guard let id = ResourceID(path[1]) else {
+      throw path[1] == "_history"
+        ? Problem.notServed("the history of a whole type is not served") : .notFound("this is no id")
+    }
+    guard path.count > 2 else { return try await answer(type, id) }
+    if path.count == 3, path[2].hasPrefix("$") { return try await answer(operation: path[2], type, id) }
+    guard path[2] == "_history", path.count <= 4 else {
+      throw Problem.notFound("compartments and other paths are not served")
+    }
+    guard isGet else { throw Problem.notAllowed("history can only be read", allow: "GET") }
+    guard path.count == 4 else {
+      let page = try Page(try query(), at: "\(type)/\(id)/_history").requireNoCriteria()
+      return try await reading(pins: page.pins) { try await $0.history(type, id, page) }
+    }
+    try requireNoQuery()
+    return try await reading { try await $0.read(type, id, version: UInt64(path[3]) ?? 0) }
+  }
+
+  private func answer(type: String) async throws -> HTTPResponse {
+    if isGet { return try await search(type, try query()) }
+    let isCreated = SaveResources.types.contains(type)
+    guard request.method == .post, isCreated else { throw needsOperation(type, allow: isCreated ? "GET, POST" : "GET") }
+    return try await writing(needsID: false) { try await $0.create(type) }
+  }
+
+  private func answer(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
+    try requireNoQuery()
+    let (isUpdated, isDeleted) = (Writer.updatedTypes.contains(type), type == R4.Encounter.type)
+    switch request.method {
+    case .get, .head:
+      var response = try await reading { try await $0.read(type, id) }
+      if let known = try? version(in: "if-none-match"),
+        response.headers["etag"] == VersionedID(type: type, id: id, version: known).entityTag
+      {
+        (response.status, response.body) = (.notModified, [])
+      }
+      return response
+    case .put where isUpdated: return try await writing(needsID: false) { try await $0.update(type, id) }
+    case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
+    default: throw needsOperation(type, allow: isUpdated ? "GET, PUT" : isDeleted ? "GET, DELETE" : "GET")
+    }
+  }
+
+  private func needsOperation(_ type: String, allow methods: String) -> Problem {
+    let routes = Operation.all.filter { $0.type == type || Self.makers[type]?.contains($0.name) == true }.map(\.route)
+    let advice = routes.isEmpty ? "" : ". These operations change a \(type): \(routes.joined(separator: ", "))"
+    return .notAllowed("this path takes only \(methods)\(advice)", allow: methods)
+  }
+
+  private func search(_ type: String, _ query: [QueryItem]) async throws -> HTTPResponse {
+    let page = try Page(query, at: type)
+    let search = try Search(of: type, answering: page.criteria)
+    return try await reading(pins: page.pins) { try await search.run(page, by: $0) }
+  }
+
+  private func searchByForm(_ type: String) async throws -> HTTPResponse {
+    guard request.method == .post else { throw Problem.notAllowed("'_search' takes a form", allow: "POST") }
+    if !request.body.isEmpty { try requireContentType("application/x-www-form-urlencoded") }
+    var form = request
+    form.query = String(decoding: request.body, as: UTF8.self)
+    guard request.body.count <= 8 << 10, let items = form.queryItems else {
+      throw Problem.badRequest("the form must be percent-encoded UTF-8 of 8 KiB at most")
+    }
+    return try await search(type, try query() + items)
+  }
+
+  private func answer(operation name: String, _ type: String, _ id: ResourceID?) async throws -> HTTPResponse {
+    switch (name, type, id) {
+    case ("$everything", R4.Encounter.type, let id?), ("$everything", R4.Patient.type, let id?):
+      guard isGet || request.method == .post else {
+        throw Problem.notAllowed("$everything is a read", allow: "GET, POST")
+      }
+      if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
+        throw Problem.notServed("$everything takes only '_count', in the query")
+      }
+      let page = try Page(try query(), at: "\(type)/\(id)/$everything").requireNoCriteria()
+      return try await reading(pins: page.pins) {
+        type == R4.Patient.type
+          ? try await $0.everything(ofPatient: id, page) : try await $0.everything(ofEncounter: id, page)
+      }
+    case ("$match", R4.Patient.type, nil):
+      guard request.method == .post else {
+        throw Problem.notAllowed("$match takes a patient in its body", allow: "POST")
+      }
+      try requireNoQuery()
+      let patient: R4.Patient = try Arguments(try body("Parameters"), for: [Parameter("resource", "Patient")]).resource(
+        "resource")
+      return try await reading { try await $0.match(patient) }
+    default:
+      let served = Operation.all.filter { $0.type == type }
+      guard let operation = served.first(where: { "$\($0.name)" == name && $0.takesID == (id != nil) }) else {
+        let others = served.isEmpty ? "" : "; these are: \(served.map(\.route).joined(separator: ", "))"
+        throw Problem(
+          .notFound, "not-served", "the operation \(Problem.naming(name)) is not served at this path\(others)")
+      }
+      guard request.method == .post else { throw Problem.notAllowed("\(name) changes something", allow: "POST") }
+      try requireNoQuery()
+      return try await writing(needsID: true) { try await operation.run(on: id, by: $0) }
+    }
+  }
+}

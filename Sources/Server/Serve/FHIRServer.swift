@@ -1,0 +1,184 @@
+package import QuartetBase
+package import QuartetClient
+package import QuartetEncounters
+import QuartetHTTP
+package import QuartetJSON
+package import QuartetNetwork
+import QuartetRights
+import Synchronization
+
+/// Serves FHIR and the dispatch board on top of the client library. It keeps no state that a caller depends on.
+package final class FHIRServer: Sendable {
+  package struct Settings: Sendable {
+    package var address: Address
+    /// The public address without a last `/`, if a name or a proxy stands in front.
+    package var url: String?
+    package var indexKeys: IndexKeys = .development
+    /// The name in this server's certificate. It is nil for a cluster without TLS, which knows no callers.
+    package var name: Principal?
+    /// What callers are shown. Nil means plaintext.
+    package var https: TLSCredentials?
+    package var timeout: Interval = .seconds(5)
+
+    package init(address: Address) { self.address = address }
+  }
+
+  private struct Running {
+    let server: HTTPServer
+    let refreshing: Task<Void, Never>?
+  }
+
+  private static let requestsMax: Int = 512
+  private static let bytesMax: Int = 16 << 20
+
+  private let settings: Settings
+  private let cluster: EncounterStore<Keyspace>
+  private let callers: Callers?
+  private let board: Board
+  private let log: @Sendable (String) -> Void
+  private let admission = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
+  private let answersByStatus = Mutex<[Int: Int]>([:])
+  private let running = Mutex<Running?>(nil)
+
+  /// - Parameters:
+  ///   - status: returns the JSON of `quartet cluster status`.
+  ///   - log: never gets a path, a query or a body, which may hold a patient's data.
+  package init(
+    _ settings: Settings, client: QuartetClient, status: @escaping @Sendable () async -> JSONValue,
+    log: @escaping @Sendable (String) -> Void
+  ) {
+    self.settings = settings
+    self.log = log
+    cluster = EncounterStore(client, secrets: settings.indexKeys)
+    callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
+    board = Board(cluster: cluster, status: status)
+  }
+
+  /// Returns the address at which it listens.
+  package func start() throws(NetworkError) -> Address {
+    var limits = HTTPLimits()
+    limits.bodyBytesMax = Call.bodyLimits.bytesMax
+    limits.unfinishedBytesMax = Self.bytesMax
+    limits.stopTimeout = .seconds(2)
+    let server = HTTPServer(
+      address: settings.address, limits: limits, tls: settings.https.map { HTTPServer.TLS($0) { _, _ in } },
+      refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
+    let address = try server.start()
+    let refreshing = callers.map { callers in Task { await keepRefreshing(callers) } }
+    running.withLock { $0 = Running(server: server, refreshing: refreshing) }
+    return address
+  }
+
+  package func stop() {
+    guard let running = running.withLock({ $0.take() }) else { return }
+    running.refreshing?.cancel()
+    board.close()
+    running.server.stop()
+  }
+
+  private func keepRefreshing(_ callers: Callers) async {
+    var told: String?
+    while !Task.isCancelled {
+      await callers.refresh()
+      let problem = callers.problem?.message
+      if problem != told { log(problem ?? "this server knows who may call") }
+      told = problem
+      try? await Task.sleep(for: .milliseconds(problem == nil ? 1_000 : 250))
+    }
+  }
+
+  private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
+    if request.path == "/livez" { return respond(.text(.ok, "ok\n"), by: responder) }
+    guard let ticket = admission.enter(bytes: request.body.count) else {
+      return respond(Problem.overloaded("too many requests are under way: try again later").response, by: responder)
+    }
+    Task {
+      let response: HTTPResponse
+      do { response = try await answer(request) } catch { response = Problem(error).response }
+      ticket.leave()
+      respond(response, by: responder)
+    }
+  }
+
+  private func respond(_ response: HTTPResponse, by responder: HTTPResponder) {
+    var response = response
+    response.headers.set("cache-control", "no-store")
+    response.headers.set("x-content-type-options", "nosniff")
+    answersByStatus.withLock { $0[response.status.code, default: 0] += 1 }
+    responder.respond(response)
+  }
+
+  private func answer(_ request: HTTPRequest) async throws -> HTTPResponse {
+    guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
+    if path.last == "" { path.removeLast() }
+    // Probes come by whatever address the machine has, and their answers hold nothing of patients.
+    if path == ["readyz"] { return await readiness() }
+    if path == ["metrics"] {
+      if request.isEncrypted { _ = try callers?.admit(request) }
+      return metrics()
+    }
+    let base = try origin(of: request) + "/fhir/R4"
+    func call() throws -> Call {
+      Call(request: request, pass: try callers?.admit(request), base: base, cluster: cluster, timeout: settings.timeout)
+    }
+    let isGet = request.method == .get || request.method == .head
+    if isGet, path.isEmpty { return HTTPResponse(HTTPStatus(302), headers: ["location": "board"]) }
+    if isGet, let file = BoardFiles.response(to: path) { return file }
+    if request.method == .get, path.count == 2, path[0] == "board" {
+      return try await board.answer(path[1], try call()) { [callers] in try callers?.admit(request) }
+    }
+    guard path.starts(with: ["fhir", "R4"]) else {
+      throw Problem.notFound("FHIR is at /fhir/R4, and the board at /board")
+    }
+    if let accepted = request.headers["accept"], !accepted.contains("json"), !accepted.contains("*") {
+      throw Problem(.notAcceptable, "not-served", "only JSON is served")
+    }
+    path.removeFirst(2)
+    if isGet, path == ["metadata"] { return .fhir(.ok, Capabilities.statement(base: base)) }
+    if isGet, let operation = Operation.all.first(where: { path == ["OperationDefinition", $0.name] }) {
+      return .fhir(.ok, Capabilities.definition(of: operation, base: base))
+    }
+    return try await call().answer(path)
+  }
+
+  /// Returns the address under which the caller knows this server. A page of another site must not reach it, neither
+  /// directly nor by pointing its own name at this machine.
+  private func origin(of request: HTTPRequest) throws(Problem) -> String {
+    let (host, scheme) = (request.headers["host"]?.lowercased() ?? "", request.isEncrypted ? "https" : "http")
+    var own = ["\(settings.address)"]
+    if let local = request.local { own += ["\(local)"] + (local.isLoopback ? ["localhost:\(local.port)"] : []) }
+    let isPublic = settings.url?.split(separator: "/").dropFirst().first?.lowercased() == host
+    guard isPublic || own.contains(host) || own.contains("\(host):\(request.isEncrypted ? 443 : 80)") else {
+      throw Problem(HTTPStatus(421), "foreign-host", "this server is not known by that host name: start it with --url")
+    }
+    let origin = settings.url ?? "\(scheme)://\(host)"
+    guard
+      request.headers.values(of: "origin").allSatisfy({
+        [origin.lowercased(), "\(scheme)://\(host)"].contains($0.lowercased())
+      })
+    else { throw Problem(.forbidden, "foreign-origin", "pages of other sites may not call this server") }
+    return origin
+  }
+
+  /// The server is ready while any nation answers. Otherwise one silent nation would take every server out of use.
+  private func readiness() async -> HTTPResponse {
+    do {
+      if let problem = callers?.problem { throw problem }
+      let silent = try await cluster.despiteSilence(timeout: .seconds(2)) { _ in }.silent
+      return .text(.ok, "ready\n" + silent.map { "'\($0)' does not answer\n" }.joined())
+    } catch {
+      return .text(.serviceUnavailable, "not ready: \(Problem(error).message)\n")
+    }
+  }
+
+  private func metrics() -> HTTPResponse {
+    var text = PrometheusText()
+    text.begin("serve_answers_total", .counter, "Answers by their HTTP status.")
+    for (status, count) in answersByStatus.withLock({ $0 }).sorted(by: <) {
+      text.sample(["status": "\(status)"], count)
+    }
+    text.single("serve_requests_under_way", .gauge, "Requests that wait for the cluster.", admission.load.requests)
+    text.single("serve_boards_open", .gauge, "Boards that are being sent events.", board.viewerCount)
+    return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))
+  }
+}

@@ -1,0 +1,113 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+
+/// Says why a request is refused. It becomes an OperationOutcome, and it repeats no value of the request.
+struct Problem: Error, Sendable {
+  var status: HTTPStatus
+  /// Programs decide on this word.
+  var code: String
+  var message: String
+  var path: String?
+  var rule: Int?
+  var outcome: Outcome = .notApplied
+  var headers: HTTPHeaders = [:]
+
+  init(_ status: HTTPStatus, _ code: String, _ message: String, at path: String? = nil) {
+    self.status = status
+    self.code = code
+    self.message = message
+    self.path = path
+  }
+
+  static func badRequest(_ message: String) -> Problem { Problem(.badRequest, "bad-request", message) }
+  static func notServed(_ message: String) -> Problem { Problem(.badRequest, "not-served", message) }
+  static func notFound(_ message: String) -> Problem { Problem(.notFound, "not-found", message) }
+  static func unavailable(_ message: String) -> Problem { Problem(.serviceUnavailable, "unavailable", message) }
+  static func tooMuch(_ message: String) -> Problem { Problem(.unprocessableContent, "too-much", message) }
+  static func overloaded(_ message: String) -> Problem { Problem(.tooManyRequests, "overloaded", message) }
+
+  static func invalid(_ path: String, _ message: String) -> Problem {
+    Problem(.unprocessableContent, "invalid", message, at: path)
+  }
+
+  static func notAllowed(_ message: String, allow methods: String) -> Problem {
+    var problem = Problem(.methodNotAllowed, "not-served", message)
+    problem.headers.set("allow", methods)
+    return problem
+  }
+
+  /// Returns a name that the caller sent, in quotes. Text that may be a patient's data is not repeated.
+  static func naming(_ name: String) -> String {
+    let isName =
+      (1...40).contains(name.count) && name.allSatisfy { $0.isASCII && ($0.isLetter || "_-.:$".contains($0)) }
+    return isName ? "'\(name)'" : "that was sent"
+  }
+
+  init(_ error: any Error) {
+    switch error {
+    case let problem as Problem: self = problem
+    case let error as EncounterError:
+      let about = error.about.isEmpty ? "" : " [\(error.about.joined(separator: ", "))]"
+      self.init(Self.status(of: error), error.code.name, error.message + about, at: error.path)
+      (rule, outcome) = (error.rule, error.outcome)
+      if error.code == .unauthorised {
+        code = "unavailable"
+        message = "the cluster refuses this server's own certificate, which needs the role serve: \(error.message)"
+      }
+    default:
+      self.init(.internalServerError, "internal", "the server failed with \(type(of: error))")
+      outcome = .unknown
+    }
+  }
+
+  init(_ refusal: HTTPRefusal) {
+    self.init(refusal.status, "bad-http", "\(refusal.reason)")
+    if refusal.isCarriedOut { outcome = .unknown }
+  }
+
+  private static func status(of error: EncounterError) -> HTTPStatus {
+    switch error.code {
+    case .notFound: .notFound
+    case .conflict where error.isWrongVersion: .preconditionFailed
+    case .invalid, .aheadOfTime, .tooMuch: .unprocessableContent
+    case .unavailable, .deadline, .unauthorised: .serviceUnavailable
+    case .damaged, .wrongIndexKeys: .internalServerError
+    default: .conflict
+    }
+  }
+
+  /// FHIR's own word for the kind of problem.
+  private var issueType: String {
+    switch status.code {
+    case _ where code == "not-served": "not-supported"
+    case _ where code == "duplicate": "duplicate"
+    case 401: "login"
+    case 403: "forbidden"
+    case 404: "not-found"
+    case 409, 412: "conflict"
+    case 410: "deleted"
+    case 413, 414, 431: "too-long"
+    case 429: "throttled"
+    case 503: "transient"
+    case 500...: "exception"
+    default: "invalid"
+    }
+  }
+
+  var response: HTTPResponse {
+    var codings = [JSONValue.coding("error", code), .coding("outcome", "\(outcome)".replacing(" ", with: "-"))]
+    if let rule { codings.append(.coding("rule", "\(rule)")) }
+    let issue = JSONValue.object(present: [
+      "severity": "error", "code": .string(issueType),
+      "details": ["coding": .array(codings), "text": .string(message)],
+      "expression": path.map { [.string($0)] },
+    ])
+    var response = HTTPResponse.fhir(status, ["resourceType": "OperationOutcome", "issue": [issue]])
+    for field in headers.fields { response.headers.set(field.name, field.value) }
+    if status == .unauthorized { response.headers.set("www-authenticate", "Bearer") }
+    if status == .serviceUnavailable || status == .tooManyRequests { response.headers.set("retry-after", "1") }
+    return response
+  }
+}

@@ -1,0 +1,75 @@
+import QuartetBase
+import QuartetHTTP
+import QuartetJSON
+import Synchronization
+
+/// Says which part of a list is asked for. The link to the next page holds an offset and each nation's revision, so any
+/// server can go on and no entry moves.
+struct Page: Sendable {
+  static let countMax: Int = 200
+  static let rowsMax: Int = 10_000
+
+  /// The parameters that are not about paging.
+  private(set) var criteria: [QueryItem] = []
+  private(set) var pins: [String: Revision] = [:]
+  private var (count, offset): (Int, Int) = (50, 0)
+  private var needsTotal: Bool = false
+  private let path: String
+  private let query: [QueryItem]
+
+  init(_ query: [QueryItem], at path: String) throws(Problem) {
+    self.query = query
+    self.path = path
+    for (name, value) in query {
+      switch name {
+      case "_count":
+        guard let wanted = Int(value), wanted >= 0 else { throw .badRequest("'_count' takes a whole number") }
+        count = min(wanted, Self.countMax)
+      case "_page":
+        let numbers = value.split(separator: ".").map { UInt64($0) }
+        guard numbers.count == 1 + Nation.allCases.count, !numbers.contains(nil), let first = numbers[0],
+          first <= Int32.max
+        else { throw .badRequest("'_page' is not as the link 'next' gave it") }
+        offset = Int(first)
+        for (nation, number) in zip(Nation.allCases, numbers.dropFirst()) where number != 0 {
+          pins["\(nation)"] = number.map { Revision($0) }
+        }
+      case "_summary" where value == "count", "_total" where value == "none": break
+      case "_total" where ["accurate", "estimate"].contains(value), "_totalMethod" where value == "count":
+        needsTotal = true
+      default: criteria.append((name, value))
+      }
+    }
+    if query.contains(where: { $0 == ("_summary", "count") }) { count = 0 }
+  }
+
+  /// One row beyond the page tells whether the list goes on.
+  var rowsNeeded: Int { (needsTotal || count == 0 ? Self.rowsMax : min(offset + count, Self.rowsMax)) + 1 }
+
+  func cut<List: Collection>(_ list: List) -> List.SubSequence { list.dropFirst(offset).prefix(count) }
+
+  func requireNoCriteria() throws(Problem) -> Page {
+    guard let item = criteria.first else { return self }
+    throw .notServed("the parameter \(Problem.naming(item.name)) is not served here; '_count' is")
+  }
+
+  func bundle(_ type: String, _ entries: [JSONValue], found: Int, isWhole: Bool, by reader: Reader) -> Reader.Answer {
+    func link(_ relation: String, _ items: [QueryItem]) -> JSONValue {
+      let query = items.map { "\(PercentEncoding.encode($0.name))=\(PercentEncoding.encode($0.value))" }
+      let url = "\(reader.base)/\(path)" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
+      return ["relation": .string(relation), "url": .string(url)]
+    }
+    var links = [link("self", query)]
+    if count > 0, offset + count < found {
+      let pins = reader.ledger.facts.withLock { $0.pins }
+      let place = ["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }
+      links.append(link("next", query.filter { $0.name != "_page" } + [("_page", place.joined(separator: "."))]))
+    }
+    return Reader.Answer(
+      json: .object(present: [
+        "resourceType": "Bundle", "type": .string(type), "total": isWhole ? .integer(found) : nil,
+        "link": .array(links),
+        "entry": .list(entries),
+      ]))
+  }
+}

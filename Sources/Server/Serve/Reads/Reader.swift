@@ -1,0 +1,142 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+import Synchronization
+
+/// Answers the reads of one request.
+struct Reader: Sendable {
+  struct Answer: Sendable {
+    var json: JSONValue
+    var headers: HTTPHeaders = [:]
+
+    var response: HTTPResponse {
+      var response = HTTPResponse.fhir(.ok, json)
+      for field in headers.fields { response.headers.set(field.name, field.value) }
+      return response
+    }
+  }
+
+  typealias Name = (type: String, id: ResourceID)
+
+  let store: GuardedStore
+  let ledger: Ledger
+  let base: String
+  let timeout: Interval
+
+  func read(_ type: String, _ id: ResourceID) async throws -> Answer {
+    let found = try await store.newest(type, id, timeout: timeout)
+    guard !found.isHidden else {
+      throw Problem(.gone, "entered-in-error", "it was entered in error; its '_history' stays")
+    }
+    return Answer(json: found.served, headers: ["etag": found.name.entityTag])
+  }
+
+  func read(_ type: String, _ id: ResourceID, version: UInt64) async throws -> Answer {
+    guard let found = try await store.version(version, type, id, timeout: timeout) else {
+      throw Problem.notFound("the resource has no such version")
+    }
+    return Answer(json: found.served, headers: ["etag": found.name.entityTag])
+  }
+
+  func history(_ type: String, _ id: ResourceID, _ page: Page) async throws -> Answer {
+    let current = try await store.newest(type, id, timeout: timeout)
+    let numbers = Array(page.cut((1..<current.name.version + 1).reversed()))
+    let entries = try await store.versions(numbers, upTo: current, timeout: timeout).map { version -> JSONValue in
+      let isFirst = version.name.version == 1
+      return [
+        "fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served,
+        "request": ["method": isFirst ? "POST" : "PUT", "url": .string(isFirst ? type : version.name.reference)],
+        "response": ["status": isFirst ? "201" : "200", "etag": .string(version.name.entityTag)],
+      ]
+    }
+    return page.bundle("history", entries, found: Int(current.name.version), isWhole: true, by: self)
+  }
+
+  func everything(ofEncounter id: ResourceID, _ page: Page) async throws -> Answer {
+    _ = try await read(R4.Encounter.type, id)
+    let withheld = try await store.withheldTypes(of: id, timeout: timeout)
+    // The refusals up to here were asked for. The answer names their types.
+    if !withheld.isEmpty { ledger.facts.withLock { $0.refusal = nil } }
+    var answer = try await bundle(
+      of: names(try await store.everything(of: id, without: withheld, timeout: timeout)), page)
+    if !withheld.isEmpty {
+      let types = withheld.joined(separator: ", ")
+      answer.json.tag("withheld", "The caller's roles may not read these types: \(types)")
+      answer.headers.set("x-withheld", types)
+    }
+    return answer
+  }
+
+  func everything(ofPatient id: ResourceID, _ page: Page) async throws -> Answer {
+    _ = try await read(R4.Patient.type, id)
+    let record = try await store.record(of: id, timeout: timeout)
+    var answer = try await bundle(of: names(record.resources), page)
+    if !record.doubtful.isEmpty {
+      answer.json.tag("doubtful", "These may be this patient's too: \(record.doubtful.joined(separator: ", "))")
+    }
+    return answer
+  }
+
+  func match(_ patient: R4.Patient) async throws -> Answer {
+    let matches = try await store.matchPatients(patient.demographics, timeout: timeout).patients
+    guard matches.count <= Page.countMax else { throw Problem.tooMuch("too many patients match: give more details") }
+    let scores = Dictionary(matches.map { ($0.patient, $0.agreement ?? 0) }) { first, _ in first }
+    let found = try await store.current(matches.map { (R4.Patient.type, $0.patient) }, timeout: timeout)
+    let entries = try found.map { version -> JSONValue in
+      var entry = entry(version)
+      let score = try JSONValue(parsing: "\(Double(scores[version.name.id] ?? 0) / 5)")
+      entry.setMember("search", to: ["mode": "match", "score": score])
+      return entry
+    }
+    return Answer(
+      json: .object(present: [
+        "resourceType": "Bundle", "type": "searchset", "total": .integer(entries.count), "entry": .list(entries),
+      ]))
+  }
+
+  /// Makes one page of a list. `names` is the whole list, or its first ``Page/rowsNeeded``.
+  func bundle(of names: [Name], _ page: Page, isWhole: Bool = true) async throws -> Answer {
+    guard names.count <= Page.rowsMax else { throw Problem.tooMuch("the list has more than \(Page.rowsMax) entries") }
+    let wanted = Array(page.cut(names))
+    let found = try await store.current(wanted, timeout: timeout)
+    guard found.count == wanted.count else {
+      throw EncounterError(.damaged, "an index names a resource that is not there: run `encounters check`")
+    }
+    return page.bundle("searchset", found.map(entry), found: names.count, isWhole: isWhole, by: self)
+  }
+
+  /// Leaves out what is not there and what was entered in error.
+  func visible(_ type: String, _ ids: [ResourceID]) async throws -> [ResourceID] {
+    guard ids.count <= Page.rowsMax else { return ids }
+    var visible: [ResourceID] = []
+    for start in stride(from: 0, to: ids.count, by: Page.countMax) {
+      let found = try await store.current(ids[start...].prefix(Page.countMax).map { (type, $0) }, timeout: timeout)
+      visible += found.filter { !$0.isHidden }.map(\.name.id)
+    }
+    return visible
+  }
+
+  private func names(_ resources: [StoredJSON]) -> [Name] {
+    resources.map { ($0.type, ResourceID($0.id.text, at: $0.nation) ?? $0.id) }
+  }
+
+  private func entry(_ version: StoredVersion) -> JSONValue {
+    ["fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served, "search": ["mode": "match"]]
+  }
+}
+
+extension EncounterStore {
+  func newest(_ type: String, _ id: ResourceID, timeout: Interval) async throws -> StoredVersion {
+    let located = try await locate(type, id, timeout: timeout)
+    guard let found = try await current([(type, located)], timeout: timeout).first else {
+      throw Problem.notFound("there is no such \(type)")
+    }
+    return found
+  }
+
+  func version(_ number: UInt64, _ type: String, _ id: ResourceID, timeout: Interval) async throws -> StoredVersion? {
+    let current = try await newest(type, id, timeout: timeout)
+    return number == 0 ? nil : try await versions([number], upTo: current, timeout: timeout).first
+  }
+}

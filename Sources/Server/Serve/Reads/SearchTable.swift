@@ -1,0 +1,144 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetIdentifiers
+
+// Lists have parameters of their own, because `status` or `owner` would promise more than the indexes hold.
+extension Search {
+  static func all(of type: String) -> [Search] {
+    let byID = Search(type, Parameter(name: "_id", kind: "token", form: "ID")) {
+      try await $0.reader.visible(type, [try await $0.reference(to: type)])
+    }
+    return [byID] + table.filter { $0.type == type }
+  }
+
+  private static let table: [Search] = patients + encounters + parts + tasks + bookings + prescribing
+
+  private static func reference(_ name: String, to type: String) -> Parameter {
+    Parameter(name: name, kind: "reference", form: "\(type)/ID")
+  }
+
+  private static func text(_ name: String, _ form: String = "NATION/ODS") -> Parameter {
+    Parameter(name: name, kind: "special", form: form)
+  }
+
+  private static func halves(_ text: String, at separator: Character) -> (String, String)? {
+    text.firstIndex(of: separator).map { (String(text[..<$0]), String(text[$0...].dropFirst())) }
+  }
+
+  static func patientNumber(_ text: String) -> PatientNumber? {
+    guard let (system, digits) = halves(text, at: "|"), let scheme = PatientNumber.Scheme(system: system) else {
+      return nil
+    }
+    return try? PatientNumber(digits, as: scheme)
+  }
+
+  private static let patients: [Search] = [
+    Search(
+      "Patient", Parameter(name: "identifier", kind: "token", form: "SYSTEM|NUMBER of a valid NHS, CHI or H&C number")
+    ) {
+      try await $0.store.findPatients(try $0.value(patientNumber), timeout: $0.timeout).patients.map(\.patient)
+    }
+  ]
+
+  private static let encounters: [Search] =
+    ["patient", "subject"].map { name in
+      Search("Encounter", reference(name, to: "Patient")) {
+        try await $0.store.encounters(of: try await $0.reference(to: "Patient"), limit: $0.limit, timeout: $0.timeout)
+          .map(\.encounter)
+      }
+    } + [
+      Search("Encounter", text("open-at")) {
+        try await $0.store.openEncounters(at: try $0.value(Notation.service), limit: $0.limit, timeout: $0.timeout)
+          .map(\.encounter)
+      }
+    ]
+
+  private static let partsNamingEncounter: [String] = [
+    "Task", "ServiceRequest", "MedicationRequest", "QuestionnaireResponse", "CarePlan", "Communication", "Observation",
+    "Condition", "Procedure",
+  ]
+
+  private static let parts: [Search] =
+    (partsNamingEncounter.map { ($0, "encounter") }
+    + [("MedicationDispense", "context"), ("Appointment", "for-encounter"), ("Encounter", "part-of")]).map {
+      type, name in
+      Search(type, reference(name, to: "Encounter")) {
+        let ids = try await $0.store.parts(type, of: try await $0.reference(to: "Encounter"), timeout: $0.timeout)
+        return try await $0.reader.visible(type, ids)
+      }
+    }
+
+  private static let tasks: [Search] = [
+    Search(
+      "Task", text("dispatch-queue"), Parameter(name: "due-before", kind: "special", form: "INSTANT", times: 0...1)
+    ) {
+      let service = try $0.value(Notation.service)
+      guard let due = try $0.optional("due-before", { Instant($0) }) else {
+        return try await $0.store.dispatchQueue(of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
+      }
+      return try await $0.store.breaching(before: due, of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
+    },
+    Search("Task", text("callback-queue")) {
+      try await $0.store.callbackQueue(of: try $0.value(Notation.service), limit: $0.limit, timeout: $0.timeout).map(
+        \.task)
+    },
+    Search("Task", text("unit", "NATION/ODS/CALLSIGN")) {
+      try await $0.store.task(of: try $0.value(Notation.unit), timeout: $0.timeout).map { [$0] } ?? []
+    },
+  ]
+
+  private static let bookings: [Search] = [
+    Search(
+      "Slot", text("service", "NATION/DOS-ID"),
+      Parameter(name: "start", kind: "date", form: "geINSTANT and again ltINSTANT", times: 2...2),
+      Parameter(name: "status", kind: "token", form: "STATUS", times: 0...1)
+    ) { question in
+      let (nation, service) = try question.value {
+        halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
+      }
+      func bound(_ prefix: String) throws -> Instant {
+        try question.value("start") { $0.hasPrefix(prefix) ? Instant(String($0.dropFirst(prefix.count))) : nil }
+      }
+      return try await question.store.slots(
+        ofService: service, at: nation, from: try bound("ge"), before: try bound("lt"),
+        status: try question.optional("status") { SlotStatus(rawValue: $0) }, limit: question.limit,
+        timeout: question.timeout
+      ).map(\.slot)
+    },
+    Search("Appointment", reference("holds-slot", to: "Slot")) {
+      try await $0.store.holder(ofSlot: try await $0.reference(to: "Slot"), timeout: $0.timeout).map { [$0] } ?? []
+    },
+  ]
+
+  private static let prescriptionForms: [String: PrescriptionForm] = [
+    Vocabulary.prescriptionNumber: .electronic, Vocabulary.paperFormNumber: .paper,
+  ]
+
+  private static let prescribing: [Search] = [
+    Search("MedicationRequest", Parameter(name: "group-identifier", kind: "token", form: "SYSTEM|NUMBER")) {
+      let (form, number) = try $0.value {
+        halves($0, at: "|").flatMap { system, number in prescriptionForms[system].map { ($0, number) } }
+      }
+      return try await $0.store.prescription(number, form, timeout: $0.timeout).map(\.id)
+    },
+    Search("MedicationRequest", text("pharmacy", "ODS")) { question in
+      let pharmacy = try question.value { Service(.england, $0)?.code }
+      var items: [ResourceID] = []
+      for nation in Nation.allCases where items.count < question.limit {
+        items += try await question.store.prescriptions(
+          forPharmacy: pharmacy, issuedIn: nation, limit: question.limit - items.count, timeout: question.timeout
+        ).map(\.item)
+      }
+      return items
+    },
+    Search("Communication", text("outbox", "NATION/pem or NATION/eps")) {
+      let (nation, channel) = try $0.value { text -> (Nation, OutboxChannel)? in
+        guard let (name, code) = halves(text, at: "/"), let nation = Nation(name) else { return nil }
+        return OutboxChannel(rawValue: code).map { (nation, $0) }
+      }
+      guard let end = Instant("9999-12-31T00:00:00Z") else { preconditionFailure("instants reach the year 9999") }
+      return try await $0.store.outbox(channel, of: nation, before: end, limit: $0.limit, timeout: $0.timeout).map(
+        \.message)
+    },
+  ]
+}

@@ -1,0 +1,100 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetFHIR
+import QuartetHTTP
+import QuartetJSON
+
+/// The parameters of one call of an operation. Their names, types and numbers have been checked.
+struct Arguments: Sendable {
+  private let inputs: [Parameter]
+  private var values: [String: [JSONValue]] = [:]
+
+  init(_ parameters: JSONValue?, for inputs: [Parameter]) throws(Problem) {
+    self.inputs = inputs
+    guard let list = (parameters?["parameter"] ?? []).array else { throw .badRequest("'parameter' must be a list") }
+    for given in list {
+      let name = given["name"]?.string ?? ""
+      guard let input = inputs.first(where: { $0.name == name }) else {
+        let known = inputs.map(\.name).joined(separator: ", ")
+        throw .badRequest("the parameter \(Problem.naming(name)) is unknown; this operation takes \(known)")
+      }
+      guard let value = given[input.member], given.members?.count == 2 else {
+        throw .badRequest("the parameter '\(name)' takes '\(input.member)' and nothing else")
+      }
+      values[name, default: []].append(value)
+    }
+    for input in inputs {
+      let count = values[input.name]?.count ?? 0
+      if count < input.min { throw .badRequest("the parameter '\(input.name)' is needed, as '\(input.member)'") }
+      if count > input.max { throw .badRequest("the parameter '\(input.name)' is given more than \(input.max) times") }
+    }
+  }
+
+  func has(_ name: String) -> Bool { values[name] != nil }
+
+  /// Returns whether the first of two parameters that exclude each other is the one given.
+  func has(_ name: String, ratherThan other: String) throws(Problem) -> Bool {
+    guard has(name) != has(other) else { throw .badRequest("give either '\(name)' or '\(other)'") }
+    return has(name)
+  }
+
+  func all<Value>(_ name: String, _ read: (JSONValue) throws -> Value?) throws -> [Value] {
+    try (values[name] ?? []).map { json in
+      if let value = try read(json) { return value }
+      let input = inputs.first { $0.name == name }
+      throw Problem.invalid(
+        name, "'\(name)' takes a valid \(input?.type ?? "value")\(input?.documentation.map { ": \($0)" } ?? "")")
+    }
+  }
+
+  func one<Value>(_ name: String, _ read: (JSONValue) throws -> Value?) throws -> Value {
+    guard let value = try all(name, read).first else { throw Problem.badRequest("the parameter '\(name)' is needed") }
+    return value
+  }
+
+  func text(_ name: String) throws -> String { try one(name, \.string) }
+  func optionalText(_ name: String) throws -> String? { try all(name, \.string).first }
+  func flag(_ name: String) throws -> Bool? { try all(name, \.bool).first }
+  func instant(_ name: String) throws -> Instant? { try all(name) { $0.string.flatMap { Instant($0) } }.first }
+  func service(_ name: String) throws -> Service { try one(name) { $0.string.flatMap(Notation.service) } }
+
+  func choice<Choice: RawRepresentable<String>>(_ name: String, or standard: Choice? = nil) throws -> Choice {
+    if let standard, !has(name) { return standard }
+    return try one(name) { $0.string.flatMap { Choice(rawValue: $0) } }
+  }
+
+  func coding(_ name: String) throws -> Coding {
+    try one(name) { json in
+      guard let system = json["system"]?.string, let code = json["code"]?.string else { return nil }
+      return Coding(system: system, code: code, display: json["display"]?.string)
+    }
+  }
+
+  /// The operation adds what the resource lacks, or asks for it.
+  func resources<Resource: R4Resource>(_ name: String) throws -> [Resource] {
+    try all(name) { Resource(json: try Call.validated($0, .partial)) }
+  }
+
+  func resource<Resource: R4Resource>(_ name: String) throws -> Resource {
+    try one(name) { Resource(json: try Call.validated($0, .partial)) }
+  }
+
+  func optionalResource<Resource: R4Resource>(_ name: String) throws -> Resource? {
+    has(name) ? try resource(name) as Resource : nil
+  }
+
+  var reason: String { get throws { try text("reason") } }
+  var lease: UInt64 { get throws { try one("lease", \.uint64) } }
+  var optionalLease: UInt64? { get throws { try all("lease", \.uint64).first } }
+  var seconds: Int64? { get throws { try all("seconds", \.int64).first } }
+  var unit: Unit { get throws { try one("unit") { $0.string.flatMap(Notation.unit) } } }
+  var nation: Nation { get throws { try one("nation") { $0.string.flatMap { Nation($0) } } } }
+  var due: Instant { get throws { try one("due") { $0.string.flatMap { Instant($0) } } } }
+
+  func priority(in nation: Nation?) throws -> Priority {
+    try one("priority") { json in
+      guard let code = json.string else { return nil }
+      return nation.flatMap { Priority($0, code) } ?? Priority.Urgency(rawValue: code).map { Priority($0) }
+    }
+  }
+}

@@ -1,0 +1,90 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+
+/// One row of the table of operations. Its route, the checks of its input and its OperationDefinition follow from it.
+struct Operation: Sendable {
+  /// One call of an operation.
+  struct Order: Sendable {
+    let writer: Writer
+    let given: Arguments
+    fileprivate let subject: ResourceID?
+
+    /// The resource in the path, with its home.
+    var id: ResourceID {
+      get throws {
+        guard let subject else { throw Problem.badRequest("this operation needs an id in its path") }
+        return subject
+      }
+    }
+
+    func reference(_ name: String, to type: String) async throws -> ResourceID {
+      let id = try given.one(name) {
+        $0["reference"]?.string.flatMap { Notation.reference($0, to: type, base: writer.call.base) }
+      }
+      return try await writer.locate(type, id)
+    }
+
+    func optionalReference(_ name: String, to type: String) async throws -> ResourceID? {
+      given.has(name) ? try await reference(name, to: type) : nil
+    }
+  }
+
+  let name: String
+  let type: String
+  /// False for the three that make a resource from nothing.
+  let takesID: Bool
+  let summary: String
+  let inputs: [Parameter]
+  let outputs: [Parameter]
+  private let perform: @Sendable (Order) async throws -> HTTPResponse
+
+  private static let paperTime = Parameter("at", "instant", "When it happened, if it is copied from a paper form.")
+    .optional
+  private static let warning = Parameter("warning", "Coding").times(0, .max)
+
+  /// Describes an operation that takes several transactions.
+  init<Output: OperationOutput>(
+    _ name: String, on type: String, takesID: Bool = true, _ summary: String, _ inputs: [Parameter],
+    run: @escaping @Sendable (Order) async throws -> Performed<Output>
+  ) {
+    self.name = name
+    self.type = type
+    self.takesID = takesID
+    self.summary = summary
+    self.inputs = inputs + [Self.paperTime]
+    outputs = Output.outputs + [Self.warning]
+    perform = { order in
+      let performed = try await run(order)
+      let warnings = performed.warnings.map { JSONValue.coding("warning", $0.code.name, display: "\($0)") }
+      let parameters = zip(Output.outputs + [Self.warning], performed.result.values + [warnings]).flatMap {
+        output, values in
+        values.map { JSONValue.object([JSONMember("name", .string(output.name)), JSONMember(output.member, $0)]) }
+      }
+      return HTTPResponse.fhir(.ok, .object(present: ["resourceType": "Parameters", "parameter": .list(parameters)]))
+        .noting(performed)
+    }
+  }
+
+  init<Work: EncounterOperation>(
+    on type: String, takesID: Bool = true, _ summary: String, _ inputs: [Parameter],
+    make: @escaping @Sendable (Order) async throws -> Work
+  ) where Work.Result: OperationOutput {
+    self.init(Work.name, on: type, takesID: takesID, summary, inputs) {
+      try await $0.writer.store.perform(try await make($0), as: $0.writer.request)
+    }
+  }
+
+  var route: String { "\(type)/\(takesID ? "ID/" : "")$\(name)" }
+
+  func run(on id: ResourceID?, by writer: Writer) async throws -> HTTPResponse {
+    let given = try Arguments(writer.call.request.body.isEmpty ? nil : try writer.call.body("Parameters"), for: inputs)
+    var writer = writer
+    if let time = try given.instant(Self.paperTime.name) {
+      (writer.request.at, writer.request.isFromPaper) = (time, true)
+    }
+    let subject: ResourceID? = if let id { try await writer.locate(type, id) } else { nil }
+    return try await perform(Order(writer: writer, given: given, subject: subject))
+  }
+}

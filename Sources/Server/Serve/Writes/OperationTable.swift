@@ -1,0 +1,286 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetIdentifiers
+import QuartetJSON
+
+// The names are those of the library's operations, as in the audit.
+extension Operation {
+  static let all: [Operation] = calls + patients + dispatch + callbacks + bookings + prescribing + messages
+
+  private static let reason = Parameter("reason")
+  private static let lease = Parameter("lease", "integer", "The number that the claim returned.")
+  private static let unit = Parameter("unit", "string", "NATION/ODS/CALLSIGN, as england/RX6/A1")
+  private static let nation = Parameter("nation", "code", Nation.allCases.map(\.description).joined(separator: ", "))
+  private static let due = Parameter("due", "instant")
+  private static let despiteDeath = Parameter("despiteDeath", "boolean").optional
+  private static let claim: [Parameter] = [Parameter("holder"), Parameter("seconds", "integer").optional]
+  private static let firstStatus = Parameter("status", "code", "planned, arrived (the default) or in-progress").optional
+  private static let priority = Parameter(
+    "priority", "code",
+    "the nation's own code, as C2 or red, or " + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
+
+  private static let calls: [Operation] = [
+    Operation(
+      on: "Encounter", takesID: false, "Opens an encounter for a known patient or a new one.",
+      [
+        .service("service"), .reference("patient", to: "Patient").optional, Parameter("newPatient", "Patient").optional,
+        Parameter("encounter", "Encounter"), firstStatus,
+      ]
+    ) {
+      let subject: OpenEncounter.Subject =
+        try $0.given.has("patient", ratherThan: "newPatient")
+        ? .patient(try await $0.reference("patient", to: "Patient")) : .new(try $0.given.resource("newPatient"))
+      return try OpenEncounter(
+        at: $0.given.service("service"), for: subject, $0.given.resource("encounter"),
+        status: $0.given.choice("status", or: .arrived))
+    },
+    Operation(
+      on: "Encounter", "Saves the answers of the triage so far.",
+      [Parameter("response", "QuestionnaireResponse"), .reference("replacing", to: "QuestionnaireResponse").optional]
+    ) {
+      try await RecordTriage(
+        $0.id, $0.given.resource("response"), replacing: $0.optionalReference("replacing", to: "QuestionnaireResponse"))
+    },
+    Operation(
+      on: "Encounter", "Sets what the triage led to.",
+      [Parameter("disposition", "Coding"), priority, Parameter("plan", "CarePlan").optional]
+    ) {
+      try SetDisposition(
+        $0.id, $0.given.coding("disposition"), priority: $0.given.priority(in: $0.id.home),
+        advice: $0.given.optionalResource("plan"))
+    },
+    Operation(on: "Encounter", "Takes a step of the life cycle.", [.choice("step", MoveEncounter.Step.self)]) {
+      try MoveEncounter($0.id, $0.given.choice("step"))
+    },
+    Operation(on: "Encounter", "Lets another service take over.", [.service("service"), reason]) {
+      try TransferCare($0.id, to: $0.given.service("service"), reason: $0.given.reason)
+    },
+    Operation(
+      on: "Encounter", "Ends an encounter. The practice is told, or a reason says why not.",
+      [
+        Parameter("outcome", "Coding"), Parameter("sendTo", "string", "An ODS code.").times(0, .max),
+        Parameter("suppressed", "string", "Why no message is sent.").optional,
+      ]
+    ) {
+      let message: CloseEncounter.Message =
+        try $0.given.has("sendTo", ratherThan: "suppressed")
+        ? .send(to: try $0.given.all("sendTo", \.string)) : .suppressed(reason: try $0.given.text("suppressed"))
+      return try CloseEncounter($0.id, outcome: $0.given.coding("outcome"), message: message)
+    },
+    Operation(on: "Encounter", "Cancels an encounter.", [reason, .reference("duplicateOf", to: "Encounter").optional]) {
+      try await CancelEncounter(
+        $0.id, reason: $0.given.reason, duplicateOf: $0.optionalReference("duplicateOf", to: "Encounter"))
+    },
+    Operation(on: "Encounter", "Hides an encounter that should never have been recorded.", [reason]) {
+      try MarkEnteredInError($0.id, reason: $0.given.reason)
+    },
+    Operation(on: "Encounter", "Opens a new encounter that goes on where this one ended.", [firstStatus]) {
+      try ReopenEncounter($0.id, status: $0.given.choice("status", or: .arrived))
+    },
+    Operation(
+      on: "Encounter", "Names the patient of a call that was opened for somebody unknown.",
+      [.reference("patient", to: "Patient")]
+    ) {
+      try await LinkPatient($0.reference("patient", to: "Patient"), to: $0.id)
+    },
+  ]
+
+  private static let patients: [Operation] = [
+    Operation(on: "Patient", takesID: false, "Records a patient.", [nation, Parameter("patient", "Patient")]) {
+      try RegisterPatient(at: $0.given.nation, $0.given.resource("patient"))
+    },
+    Operation(
+      AmendPatient.name, on: "Patient", "Replaces what is recorded of a patient, as PUT does.",
+      [Parameter("patient", "Patient")]
+    ) {
+      try await $0.writer.amend($0.id, to: $0.given.one("patient") { $0 })
+    },
+    Operation(
+      on: "Patient", "Replaces a wrong number.",
+      [Parameter("number", "string", "SYSTEM|NUMBER"), Parameter("isVerified", "boolean")]
+    ) {
+      try CorrectNumber(
+        of: $0.id, to: $0.given.one("number") { $0.string.flatMap(Search.patientNumber) },
+        isVerified: $0.given.one("isVerified", \.bool))
+    },
+    Operation(
+      MergePatients.name, on: "Patient", "Merges this record into another of the same person.",
+      [.reference("survivor", to: "Patient")]
+    ) {
+      try await $0.writer.store.merge(
+        MergePatients($0.id, into: $0.reference("survivor", to: "Patient")), as: $0.writer.request)
+    },
+  ]
+
+  private static let dispatch: [Operation] = [
+    Operation(
+      on: "Encounter", "Asks for an ambulance. A second request for the same need raises the first.",
+      [
+        .service("service"), priority, Parameter("location", "Location"), Parameter("need").optional,
+        Parameter("clockStart", "instant").optional,
+      ]
+    ) {
+      let service = try $0.given.service("service")
+      var request = try RequestAmbulance(
+        for: $0.id, from: service, $0.given.priority(in: service.nation), at: $0.given.resource("location"),
+        clockStart: $0.given.instant("clockStart"))
+      request.need = try $0.given.optionalText("need") ?? request.need
+      return request
+    },
+    Operation(on: "Task", "Takes a task from the dispatch queue for some time.", claim) {
+      var claim = try ClaimTask($0.id, holder: $0.given.text("holder"))
+      claim.seconds = try $0.given.seconds ?? claim.seconds
+      let request = $0.writer.request
+      await $0.writer.store.settleHandOver(
+        of: claim.task, by: request.agent, at: request.at, timeout: request.deadline / 2)
+      return claim
+    },
+    Operation(on: "Task", "Gives a claimed task back.", [lease]) { try ReleaseTask($0.id, lease: $0.given.lease) },
+    Operation(
+      on: "Task", "Sends a unit. The leading unit needs the claim.",
+      [unit, .choice("part", AllocateUnit.Part.self).optional, lease.optional]
+    ) {
+      try AllocateUnit($0.given.unit, to: $0.id, as: $0.given.choice("part", or: .lead), lease: $0.given.optionalLease)
+    },
+    Operation(on: "Task", "Records where a unit is in its work.", [unit, .choice("status", UnitStatus.self)]) {
+      try UpdateUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
+    },
+    Operation(on: "Task", "Makes a task more urgent.", [priority, reason]) {
+      try UpgradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
+    },
+    Operation(on: "Task", "Makes a task less urgent.", [priority, reason]) {
+      try DowngradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
+    },
+    Operation(
+      on: "Task", "Returns a task to the queue, because its unit cannot go.", [reason, unit.optional, lease.optional]
+    ) {
+      try RejectTask(
+        $0.id, reason: $0.given.reason, unit: $0.given.has("unit") ? $0.given.unit : nil, lease: $0.given.optionalLease)
+    },
+    Operation(on: "Task", "Cancels a task and frees its units.", [reason]) {
+      try StandDown($0.id, reason: $0.given.reason)
+    },
+    Operation("mutualAid", on: "Task", "Hands a task to another ambulance service.", [.service("service"), reason]) {
+      try await $0.writer.store.mutualAid(
+        MutualAid($0.id, to: $0.given.service("service"), reason: $0.given.reason), as: $0.writer.request)
+    },
+  ]
+
+  private static let callbacks: [Operation] = [
+    Operation(on: "Encounter", "Asks a clinician to call back.", [.service("provider"), priority, due.optional]) {
+      let provider = try $0.given.service("provider")
+      return try RequestCallback(
+        for: $0.id, by: provider, $0.given.priority(in: provider.nation), due: $0.given.instant("due"))
+    },
+    Operation(on: "Task", "Takes a callback for some time.", claim) {
+      var claim = try ClaimCallback($0.id, holder: $0.given.text("holder"))
+      claim.seconds = try $0.given.seconds ?? claim.seconds
+      return claim
+    },
+    Operation(on: "Task", "Records that the call was made.", [lease, Parameter("outcome")]) {
+      try CompleteCallback($0.id, lease: $0.given.lease, outcome: $0.given.text("outcome"))
+    },
+    Operation(on: "Task", "Puts a callback back, to be tried again.", [lease, due, reason]) {
+      try PutBackCallback($0.id, lease: $0.given.lease, due: $0.given.due, reason: $0.given.reason)
+    },
+    Operation(on: "Task", "Moves a callback to another service of the same nation.", [.service("provider"), reason]) {
+      try MoveCallback($0.id, to: $0.given.service("provider"), reason: $0.given.reason)
+    },
+    Operation(on: "Task", "Cancels a callback.", [reason]) { try CancelCallback($0.id, reason: $0.given.reason) },
+  ]
+
+  private static let bookings: [Operation] = [
+    Operation(
+      on: "Slot", takesID: false, "Opens times for booking.",
+      [
+        nation, .reference("schedule", to: "Schedule").optional, Parameter("newSchedule", "Schedule").optional,
+        Parameter("times", "Period", "It starts and ends at an instant.").times(1, .max),
+      ]
+    ) {
+      let plan: PublishSlots.Plan =
+        try $0.given.has("schedule", ratherThan: "newSchedule")
+        ? .existing(try await $0.reference("schedule", to: "Schedule")) : .new(try $0.given.resource("newSchedule"))
+      let times = try $0.given.all("times") { period -> SlotTimes? in
+        let ends = ["start", "end"].compactMap { period[$0]?.string.flatMap { Instant($0) } }
+        return ends.count == 2 ? SlotTimes(ends[0], ends[1]) : nil
+      }
+      return try PublishSlots(at: $0.given.nation, of: plan, times)
+    },
+    Operation(on: "Slot", "Takes a free slot off offer.", [reason]) {
+      try WithdrawSlot($0.id, reason: $0.given.reason)
+    },
+    Operation(
+      on: "Slot", "Books a slot for an encounter or a patient.",
+      [
+        .reference("encounter", to: "Encounter").optional, .reference("patient", to: "Patient").optional,
+        Parameter("appointment", "Appointment").optional, despiteDeath,
+      ]
+    ) {
+      var booking = try await BookAppointment(
+        $0.id, for: $0.optionalReference("encounter", to: "Encounter"),
+        patient: $0.optionalReference("patient", to: "Patient"),
+        $0.given.optionalResource("appointment") ?? R4.Appointment())
+      booking.despiteDeath = try $0.given.flag("despiteDeath") == true ? true : nil
+      return booking
+    },
+    Operation(
+      RebookAppointment.name, on: "Appointment", "Moves a booking to another slot.",
+      [.reference("slot", to: "Slot"), reason]
+    ) {
+      try await $0.writer.store.rebook(
+        RebookAppointment($0.id, to: $0.reference("slot", to: "Slot"), reason: $0.given.reason), as: $0.writer.request)
+    },
+    Operation(on: "Appointment", "Cancels a booking and frees its slot.", [reason]) {
+      try CancelAppointment($0.id, reason: $0.given.reason)
+    },
+    Operation(
+      on: "Appointment", "Records whether the patient came.", [.choice("attendance", MarkAttendance.Attendance.self)]
+    ) {
+      try MarkAttendance($0.id, $0.given.choice("attendance"))
+    },
+  ]
+
+  private static let prescribing: [Operation] = [
+    Operation(
+      on: "Encounter", "Issues a prescription. Its number can be used once.",
+      [
+        Parameter("number"), .choice("form", PrescriptionForm.self),
+        Parameter("items", "MedicationRequest").times(1, 4),
+        Parameter("pharmacy", "string", "An ODS code.").optional, despiteDeath,
+      ]
+    ) {
+      var issue = try IssuePrescription(
+        for: $0.id, number: $0.given.text("number"), $0.given.choice("form"), $0.given.resources("items"),
+        to: $0.given.optionalText("pharmacy"))
+      issue.despiteDeath = try $0.given.flag("despiteDeath") == true ? true : nil
+      return issue
+    },
+    Operation(
+      on: "MedicationRequest", "Records that an item was given out.",
+      [
+        Parameter("pharmacy", "string", "An ODS code."),
+        Parameter("isWhole", "boolean", "The default is true.").optional,
+      ]
+    ) { try RecordDispense($0.id, by: $0.given.text("pharmacy"), isWhole: $0.given.flag("isWhole") ?? true) },
+    Operation(on: "MedicationRequest", "Takes the whole prescription back.", [reason]) {
+      try CancelPrescription($0.id, reason: $0.given.reason)
+    },
+  ]
+
+  private static let messages: [Operation] = [
+    Operation(on: "Communication", "Takes a message from the outbox, to send it.", claim) {
+      var claim = try ClaimMessage($0.id, holder: $0.given.text("holder"))
+      claim.seconds = try $0.given.seconds ?? claim.seconds
+      return claim
+    },
+    Operation(on: "Communication", "Records that the receiver has the message.", [lease]) {
+      try AcknowledgeMessage($0.id, lease: $0.given.lease)
+    },
+    Operation(on: "Communication", "Puts a message back, to be sent again.", [lease, due]) {
+      try PutBackMessage($0.id, lease: $0.given.lease, due: $0.given.due)
+    },
+    Operation(on: "Communication", "Stops sending a message.", [reason]) {
+      try GiveUpMessage($0.id, reason: $0.given.reason)
+    },
+  ]
+}

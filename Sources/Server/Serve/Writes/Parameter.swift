@@ -1,0 +1,115 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// Describes one input or output of an operation.
+struct Parameter: Sendable {
+  let name: String
+  /// A FHIR type, such as `string`, `Reference` or `Patient`.
+  let type: String
+  var documentation: String?
+  var (min, max): (Int, Int) = (1, 1)
+
+  init(_ name: String, _ type: String = "string", _ documentation: String? = nil) {
+    self.name = name
+    self.type = type
+    self.documentation = documentation
+  }
+
+  static func reference(_ name: String, to type: String) -> Parameter { Parameter(name, "Reference", "\(type)/ID") }
+  static func service(_ name: String) -> Parameter { Parameter(name, "string", "NATION/ODS, as england/RX6") }
+
+  static func choice<Choice: CaseIterable & RawRepresentable<String>>(_ name: String, _: Choice.Type) -> Parameter {
+    Parameter(name, "code", Choice.allCases.map(\.rawValue).joined(separator: ", "))
+  }
+
+  var optional: Parameter { times(0, 1) }
+
+  func times(_ min: Int, _ max: Int) -> Parameter {
+    var parameter = self
+    (parameter.min, parameter.max) = (min, max)
+    return parameter
+  }
+
+  /// The member of `Parameters.parameter` that holds the value.
+  var member: String {
+    let isResource = type.first?.isUppercase == true && !["Reference", "Coding", "Period"].contains(type)
+    return isResource ? "resource" : "value" + type.prefix(1).uppercased() + type.dropFirst()
+  }
+
+  func definition(use: String) -> JSONValue {
+    .object(present: [
+      "name": .string(name), "use": .string(use), "min": .integer(min), "max": .string(max == .max ? "*" : "\(max)"),
+      "documentation": documentation.map { .string($0) }, "type": .string(type),
+    ])
+  }
+}
+
+/// The result of an operation as FHIR parameters.
+protocol OperationOutput: RecordedResult {
+  static var outputs: [Parameter] { get }
+  /// The values of each output, in the order of ``outputs``.
+  var values: [[JSONValue]] { get }
+}
+
+extension VersionedID: OperationOutput {
+  static var outputs: [Parameter] { outputs(called: "resource") }
+  var values: [[JSONValue]] { [[link], [.integer(version)]] }
+
+  fileprivate var link: JSONValue { ["reference": .string(reference)] }
+  fileprivate static func outputs(called name: String) -> [Parameter] {
+    [Parameter(name, "Reference"), Parameter("version", "integer", "The version of '\(name)' afterwards.")]
+  }
+}
+
+extension Written: OperationOutput {
+  static var outputs: [Parameter] { [Parameter("resource", "Reference").times(0, .max)] }
+  var values: [[JSONValue]] { [resources.map(\.link)] }
+}
+
+extension Arranged: OperationOutput {
+  static var outputs: [Parameter] {
+    VersionedID.outputs(called: "encounter") + [
+      Parameter("task", "Reference").optional, Parameter("made", "Reference").times(0, .max),
+      Parameter("wasMerged", "boolean", "An open request was raised in the place of a second one."),
+    ]
+  }
+
+  var values: [[JSONValue]] {
+    let all = made.sorted { $0.key < $1.key }
+    return encounter.values + [made["task"].map { [$0.link] } ?? [], all.map(\.value.link), [.bool(wasMerged)]]
+  }
+}
+
+extension Claimed: OperationOutput {
+  static var outputs: [Parameter] {
+    VersionedID.outputs(called: "resource") + [Parameter("lease", "integer"), Parameter("until", "instant")]
+  }
+
+  var values: [[JSONValue]] { item.values + [[.integer(lease)], [.string("\(until)")]] }
+}
+
+extension Disposed: OperationOutput {
+  static var outputs: [Parameter] {
+    VersionedID.outputs(called: "encounter") + [Parameter("rank", "integer"), Parameter("wasRaised", "boolean")]
+  }
+
+  var values: [[JSONValue]] { encounter.values + [[.integer(rank)], [.bool(wasRaised)]] }
+}
+
+extension Opened: OperationOutput {
+  static var outputs: [Parameter] {
+    VersionedID.outputs(called: "encounter") + [
+      Parameter("patient", "Reference"),
+      Parameter("repeatCaller", "code", "no, yes, or partial if a nation did not answer"),
+      Parameter("earlier", "Reference").times(0, .max),
+    ]
+  }
+
+  var values: [[JSONValue]] {
+    encounter.values + [
+      [["reference": .string("Patient/\(patient)")]], [.string(repeatCaller.answer.rawValue)],
+      repeatCaller.earlier.map { ["reference": .string("Encounter/\($0)")] },
+    ]
+  }
+}

@@ -1,0 +1,234 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetTesting
+import Testing
+
+@testable import QuartetServe
+
+/// Runs operations and searches, and remembers which.
+private final class TableWalk {
+  let caller: FHIRCaller
+  private(set) var operations: Set<String> = []
+  private(set) var searches: Set<String> = []
+
+  init(_ caller: FHIRCaller) { self.caller = caller }
+
+  /// Every operation is sent twice.
+  @discardableResult
+  func run(_ path: String, _ values: JSONValue = [:], _ headers: String..., at place: SourceLocation = #_sourceLocation)
+    async throws -> RawHTTP.Answer
+  {
+    let id = Identifier.random()
+    let (first, again) = (
+      try await caller.call(path, values, as: id, headers), try await caller.call(path, values, as: id, headers)
+    )
+    try #require(
+      first.status == 200 && again.status == 200, "\(path): \(first.text) \(again.text)", sourceLocation: place)
+    func results(_ answer: RawHTTP.Answer) -> [JSONValue]? {
+      answer.json?["parameter"]?.array?.filter { $0["name"] != "warning" }
+    }
+    #expect(results(first) == results(again), sourceLocation: place)
+    #expect(first.headers["x-repeat"] == nil && again.headers["x-repeat"] == "true", "\(path)", sourceLocation: place)
+    operations.insert(String(path.split(separator: "$").last ?? ""))
+    return first
+  }
+
+  func expect(_ query: String, finds names: [String], at place: SourceLocation = #_sourceLocation) async throws {
+    #expect(
+      try await caller.find(query, at: place).sorted() == names.sorted() && !names.isEmpty, "\(query)",
+      sourceLocation: place)
+    let parts = query.split(separator: "?")
+    for item in parts[1].split(separator: "&") { searches.insert("\(parts[0]) \(item.prefix { $0 != "=" })") }
+  }
+
+  func patients() async throws -> String {
+    let patient = try await run(
+      "Patient/$registerPatient", ["nation": "england", "patient": Sample.patient("9434765919")]
+    ).reference("resource")
+    try await run(
+      "\(patient)/$amendPatient", ["patient": caller.get(patient).with("telecom", [["value": "0113 496 0000"]])])
+    let twin = try await caller.create(Sample.patient("9434765870").with("identifier", nil))
+    try await run("\(twin)/$mergePatients", ["survivor": .string(patient)])
+    try await run("\(patient)/$correctNumber", ["number": .string("\(Sample.nhs)|9434765870"), "isVerified": true])
+    try await expect("Patient?identifier=\(Sample.nhs)|9434765870", finds: [patient])
+    let match: JSONValue = [
+      "resourceType": "Parameters", "parameter": [["name": "resource", "resource": try Sample.patient("9434765919")]],
+    ]
+    #expect(try await caller.send("POST", "Patient/$match", match).json?.entries.contains(patient) == true)
+    return patient
+  }
+
+  func call(of patient: String) async throws -> String {
+    let call = try await run("Encounter/$openEncounter", Sample.opening()).reference("encounter")
+    try await run("\(call)/$linkPatient", ["patient": .string(patient)])
+    let answers = R4.QuestionnaireResponse([("Is the person awake?", "yes")]).json
+    let response = try await run("\(call)/$recordTriage", ["response": answers]).references("made")
+    try await expect("QuestionnaireResponse?encounter=\(call)", finds: response)
+    try await run(
+      "\(call)/$setDisposition",
+      ["disposition": Sample.outcome, "priority": "C2", "plan": R4.CarePlan(advice: "rest").json])
+    try await expect(
+      "CarePlan?encounter=\(call)", finds: caller.find("\(call)/$everything").filter { $0.hasPrefix("CarePlan") })
+    try await run("\(call)/$moveEncounter", ["step": "attend"])
+    try await run("\(call)/$transferCare", ["service": "england/RX6", "reason": "nearer"])
+    for query in ["patient=\(patient)", "subject=\(patient.dropFirst(8))", "open-at=england/RX6"] {
+      try await expect("Encounter?\(query)", finds: [call])
+    }
+    for type in SaveResources.findingTypes {
+      var finding = Sample.observation(of: patient, in: call).with("resourceType", .string(type))
+      finding = finding.with("status", ["Observation": "final", "Procedure": "completed"][type])
+      try await expect("\(type)?encounter=\(call)", finds: [caller.create(finding)])
+    }
+    return call
+  }
+
+  func dispatch(for call: String) async throws {
+    let made = try await run("\(call)/$requestAmbulance", Sample.ambulance("C3"))
+    let task = try made.reference("task")
+    try await expect("ServiceRequest?encounter=\(call)", finds: made.references("made", to: "ServiceRequest"))
+    for query in [
+      "encounter=\(call)", "dispatch-queue=england/RX6", "dispatch-queue=england/RX6&due-before=2099-01-01T00:00:00Z",
+    ] {
+      try await expect("Task?\(query)", finds: [task])
+    }
+    try await run("\(task)/$upgradePriority", ["priority": "C1", "reason": "worse"])
+    try await run("\(task)/$downgradePriority", ["priority": "C2", "reason": "better"])
+    try await run("\(task)/$releaseTask", ["lease": run("\(task)/$claimTask", ["holder": "desk 1"]).lease])
+    let unit: JSONValue = "england/RX6/A1"
+    try await run(
+      "\(task)/$allocateUnit", ["unit": unit, "lease": run("\(task)/$claimTask", ["holder": "desk 2"]).lease])
+    try await expect("Task?unit=england/RX6/A1", finds: [task])
+    try await run("\(task)/$updateUnitStatus", ["unit": unit, "status": "mobile"])
+    try await run("\(task)/$rejectTask", ["unit": unit, "reason": "a flat tyre"])
+    let welsh = try await run("\(task)/$mutualAid", ["service": "wales/RT4", "reason": "nearer"]).reference("resource")
+    try await run("\(welsh)/$standDown", ["reason": "walked in"])
+  }
+
+  func callbacks(for call: String) async throws {
+    let request: JSONValue = ["provider": "england/Y01", "priority": "callback-1h"]
+    let task = try await run("\(call)/$requestCallback", request).reference("task")
+    try await run("\(task)/$moveCallback", ["provider": "england/Y02", "reason": "busy"])
+    try await expect("Task?callback-queue=england/Y02", finds: [task])
+    let lease = try await run("\(task)/$claimCallback", ["holder": "nurse"]).lease
+    try await run("\(task)/$putBackCallback", ["lease": lease, "due": "2099-01-01T00:00:00Z", "reason": "no answer"])
+    try await run(
+      "\(task)/$completeCallback",
+      ["lease": run("\(task)/$claimCallback", ["holder": "nurse"]).lease, "outcome": "advised"])
+    try await run("\(run("\(call)/$requestCallback", request).reference("task"))/$cancelCallback", ["reason": "seen"])
+  }
+
+  func bookings(for call: String) async throws {
+    let slots = try await run("Slot/$publishSlots", Sample.slots(3)).references("resource", to: "Slot")
+    try await run("\(slots[2])/$withdrawSlot", ["reason": "closed"])
+    let first = try await run("\(slots[0])/$bookAppointment", ["encounter": .string(call)]).reference("resource")
+    let day = "Slot?service=england/2000099999&start=ge2099-01-10T00:00:00Z&start=lt2099-01-11T00:00:00Z"
+    try await expect(day, finds: slots)
+    try await expect(day + "&status=free", finds: [slots[1]])
+    try await expect("Appointment?holds-slot=\(slots[0])", finds: [first])
+    try await expect("Appointment?for-encounter=\(call)", finds: [first])
+    let second = try await run("\(first)/$rebookAppointment", ["slot": .string(slots[1]), "reason": "later"]).reference(
+      "resource")
+    try await run("\(second)/$cancelAppointment", ["reason": "better"])
+    let third = try await run("\(slots[0])/$bookAppointment", ["encounter": .string(call)]).reference("resource")
+    try await run("\(third)/$markAttendance", ["attendance": "arrived"])
+  }
+
+  func prescriptions(for call: String) async throws {
+    let item = try await run("\(call)/$issuePrescription", Sample.prescription(1)).reference(
+      "resource", to: "MedicationRequest")
+    let number =
+      "group-identifier=\(Vocabulary.prescriptionNumber)|\(try Sample.prescriptionNumber(1).replacing("+", with: "%2B"))"
+    for query in ["encounter=\(call)", "pharmacy=FH542", number] {
+      try await expect("MedicationRequest?\(query)", finds: [item])
+    }
+    let dispensed = try await run("\(item)/$recordDispense", ["pharmacy": "FH542"]).references(
+      "resource", to: "MedicationDispense")
+    try await expect("MedicationDispense?context=\(call)", finds: dispensed)
+    let other = try await run("\(call)/$issuePrescription", Sample.prescription(2)).reference(
+      "resource", to: "MedicationRequest")
+    try await run("\(other)/$cancelPrescription", ["reason": "wrong dose"])
+  }
+
+  func ends(of call: String) async throws {
+    let message = try await run("\(call)/$closeEncounter", ["outcome": Sample.outcome, "sendTo": "A83008"]).reference(
+      "made")
+    try await expect("Communication?outbox=england/pem", finds: [message])
+    let messages = try await caller.find("\(call)/$everything").filter { $0.hasPrefix("Communication") }
+    try await expect("Communication?encounter=\(call)", finds: messages)
+    let lease = try await run("\(message)/$claimMessage", ["holder": "sender"]).lease
+    try await run("\(message)/$putBackMessage", ["lease": lease, "due": "2020-01-01T00:00:00Z"])
+    try await run(
+      "\(message)/$acknowledgeMessage", ["lease": run("\(message)/$claimMessage", ["holder": "sender"]).lease])
+    let waiting = try #require(try await caller.find("Communication?outbox=england/eps").first)
+    try await run("\(waiting)/$giveUpMessage", ["reason": "by hand"])
+    let second = try await run("\(call)/$reopenEncounter").reference("encounter")
+    try await expect("Encounter?part-of=\(call)", finds: [second])
+    try await run("\(second)/$cancelEncounter", ["reason": "hung up"])
+    try await run("\(caller.open())/$markEnteredInError", ["reason": "a test call"])
+  }
+}
+
+extension ClusterScenarios {
+  @Suite("The tables of the FHIR server", .serialized, .timeLimit(.minutes(3)))
+  struct ServeTables {
+    @Test("Every operation runs once though it is sent twice, and every search that is claimed finds its resources")
+    func everyRow() async throws {
+      try await FHIRCaller.withServer { caller, store in
+        let tour = TableWalk(caller)
+        let patient = try await tour.patients()
+        let call = try await tour.call(of: patient)
+        try await tour.dispatch(for: call)
+        try await tour.callbacks(for: call)
+        try await tour.bookings(for: call)
+        try await tour.prescriptions(for: call)
+        try await tour.ends(of: call)
+        var (searches, operations) = (Set<String>(), Set<String>())
+        for resource in try #require(try await caller.get("metadata")["rest"]?[0]?["resource"]?.array) {
+          let type = try #require(resource["type"]?.string)
+          searches.formUnion(
+            (resource["searchParam"]?.array ?? []).compactMap { $0["name"]?.string }.filter { $0 != "_id" }.map {
+              "\(type) \($0)"
+            })
+          operations.formUnion((resource["operation"]?.array ?? []).compactMap { $0["name"]?.string })
+          let claimed = (resource["interaction"]?.array ?? []).compactMap { $0["code"]?.string }
+          for (code, method, path) in [
+            ("create", "POST", type), ("update", "PUT", "\(type)/x"), ("delete", "DELETE", "\(type)/x"),
+          ] {
+            #expect(try await (caller.send(method, path).status != 405) == claimed.contains(code), "\(code) \(type)")
+          }
+        }
+        #expect(searches == tour.searches)
+        #expect(operations == tour.operations.union(["everything", "match"]))
+        for name in tour.operations {
+          #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)
+        }
+        let record = try await caller.find("\(patient)/$everything?_count=200")
+        #expect(Set(try await caller.find("\(call)/$everything?_count=200")).isSubset(of: record))
+        for name in record { #expect(try await caller.find(name.replacing("/", with: "?_id=")) == [name]) }
+      }
+    }
+
+    @Test("Each operation of the library has a row")
+    func noneIsForgotten() throws {
+      let out = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(out) }
+      try LabFiles.run(
+        "sh", "-c", "grep -rh '^  public static let name = ' '\(Lab.package)/Sources/Health/Encounters' > \(out)/names")
+      let names = Set(
+        LabFiles.text(of: "\(out)/names").split(separator: "\n").map { String($0.split(separator: "\"")[1]) })
+      // An import has rules of its own, which are too lax for a server.
+      #expect(names.count > 40 && names.subtracting(Operation.all.map(\.name)) == [StoreResources.name])
+    }
+
+    @Test("The page of the server names every operation and search")
+    func page() {
+      let page = LabFiles.text(of: Lab.package + "/Sources/Server/Serve/README.md")
+      for operation in Operation.all { #expect(page.contains("`\(operation.name)`"), "\(operation.name)") }
+      for parameter in Capabilities.types.flatMap(Search.all).flatMap(\.parameters) {
+        #expect(page.contains("\(parameter.name)="), "\(parameter.name)")
+      }
+    }
+  }
+}
