@@ -71,7 +71,7 @@ extension JSONValue {
       meta.setMember("tag", to: .list(tags.filter { $0["system"] != JSONValue.coding("answer", "")["system"] }))
     }
     var resource = self
-    resource.setMember("meta", to: meta.members?.isEmpty == true ? nil : meta)
+    resource.setMember("meta", to: meta == [:] ? Optional.none : meta)
     return resource
   }
 }

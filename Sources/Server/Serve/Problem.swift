@@ -97,7 +97,7 @@ struct Problem: Error, Sendable {
   }
 
   var response: HTTPResponse {
-    var codings = [JSONValue.coding("error", code), .coding("outcome", "\(outcome)".replacing(" ", with: "-"))]
+    var codings = [JSONValue.coding("error", code), .coding("outcome", "\(outcome)")]
     if let rule { codings.append(.coding("rule", "\(rule)")) }
     let issue = JSONValue.object(present: [
       "severity": "error", "code": .string(issueType),

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetJSON
+import QuartetModel
 import QuartetTesting
 import Testing
 
@@ -104,6 +105,31 @@ extension ClusterScenarios {
         #expect(
           try await caller.send("GET", String(last.trimmingPrefix("http://\(caller.address)"))).verdict
             == "410 compacted")
+      }
+    }
+
+    @Test("The commands of the page take a call")
+    func page() async throws {
+      let page = LabFiles.text(of: Lab.package + "/Sources/Server/Serve/README.md")
+      let script = try #require(page.split(separator: "```").first { $0.hasPrefix("sh\n") }).dropFirst(3)
+      try await FHIRCaller.withServer { caller, _ in
+        try await onThread {
+          try LabFiles.run("sh", "-ec", "exec >/dev/null\n" + script.replacing("localhost:7403", with: caller.address))
+        }
+        #expect(try await caller.find("Task?dispatch-queue=england/Z17K2").count == 1)
+      }
+    }
+
+    @Test("A request that stalls gets 408, and one that is cut off stores nothing")
+    func unfinished() async throws {
+      try await FHIRCaller.withServer { caller, store in
+        let head = "POST /fhir/R4/Patient HTTP/1.1\r\nhost: \(caller.address)\r\ncontent-type: application/json\r\n"
+        let bytes = Array((head + "content-length: 99\r\n\r\n" + #"{"resourceType":"Patient"}"#).utf8)
+        _ = try await RawConnection(to: caller.address, as: nil, sending: bytes, hangsUp: true).end()
+        let stalled = try await RawConnection(to: caller.address, as: nil, sending: bytes).end().text
+        #expect(stalled.hasPrefix("HTTP/1.1 408") && stalled.contains("OperationOutcome"))
+        #expect(
+          try await store.keyspace("england").range(RangeQuery(range: KeyRange(prefix: "r/"))).value.items.isEmpty)
       }
     }
 

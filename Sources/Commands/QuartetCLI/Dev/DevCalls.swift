@@ -3,13 +3,13 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetNetwork
-import QuartetSynthetic
 
 /// Lets synthetic calls arrive and be worked, so that the board has something to show.
 struct DevCalls: Sendable {
   let store: EncounterStore<Keyspace>
 
-  static let service: String = "england/" + SyntheticEncounters.receivingService(of: .england)
+  /// The calls have a service of their own, because nobody works on the tasks of the loaded encounters.
+  static let serviceCode: String = "Z1999"
 
   private static let agent = Agent(
     user: "synthetic desk", role: "dispatcher", organisation: "", software: "quartet dev")
@@ -26,7 +26,7 @@ struct DevCalls: Sendable {
 
   /// Runs until it is cancelled.
   func run(perMinute rate: Int) async {
-    guard rate > 0, let service = Service(.england, SyntheticEncounters.receivingService(of: .england)) else { return }
+    guard rate > 0, let service = Service(.england, Self.serviceCode) else { return }
     await withDiscardingTaskGroup { group in
       // A unit that an earlier run has left on a task is not asked for again.
       var unit = Int.random(in: 100..<9_000)

@@ -1,3 +1,4 @@
+import QuartetSynthetic
 import QuartetBase
 import Glibc
 import QuartetJSON
@@ -178,11 +179,14 @@ enum DevCommands {
       document.setMember("took_ms", to: .integer(summary.took.milliseconds))
       invocation.console.json(document)
     } else {
-      invocation.console.write(page(summary, file, plan.layout, program: invokedName, indexKeys: plan.indexKeysFile))
+      invocation.console.write(
+        page(summary, file, plan.layout, program: invokedName, indexKeys: plan.indexKeysFile, hasCalls: plan.callsPerMinute > 0))
     }
   }
 
-  static func page(_ summary: DevStartup.Summary, _ file: ClusterFile, _ layout: DevLayout, program: String, indexKeys: String?) -> String {
+  static func page(
+    _ summary: DevStartup.Summary, _ file: ClusterFile, _ layout: DevLayout, program: String, indexKeys: String?, hasCalls: Bool = false
+  ) -> String {
     var table = TextTable(["NODE", "NATION", "SUPPLIER", ">PID", "CLIENT", "PEER", "HTTP"])
     for node in file.nodes {
       table.add([
@@ -196,7 +200,8 @@ enum DevCommands {
       "Data and logs are in \(layout.directory). Ctrl-C stops all.",
     ]
     if let server = file.nodes.compactMap(\.serve).first {
-      lines += ["", "The dispatch board: http://\(server)/board#\(DevCalls.service)", "FHIR: http://\(server)/fhir/R4/metadata"]
+      let service = hasCalls ? DevCalls.serviceCode : SyntheticEncounters.receivingService(of: .england)
+      lines += ["", "The dispatch board: http://\(server)/board#england/\(service)", "FHIR: http://\(server)/fhir/R4/metadata"]
       if file.tls != nil { lines.append("Both ask for a token: quartet token create desk --role dispatch --serve") }
     }
     lines += ["", "Try next, from another shell:"]

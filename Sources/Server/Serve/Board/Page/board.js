@@ -11,6 +11,7 @@ let heardAt = performance.now();
 let holder = "";
 let stream = null;
 let clusterText = "";
+let noticeTimer = 0;
 // An action keeps its request id until it has an answer, so that a second click cannot act twice.
 const unanswered = new Map();
 
@@ -134,7 +135,7 @@ function unitCells(unit) {
   const step = (next) => {
     const values = { unit: { valueString: `${service()}/${unit.callsign}` }, status: { valueCode: next } };
     const text = `${unit.callsign} is ${words(next)}`;
-    return button(words(next), text, () => act("updateUnitStatus", unit.task, values, `${text}.`));
+    return button(`→ ${words(next)}`, text, () => act("updateUnitStatus", unit.task, values, `${text}.`));
   };
   const steps = [NEXT_STATUS[status], ...(status === "on-scene" ? ["clear"] : [])].filter(Boolean);
   return [
@@ -189,6 +190,8 @@ function draw() {
 function tell(text, isRefusal = false) {
   byID("notice").className = isRefusal ? "refused" : "";
   byID("notice").textContent = text;
+  clearTimeout(noticeTimer);
+  if (!isRefusal) noticeTimer = setTimeout(() => byID("notice").replaceChildren(), 10000);
 }
 
 async function act(operation, task, values, done) {
