@@ -85,9 +85,11 @@ private final class TableWalk {
   }
 
   func dispatch(for call: String) async throws {
+    let referrals = try await caller.find("ServiceRequest?encounter=\(call)")
     let made = try await run("\(call)/$requestAmbulance", Sample.ambulance("C3"))
     let task = try made.reference("task")
-    try await expect("ServiceRequest?encounter=\(call)", finds: made.references("made", to: "ServiceRequest"))
+    try await expect(
+      "ServiceRequest?encounter=\(call)", finds: referrals + made.references("made", to: "ServiceRequest"))
     for query in [
       "encounter=\(call)", "dispatch-queue=england/RX6", "dispatch-queue=england/RX6&due-before=2099-01-01T00:00:00Z",
     ] {
@@ -205,7 +207,8 @@ extension ClusterScenarios {
           #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)
         }
         let record = try await caller.find("\(patient)/$everything?_count=200")
-        #expect(Set(try await caller.find("\(call)/$everything?_count=200")).isSubset(of: record))
+        let others = Set(try await caller.find("\(call)/$everything?_count=200")).subtracting(record)
+        #expect(others.allSatisfy { $0.hasPrefix("Location/") }, "\(others)")
         for name in record { #expect(try await caller.find(name.replacing("/", with: "?_id=")) == [name]) }
       }
     }

@@ -201,7 +201,7 @@ struct CodingTests {
     bytes[0] = 2
     #expect(throws: DecodeError.unknownVersion(2)) { try Command(bytes: bytes) }
     bytes = command.bytes
-    bytes[bytes.count - 1] = 5
+    bytes[bytes.count - 1] = 77
     #expect(throws: DecodeError.invalid(field: "command kind")) { try Command(bytes: bytes) }
     #expect(throws: DecodeError.unknownVersion(9)) { try CommandResult(bytes: [9, 0, 1]) }
     #expect(throws: DecodeError.invalid(field: "result kind")) { try CommandResult(bytes: [1, 0, 77]) }

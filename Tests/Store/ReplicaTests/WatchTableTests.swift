@@ -95,8 +95,8 @@ struct WatchTableTests {
     func add(_ number: Int) -> Bool {
       table.add(poll(number, KeyRange(only: Key("\(number)")), after: 0, at: now), applied: .zero)
     }
-    #expect((0..<WatchTable.rangesMax).allSatisfy(add) && add(0) && !add(-1))
-    #expect(table.takeDue(at: now + .seconds(1)).count == WatchTable.rangesMax + 1 && add(-1))
+    #expect((0..<WatchTable.rangesMax).allSatisfy(add) && add(0) && !add(9_999))
+    #expect(table.takeDue(at: now + .seconds(1)).count == WatchTable.rangesMax + 1 && add(9_999))
     _ = table.takeDue(at: now + .seconds(6))
     #expect(!table.isInUse)
   }

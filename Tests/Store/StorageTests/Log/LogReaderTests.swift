@@ -71,24 +71,23 @@ struct LogReaderTests {
     }
   }
 
-  @Test("says a rotten entry is damaged instead of handing it on")
-  func rotten() throws {
+  @Test("says a rotten entry is damaged instead of handing it on", arguments: [LogScript.group1, LogScript.group2])
+  func rotten(group: GroupID) throws {
     let disk = try SQLiteLogUnderTest()
     try disk.log.perform([.genesis(LogScript.genesis)])
     var script = LogScript()
-    let write = script.append(LogScript.group1, term: 2, count: 30, bytes: 300)
-    try disk.log.perform([.write([write])])
+    let writes = [20, 5].map { script.append(group, term: 2, count: $0, bytes: 300) }
+    for write in writes { try disk.log.perform([.write([write])]) }
     _ = try disk.reopen()
     let path = SQLiteLogUnderTest.directory + "/raft.db"
     let contents = try #require(disk.files.contents(path))
-    let wanted = write.persist.entries[20].payload
+    let wanted = writes[1].persist.entries[1].payload
     let place = try #require((0..<contents.count - 300).first { Array(contents[$0..<$0 + 300]) == wanted })
     disk.files.flipBit(place * 8, of: path)
     let reader = try disk.log.makeReader()
-    let group = LogScript.group1
     #expect(try reader.entries(group, from: LogIndex(2), through: LogIndex(21), bytesMax: .max).count == 20)
     #expect(throws: StorageError.corrupt(what: "an entry of the log")) {
-      try reader.entries(group, from: LogIndex(2), through: LogIndex(22), bytesMax: .max)
+      try reader.entries(group, from: LogIndex(2), through: LogIndex(23), bytesMax: .max)
     }
   }
 }
