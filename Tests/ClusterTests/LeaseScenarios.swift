@@ -155,6 +155,17 @@ extension ClusterScenarios {
       #expect(store.rows.count == LeaseState.keysMax)
     }
 
+    @Test("Work that ends after its lock is told so, and a holder's own put does not keep the lock")
+    func ends() async throws {
+      let store = MemoryKeyspace("wales")
+      let error = await #expect(throws: QuartetError.self) {
+        try await store.withLock("lock") { _ in store.advance(by: .seconds(11)) }
+      }
+      #expect(error?.code == .lockLost)
+      try await store.withLock("lock") { _ = try await store.put($0.key, "second phase") }
+      #expect(store.rows.isEmpty)
+    }
+
     @Test("A holder whose key is deleted is cancelled and told")
     func broken() async throws {
       let store = MemoryKeyspace("wales")

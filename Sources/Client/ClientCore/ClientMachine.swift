@@ -256,6 +256,8 @@ public struct ClientMachine: Sendable {
     case .ask(let question, _): body = question
     }
     guard (needsLeases ? 3 : body.versionNeeded) <= nodes[node].version else {
+      // Nothing else would tell the next call that a newer node leads by now.
+      askForMap(node, at: now, into: &effects)
       return end(id, .unsupported, "the program of node \(nodes[node].name) is too old for this: upgrade it", at: now, into: &effects)
     }
     calls[id]!.live += 1

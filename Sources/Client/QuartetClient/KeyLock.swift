@@ -1,6 +1,7 @@
 public import QuartetBase
 public import QuartetModel
 import QuartetNetwork
+import Synchronization
 
 /// A lock that this process holds. It is a key that was created with a lease.
 public struct KeyLock: Hashable, Sendable {
@@ -25,22 +26,38 @@ extension ChangeSource {
     _ body: @escaping @Sendable (KeyLock) async throws -> Result
   ) async throws -> Result {
     let (lock, renewed) = try await acquire(key, timeToLive, holder)
+    let lastRenewal = RenewalTime(renewed)
+    let result: Result
     do {
-      let result = try await withThrowingTaskGroup(of: Result?.self) { group in
+      result = try await withThrowingTaskGroup(of: Result?.self) { group in
         group.addTask { try await body(lock) }
-        group.addTask { try await keepAlive(lock, timeToLive, since: renewed) }
+        group.addTask { try await keepAlive(lock, timeToLive, lastRenewal) }
         group.addTask { try await watchForLoss(of: lock) }
         defer { group.cancelAll() }
         // The two guards return nil only when the caller is cancelled. The body then decides how to end.
         for try await case let result? in group { return result }
         throw CancellationError()
       }
-      await release(lock.lease)
-      return result
     } catch {
-      await release(lock.lease)
+      _ = await free(lock)
       throw error
     }
+    // A body may end before the guards notice a loss, as after a pause of the process.
+    let isInTime = Clock.now() < Self.end(of: timeToLive, since: lastRenewal.moment.withLock { $0 })
+    guard await free(lock) ?? isInTime else { throw QuartetError.lockLost("it was gone when the work ended") }
+    return result
+  }
+
+  /// Returns whether the lock was still held, or nil if the cluster does not tell. It deletes the key itself, because a put
+  /// of the holder's may have taken the lease from it.
+  private func free(_ lock: KeyLock) async -> Bool? {
+    let freeing = Transaction(
+      compares: [lock.fence], success: [.delete(KeyRange(only: lock.key), wantsPrevious: false)])
+    let wasHeld = await Task {
+      try? await transaction(freeing, options: WriteOptions(timeout: .seconds(2))).value.succeeded
+    }.value
+    await release(lock.lease)
+    return wasHeld
   }
 
   /// Also returns when the last answered renewal was sent. A waiter holds no lease, so waiting costs the log nothing.
@@ -86,14 +103,15 @@ extension ChangeSource {
   /// A tenth is left for clocks that differ in rate.
   private static func end(of timeToLive: Interval, since sent: Moment) -> Moment { sent + timeToLive * 9 / 10 }
 
-  private func keepAlive<Result>(_ lock: KeyLock, _ timeToLive: Interval, since first: Moment) async throws -> Result? {
-    var (renewed, next) = (first, first + timeToLive / 3)
+  private func keepAlive<Result>(_ lock: KeyLock, _ timeToLive: Interval, _ last: RenewalTime) async throws -> Result? {
+    var next = last.moment.withLock { $0 } + timeToLive / 3
     while (try? await Task.sleep(nanoseconds: UInt64(max(next - Clock.now(), .zero).nanoseconds))) != nil {
-      let (sent, end) = (Clock.now(), Self.end(of: timeToLive, since: renewed))
+      let (sent, end) = (Clock.now(), Self.end(of: timeToLive, since: last.moment.withLock { $0 }))
       guard sent < end else { throw QuartetError.lockLost("its lease could not be renewed in time") }
       do throws(QuartetError) {
         try await KeyLease(lock.lease, of: self).renew(options: WriteOptions(timeout: end - sent))
-        (renewed, next) = (sent, sent + timeToLive / 3)
+        last.moment.withLock { $0 = sent }
+        next = sent + timeToLive / 3
       } catch {
         if error.code == .leaseNotFound { throw QuartetError.lockLost("its lease has ended") }
         next = min(Clock.now() + .milliseconds(100), end)
@@ -135,4 +153,10 @@ extension QuartetError {
   fileprivate static func lockLost(_ reason: String) -> QuartetError {
     QuartetError(code: .lockLost, outcome: .unknown, message: "another may hold the lock now, because \(reason)")
   }
+}
+
+/// When the last renewal that was answered had been sent.
+private final class RenewalTime: Sendable {
+  let moment: Mutex<Moment>
+  init(_ first: Moment) { moment = Mutex(first) }
 }

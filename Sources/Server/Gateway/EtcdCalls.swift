@@ -25,25 +25,31 @@ struct EtcdCalls: Sendable {
 
   func put(_ request: EtcdPut) async throws(GatewayError) -> JSONValue {
     let reply = try await request.mustExist ? putKeepingLease(request) : single(request.operation, request.transaction)
-    guard reply.value.succeeded else {
-      throw .invalid("the key does not exist, and ignore_lease asks that it does", error: EtcdText.keyNotFound)
-    }
+    guard reply.value.succeeded else { throw Self.missingKey }
     guard case .put(let previous)? = reply.value.responses.first else { throw .mismatch(.applied) }
     return try applied { () throws(GatewayError) in try EtcdAnswer.put(previous, EtcdAnswer.header(reply.origin)) }
   }
 
-  /// The lease is read first. The put is repeated if a leased key has changed meanwhile.
+  /// The lease is read first. The put is repeated if the key has changed meanwhile.
   private func putKeepingLease(_ request: EtcdPut) async throws(GatewayError) -> Reply<TransactionResult> {
     while true {
       let query = RangeQuery(range: KeyRange(only: request.key), keysOnly: true)
       var transaction = request.transaction
-      guard let row = try await page(query, serializable: false, notBefore: .zero).result.items.first, let lease = row.lease
-      else { return try await single(request.operation, transaction) }
-      guard headers.request.isZero else { throw .unimplemented("'ignore_lease' on a leased key takes no X-Request-ID: name the lease") }
+      let row = try await page(query, serializable: false, notBefore: .zero).result.items.first
+      // Every copy of a named request must have the same body, so its conditions cannot depend on what is read.
+      guard headers.request.isZero else {
+        guard row?.lease == nil else { throw .unimplemented("'ignore_lease' on a leased key takes no X-Request-ID: name the lease") }
+        return try await single(request.operation, transaction)
+      }
+      guard let row else { throw Self.missingKey }
       transaction.compares = [Compare(key: request.key, relation: .equal, target: .modRevision(row.modRevision))]
-      transaction.leases[request.key] = lease
+      transaction.leases[request.key] = row.lease
       if case let reply = try await single(request.operation, transaction), reply.value.succeeded { return reply }
     }
+  }
+
+  private static var missingKey: GatewayError {
+    .invalid("the key does not exist, and ignore_lease asks that it does", error: EtcdText.keyNotFound)
   }
 
   func delete(_ request: EtcdDeleteRange) async throws(GatewayError) -> JSONValue {

@@ -74,7 +74,7 @@ public final class Gateway: Sendable {
     probe = StatusProbe(patience: limits.aliveWithin, source: status)
     admission = Admission(requestsMax: limits.requestsMax, bytesMax: limits.bytesMax)
     syncs = Admission(requestsMax: limits.syncsMax, bytesMax: .max)
-    watches = Admission(requestsMax: limits.watchesMax, bytesMax: .max)
+    watches = Admission(requestsMax: limits.watchesMax, bytesMax: limits.bytesMax)
   }
 
   /// A refusal of the HTTP server's own, in the form of every other error.
@@ -203,7 +203,7 @@ public final class Gateway: Sendable {
       let first = try await watch.begin(on: source, timeout: headers.timeout)
       let stream = HTTPStream()
       stream.run { [request] in
-        await watch.serve(source, from: first, to: stream) { () throws(GatewayError) in try admit(request) }
+        await watch.serve(MeteredSource(source, place), from: first, to: stream) { () throws(GatewayError) in try admit(request) }
         place.leave()
       }
       var response = HTTPResponse.json(.ok, [])

@@ -16,10 +16,11 @@ struct Call: Sendable {
   let pass: Pass?
   /// The absolute address of `/fhir/R4`.
   let base: String
-  let cluster: EncounterStore<Keyspace>
+  let cluster: GuardedStore
   let timeout: Interval
 
   static let bodyLimits = JSONLimits(bytesMax: 1 << 20, depthMax: 64, valuesMax: 50_000)
+  private static let (referencesMax, identifiersMax): (Int, Int) = (128, 16)
   private static let patienceBeforeStale: Interval = .seconds(1)
 
   // MARK: Input
@@ -63,6 +64,10 @@ struct Call: Sendable {
 
   static func validated(_ json: JSONValue, _ form: ResourceValidator.Form) throws(Problem) -> JSONValue {
     let resource = json.unserved
+    // Each reference and number costs a read.
+    guard resource.references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
+      throw .tooMuch("a resource has \(referencesMax) references and \(identifiersMax) identifiers at most")
+    }
     guard let issue = ResourceValidator(form: form, identifierSeverity: .error).validate(resource).errors.first else {
       return resource
     }
@@ -127,7 +132,7 @@ struct Call: Sendable {
         refusal.outcome = problem.outcome
         problem = refusal
       }
-      response = problem.response
+      response = problem.response(to: request)
     }
     response.headers.set("x-request-id", "\(id)")
     return response

@@ -90,11 +90,12 @@ package final class FHIRServer: Sendable {
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
     if request.path == "/livez" { return respond(.text(.ok, "ok\n"), by: responder) }
     guard let ticket = admission.enter(bytes: request.body.count) else {
-      return respond(Problem.overloaded("too many requests are under way: try again later").response, by: responder)
+      return respond(
+        Problem.overloaded("too many requests are under way: try again later").response(to: request), by: responder)
     }
     Task {
       let response: HTTPResponse
-      do { response = try await answer(request) } catch { response = Problem(error).response }
+      do { response = try await answer(request) } catch { response = Problem(error).response(to: request) }
       ticket.leave()
       respond(response, by: responder)
     }
@@ -119,7 +120,9 @@ package final class FHIRServer: Sendable {
     }
     let base = try origin(of: request) + "/fhir/R4"
     func call() throws -> Call {
-      Call(request: request, pass: try callers?.admit(request), base: base, cluster: cluster, timeout: settings.timeout)
+      Call(
+        request: request, pass: try callers?.admit(request), base: base, cluster: cluster.erased,
+        timeout: settings.timeout)
     }
     let isGet = request.method == .get || request.method == .head
     if isGet, path.isEmpty { return HTTPResponse(HTTPStatus(302), headers: ["location": "board"]) }

@@ -96,6 +96,14 @@ struct Problem: Error, Sendable {
     }
   }
 
+  /// If the trouble may pass, nobody knows whether an earlier copy of a named request was applied.
+  func response(to request: HTTPRequest) -> HTTPResponse {
+    var told = self
+    let mayBeRepeat = request.headers["x-request-id"] != nil && request.method != .get
+    if mayBeRepeat, status == .serviceUnavailable || status == .tooManyRequests { told.outcome = .unknown }
+    return told.response
+  }
+
   var response: HTTPResponse {
     var codings = [JSONValue.coding("error", code), .coding("outcome", "\(outcome)")]
     if let rule { codings.append(.coding("rule", "\(rule)")) }

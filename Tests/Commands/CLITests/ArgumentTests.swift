@@ -58,7 +58,7 @@ import Testing
       ("kv get a --keyspace x --keyspace y", "--keyspace is given twice"),
       ("kv get a --keyspace", "--keyspace needs a value"), ("kv get a --hex=yes", "--hex takes no value"),
       ("kv get a --encounters 5", "'quartet kv get' has no option --encounters"),
-      ("kv", "which command? There are get, put, delete, range, txn, history, outcome, revert, compact"),
+      ("kv", "which command? There are get, put, delete, range, txn, history, watch, outcome, revert, compact"),
     ])
   func refusals(line: String, message: String) {
     #expect {

@@ -157,7 +157,6 @@ private func refusal(_ body: () throws -> some Any) -> GatewayError? {
       (#"{"compare":[{"key":"Zm9v","range_end":"Zm9w"}]}"#, "compare[0].range_end"),
       (#"{"compare":[{"key":"Zm9v","target":"VALUE","result":"LESS","value":""}]}"#, "compare[0].result"),
       (#"{"compare":[{"key":"Zm9v","target":"LEASE"}]}"#, "compare[0].target"),
-      (#"{"success":[{"request_put":{"key":"Zm9v","lease":"1"}}]}"#, "success[0].request_put.lease"),
       (#"{"success":[{"request_put":{"key":"Zm9v","ignore_value":true}}]}"#, "success[0].request_put.ignore_value"),
       (#"{"success":[{"request_put":{"key":"Zm9v","ignore_lease":true}}]}"#, "success[0].request_put.ignore_lease"),
       (#"{"success":[{"request_range":{"key":"Zm9v","sort_target":"MOD"}}]}"#, "success[0].request_range.sort_target"),

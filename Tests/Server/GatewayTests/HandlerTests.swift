@@ -289,8 +289,8 @@ import Testing
       ("POST", "/keyspaces/mars/v3/kv/range", 404, nil), ("POST", "/keyspaces/No%20Such/v3/kv/range", 404, nil),
       ("GET", "/nothing", 404, nil), ("GET", "/keyspaces/england", 404, nil), ("GET", "/%zz", 404, nil),
       ("GET", "/keyspaces/england/v3/kv/put", 405, "POST"), ("POST", "/livez", 405, "GET, HEAD"),
-      ("DELETE", "/keyspaces", 405, "GET, HEAD"), ("POST", "/keyspaces/england/v3/watch", 501, nil),
-      ("POST", "/keyspaces/england/v3/lease/grant", 501, nil), ("HEAD", "/", 200, nil), ("HEAD", "/version", 200, nil),
+      ("DELETE", "/keyspaces", 405, "GET, HEAD"), ("POST", "/keyspaces/england/v3/auth/enable", 501, nil),
+      ("POST", "/keyspaces/england/v3/lock/lock", 501, nil), ("HEAD", "/", 200, nil), ("HEAD", "/version", 200, nil),
       ("POST", "/version", 405, "GET, HEAD"), ("POST", "/v3/kv/range", 404, nil),
     ] as [(String, String, Int, String?)])
   func routing(method: String, path: String, status: Int, allow: String?) async {

@@ -204,3 +204,12 @@ extension MarkEnteredInError: FollowedUp {
     }
   }
 }
+
+extension EncounterStore {
+  /// Cancels the orders that still stand for an encounter that was entered in error. Warnings name those that are left.
+  package func withdrawOrders(of marking: MarkEnteredInError, as request: Request) async -> [EncounterWarning] {
+    var warnings: [EncounterWarning] = []
+    await marking.followUp(in: self, request, Deadline(request.deadline), isRepeat: true, warnings: &warnings)
+    return warnings
+  }
+}

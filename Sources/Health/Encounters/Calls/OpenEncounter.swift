@@ -111,6 +111,7 @@ extension DecisionView {
     period.setMember("start", to: .instant(at))
     encounter.json.setMember("period", to: period)
     encounter.setRepeatCaller(verdict.answer)
+    if verdict.answer == .yes { encounter.raiseToCallback() }
     note(encounter: id, patient: patientID)
     let version = try create(encounter, id: id)
     return Opened(encounter: version, patient: patientID, repeatCaller: verdict)

@@ -136,8 +136,8 @@ extension DecisionView {
   private func requireNoMarks(in json: JSONValue, besides before: JSONValue?) throws(DecisionStop) {
     func marks(_ json: JSONValue?) -> [JSONValue] {
       var json = json ?? .null
-      // Operations replace a request over a border by what is stored.
-      if json.members != nil { json.setIntent(nil) }
+      // A new version gets the stored request over a border. A new resource must not bring one, because settling would carry it out.
+      if json.members != nil, before != nil { json.setIntent(nil) }
       return (json["extension"]?.array ?? []).filter { $0["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
         + (json["link"]?.array ?? []).filter { ["replaces", "replaced-by"].contains($0["type"]?.string) }
     }

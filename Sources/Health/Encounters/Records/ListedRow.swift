@@ -30,13 +30,19 @@ extension EncounterStore {
     _ type: String, _ range: KeyRange, of nation: Nation, _ timeout: Interval, limit: Int = .max
   ) async throws(EncounterError) -> [ListedRow] {
     let clock = Deadline(timeout)
-    var rows: [KeyValue] = []
-    try await scan(range, of: nation, clock.rest, limit: limit) { rows.append($0) }
-    let found = rows
-    return try await reading { () async throws(QuartetError) in
-      try await listed(found, type, of: nation) { (keys) async throws(QuartetError) in
-        try await store(of: nation).get(keys, options: clock.reading).value
+    var wanted = limit
+    while true {
+      var rows: [KeyValue] = []
+      try await scan(range, of: nation, clock.rest, limit: wanted) { rows.append($0) }
+      let found = rows
+      let shown = try await reading { () async throws(QuartetError) in
+        try await listed(found, type, of: nation) { (keys) async throws(QuartetError) in
+          try await store(of: nation).get(keys, options: clock.reading).value
+        }
       }
+      // Rows that were left out must not make the list look shorter than it is.
+      guard shown.count < limit, found.count == wanted else { return Array(shown.prefix(limit)) }
+      wanted *= 2
     }
   }
 

@@ -102,7 +102,7 @@ package struct SaveResources: EncounterOperation {
     guard try view.fresh(Keys.head(type, id)) == nil else {
       throw .refused(.damaged("a new resource is there before its request", ["\(type)/\(id)"]))
     }
-    view.stageFinding(body, type, id, replacing: nil)
+    try view.stageFinding(body, type, id, replacing: nil)
     return subject
   }
 }
@@ -145,7 +145,7 @@ package struct ReviseFinding: EncounterOperation {
     view.note(
       encounter: json["encounter"]?.referenced(R4.Encounter.type), patient: json["subject"]?.referenced(R4.Patient.type)
     )
-    view.stageFinding(json, type, id, replacing: before)
+    try view.stageFinding(json, type, id, replacing: before)
     return VersionedID(type: type, id: id, version: before.head.version + 1)
   }
 }
@@ -153,12 +153,20 @@ package struct ReviseFinding: EncounterOperation {
 extension DecisionView {
   fileprivate mutating func stageFinding(
     _ json: JSONValue, _ type: String, _ id: ResourceID, replacing before: StoredResource?
-  ) {
+  )
+    throws(DecisionStop)
+  {
+    // Other operations replace these two members, so the usual check passes over what they hold.
+    for var member in [json["subject"], json["encounter"]].compactMap(\.self) {
+      member.setMember("reference", to: nil)
+      for reference in member.localReferences { try requireExists(reference.type, reference.id) }
+    }
     var body = json
     body.setMember("id", to: .string(id.text))
+    let statuses = [json["status"]] + (json["verificationStatus"]?["coding"]?.array ?? []).map { $0["code"] }
     stage(
       Staged(
-        type: type, id: id, before: before, body: body, isHidden: json["status"] == "entered-in-error",
+        type: type, id: id, before: before, body: body, isHidden: statuses.contains("entered-in-error"),
         isImported: before?.head.isImported ?? false))
   }
 }

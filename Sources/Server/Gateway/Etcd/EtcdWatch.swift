@@ -52,13 +52,15 @@ struct EtcdWatch: Sendable {
 
   /// - Parameter admit: throws if the caller has lost its right. It is asked before each message.
   func serve(
-    _ source: some ChangeSource, from first: Origin, to stream: HTTPStream, admit: () throws(GatewayError) -> Void
+    _ source: MeteredSource, from first: Origin, to stream: HTTPStream, admit: () throws(GatewayError) -> Void
   ) async {
     var (origin, through) = (first, start == 0 ? first.revision : Revision(start - 1))
     guard await send(["created": true], origin, to: stream) else { return }
     do {
       for try await update in source.watch(range, after: through, options: WatchOptions(wantsPrevious: wantsPrevious)) {
         try admit()
+        let isRevisionWhole = update.through > through
+        defer { if isRevisionWhole { source.release() } }
         (origin, through) = (update.origin ?? origin, update.through)
         // Clients resume after the header's revision, so it must not pass a change that they have not got.
         origin.revision = through
@@ -70,7 +72,9 @@ struct EtcdWatch: Sendable {
         }
       }
     } catch let error as QuartetError where error.code == .compacted {
-      let known = (try? await bounds(source, .seconds(2)).page.compacted) ?? .zero
+      let now = try? await bounds(source, .seconds(2))
+      // A revision that is refused though it is not compacted was skipped by a restore.
+      let known = now.map { $0.page.compacted > through ? $0.page.compacted : $0.origin.revision } ?? .zero
       let oldest = max(known.rawValue, through.rawValue + 1) + 1
       _ = await send(["canceled": true, "compact_revision": .protobuf(oldest)], origin, to: stream)
     } catch {

@@ -27,7 +27,7 @@ struct BoardView: Sendable {
   }
 
   /// Reads the lists again. Without a majority it takes a node's own state, and without a node it keeps the rows.
-  mutating func refresh(_ service: Service, from cluster: EncounterStore<Keyspace>) async {
+  mutating func refresh(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async {
     do { return self = try await Self.read(service, from: cluster) } catch {
       json.setMember("problem", to: .string(Problem(error).message))
     }
@@ -47,19 +47,22 @@ struct BoardView: Sendable {
   {
     let ledger = Ledger(nil, pins: [:])
     let store = ledger.guarding(cluster)
-    var json: JSONValue = try await ledger.whole {
-      let tasks = try await store.dispatchQueue(of: service, limit: rowsMax + 1, timeout: patience)
-      let callbacks = try await store.callbackQueue(of: service, limit: rowsMax + 1, timeout: patience)
-      let units = try await store.busyUnits(of: service, timeout: patience)
-      let shown = tasks.prefix(rowsMax).map(\.task) + units.prefix(rowsMax).map(\.task)
-      let places = try await store.places(of: shown, in: service.nation, timeout: patience)
-      return [
-        "tasks": .array(tasks.prefix(rowsMax).map { row($0, at: places[$0.task]) }),
-        "more_tasks": .bool(tasks.count > rowsMax),
-        "callbacks": .array(callbacks.prefix(rowsMax).map { row($0, at: nil) }),
-        "more_callbacks": .bool(callbacks.count > rowsMax), "units": .array(units.map { row($0, at: places[$0.task]) }),
-      ]
+    let (tasks, callbacks, units) = try await ledger.whole {
+      (
+        try await store.dispatchQueue(of: service, limit: rowsMax + 1, timeout: patience),
+        try await store.callbackQueue(of: service, limit: rowsMax + 1, timeout: patience),
+        try await store.busyUnits(of: service, timeout: patience)
+      )
     }
+    // The place of a task from another nation is unknown while that nation is silent. The board goes on.
+    let shown = tasks.prefix(rowsMax).map(\.task) + units.prefix(rowsMax).map(\.task)
+    let places = try await store.places(of: shown, in: service.nation, timeout: patience)
+    var json: JSONValue = [
+      "tasks": .array(tasks.prefix(rowsMax).map { row($0, at: places[$0.task]) }),
+      "more_tasks": .bool(tasks.count > rowsMax),
+      "callbacks": .array(callbacks.prefix(rowsMax).map { row($0, at: nil) }),
+      "more_callbacks": .bool(callbacks.count > rowsMax), "units": .array(units.map { row($0, at: places[$0.task]) }),
+    ]
     let facts = ledger.facts.withLock { $0 }
     json.setMember("now", to: .integer((facts.clusterTime ?? Clock.wall()).milliseconds))
     return BoardView(json: json, reads: facts.reads, readAt: Clock.now())

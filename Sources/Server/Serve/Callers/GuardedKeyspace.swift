@@ -73,6 +73,11 @@ struct GuardedKeyspace: KeyValueStore {
   func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
     async throws(QuartetError) -> StaleReply<ReadResult.Value>
   {
+    // The library takes stale rows of other nations for some lists. A read's answer must be whole and of one moment.
+    if ledger.isPinning {
+      let reply = try await read(query, options: options)
+      return StaleReply(reply.value, origin: reply.origin, age: .zero)
+    }
     try require(.read(query))
     return try await store.readStale(query, within: bound, options: options)
   }
@@ -111,4 +116,9 @@ extension ReadRequest.Query {
     case .history, .outcome, .sessionOutcome: return self
     }
   }
+}
+
+extension EncounterStore {
+  /// The store without a guard, in the one type that the server uses for every kind of keyspace.
+  var erased: GuardedStore { Ledger(nil, pins: nil).guarding(self) }
 }

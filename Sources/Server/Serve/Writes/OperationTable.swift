@@ -58,7 +58,7 @@ extension Operation {
     Operation(
       on: "Encounter", "Ends an encounter. The practice is told, or a reason says why not.",
       [
-        Parameter("outcome", "Coding"), Parameter("sendTo", "string", "An ODS code.").times(0, .max),
+        Parameter("outcome", "Coding"), Parameter("sendTo", "string", "An ODS code.").times(0, 16),
         Parameter("suppressed", "string", "Why no message is sent.").optional,
       ]
     ) {
@@ -194,7 +194,7 @@ extension Operation {
       on: "Slot", takesID: false, "Opens times for booking.",
       [
         nation, .reference("schedule", to: "Schedule").optional, Parameter("newSchedule", "Schedule").optional,
-        Parameter("times", "Period", "It starts and ends at an instant.").times(1, .max),
+        Parameter("times", "Period", "It starts and ends at an instant.").times(1, 128),
       ]
     ) {
       let plan: PublishSlots.Plan =

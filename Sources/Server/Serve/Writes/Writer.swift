@@ -16,8 +16,10 @@ struct Writer: Sendable {
   static let updatedTypes: [String] = [R4.Patient.type] + SaveResources.findingTypes
   private static let entriesMax: Int = 64
 
+  /// An imported id may stand in several nations. All must answer, or a repeat could reach another nation's resource.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
-    try await store.locate(type, id, timeout: call.timeout)
+    let ledger = Ledger(call.pass, pins: [:])
+    return try await ledger.whole { try await ledger.guarding(call.cluster).locate(type, id, timeout: call.timeout) }
   }
 
   func create(_ type: String) async throws -> HTTPResponse {
@@ -52,7 +54,12 @@ struct Writer: Sendable {
         "only a verified number can be a condition: mark it as verified, or leave the condition out")
     }
     do { return try await created(patient) } catch let error as EncounterError where error.code == .duplicate {
+      var isAnotherTaken = false
+      for other in person.verified where other != number {
+        if try await !store.findPatients(other, timeout: call.timeout).patients.isEmpty { isAnotherTaken = true }
+      }
       if let existing = try await holder(of: number, like: person) { return existing }
+      if isAnotherTaken { throw error }
       throw Problem.unavailable("another request is registering one of this patient's numbers: ask again")
     }
   }
@@ -122,6 +129,13 @@ struct Writer: Sendable {
 
   private func save(_ entries: [SaveResources.Entry]) async throws -> Performed<Written> {
     guard request.expectedVersion == nil else { throw Problem.badRequest("'If-Match' does not go with a new resource") }
+    var request = request
+    if let period = entries.lazy.compactMap({ R4.Encounter(json: $0.json)?.json["period"] }).first {
+      guard let start = period["start"]?.string.flatMap({ Instant($0) }), period["end"] == nil else {
+        throw Problem.invalid("Encounter.period", "a new encounter's period starts at an instant, and has no end")
+      }
+      (request.at, request.isFromPaper) = (start, true)
+    }
     return try await store.perform(SaveResources(at: try await home(of: entries.map(\.json)), entries), as: request)
   }
 
@@ -187,7 +201,7 @@ struct Writer: Sendable {
       return HTTPResponse.fhir(.ok, .success(text, warnings: performed.warnings)).noting(performed)
     } catch  where error.code == .invalidTransition {
       guard try await store.newest(R4.Encounter.type, id, timeout: call.timeout).isHidden else { throw error }
-      return .fhir(.ok, .success(text, warnings: []))
+      return .fhir(.ok, .success(text, warnings: await store.withdrawOrders(of: marking, as: request)))
     }
   }
 
@@ -214,7 +228,7 @@ extension HTTPResponse {
 }
 
 extension JSONValue {
-  fileprivate var references: [String] {
+  var references: [String] {
     let own = self["reference"]?.string.map { [$0] } ?? []
     return own + (array ?? members?.map(\.value) ?? []).flatMap(\.references)
   }

@@ -90,6 +90,8 @@ import Testing
       MoveCallback(one, to: provider, reason: "why"),
       WithdrawSlot(one, reason: "why"),
       CorrectNumber(of: one, to: number("9434765919"), isVerified: true),
+      SaveResources(at: .wales, [SaveResources.Entry(["resourceType": "Patient"], placeholder: "urn:uuid:1")]),
+      ReviseFinding(one, to: ["resourceType": "Observation"]),
     ]
   }()
 
