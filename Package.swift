@@ -150,7 +150,7 @@ let layers: KeyValuePairs<String, [Target]> = [
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
         "Encounters", "Import",
       ]), path: "Serve", exclude: ["README.md", "board.png"],
-      resources: ["html", "css", "js"].map { .embedInCode("Board/Page/board.\($0)") }, swiftSettings: cold),
+      resources: ["html", "css", "js"].map { .embedInCode("Board/Page/board.\($0)") }, swiftSettings: beside),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "HTTP", "Network", "JSON", "Wire", "Model", "Base"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],

@@ -62,7 +62,7 @@ final class Stage {
       let preference = world.preference
       world = World()
       world.preference = preference
-      if command.has("slows") { world.timing.slowDownWhenQuiet() }
+      if command["quiet"] == "slow" { world.timing.slowDownWhenQuiet() }
       world.trace = []
       world.found(command.configuration(), boots: UInt64(command["boots"] ?? "0")!)
       for id in world.ids { world.answerQuestions(of: id) }
