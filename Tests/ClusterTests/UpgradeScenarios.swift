@@ -29,7 +29,7 @@ extension ClusterScenarios {
         try await lab.refuses("cluster", "upgrade", "--finish", saying: "upgrade")
         try await lab.refuses("grant", "a/person/x", "administrator", saying: "")
         try await restart(lab.nodes.prefix(3), with: released)
-        var watch = lab.client.keyspace("wales").watch("level").makeAsyncIterator()
+        var watch = lab.client.keyspace("wales").watch("level", after: Revision(1)).makeAsyncIterator()
         #expect(await #expect(throws: QuartetError.self) { try await watch.next() }?.code == .unsupported)
         #expect(
           await #expect(throws: QuartetError.self) { try await lab.client.keyspace("wales").grantLease(.seconds(60)) }?
