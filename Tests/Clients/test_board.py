@@ -85,6 +85,8 @@ class Board(ClusterTest):
         self.quartet("dev", "kill", "--supplier", "C")
         self.expect_within(4, "the banner comes", page, "#banner", "NOT LIVE")
         expect(page.get_by_role("button", name="Claim C1 at Canal Walk")).to_be_disabled()
+        expect(page.locator("#service")).to_contain_text("england does not answer", timeout=20000)
+        expect(page.locator("#service")).to_contain_text(f"{SERVICE} (?)")
         self.restart("C")
         expect(page.locator("#banner")).to_be_hidden(timeout=15000)
 

@@ -4,6 +4,7 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 import QuartetModel
+import QuartetRights
 import QuartetTesting
 import Testing
 
@@ -86,6 +87,20 @@ struct ServeSilenceTests {
     await view.refresh(english, from: nations.store)
     let event = String(decoding: view.event, as: UTF8.self)
     #expect(event.contains(moved.text) && !event.contains("problem"))
+  }
+
+  @Test("The board's menu tells a silent nation from one that the caller may not read")
+  func menu() async throws {
+    nations.silence(.wales)
+    func menu(for pass: Pass?) async -> JSONValue {
+      let call = Call(
+        request: HTTPRequest(method: .get, path: "/board/queues"), pass: pass, base: "", cluster: nations.store.erased,
+        timeout: .seconds(1))
+      return await Board.queues(call)
+    }
+    #expect(await menu(for: nil) == ["queues": [], "silent": ["wales"], "refused": []])
+    let stranger = Pass(caller: Caller(try #require(Principal("a/token/desk"))), rules: AccessRules())
+    #expect(await menu(for: stranger)["refused"]?.array?.count == 4)
   }
 
   @Test("A second DELETE still tells of orders that may stand")

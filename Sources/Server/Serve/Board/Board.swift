@@ -42,7 +42,7 @@ final class Board: Sendable {
   {
     switch name {
     case "cluster": return .json(await status())
-    case "queues": return .json(try await queues(call))
+    case "queues": return .json(await Self.queues(call))
     case "events":
       guard
         let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
@@ -54,23 +54,26 @@ final class Board: Sendable {
     }
   }
 
-  private func queues(_ call: Call) async throws -> JSONValue {
-    let ledger = Ledger(call.pass, pins: nil)
-    var (queues, silent): ([JSONValue], [JSONValue]) = ([], [])
+  static func queues(_ call: Call) async -> JSONValue {
+    var (queues, silent, refused): ([JSONValue], [JSONValue], [JSONValue]) = ([], [], [])
     for nation in Nation.allCases {
       do {
-        queues += try await ledger.guarding(cluster).queues(in: nation, timeout: .seconds(1)).map {
-          [
-            "service": .string("\(nation)/\($0.service)"), "kind": .string($0.kind.rawValue),
-            "waiting": .integer($0.waiting),
-          ]
-        }
+        queues += try await Ledger(call.pass, pins: nil).guarding(call.cluster).queues(in: nation, timeout: .seconds(1))
+          .map {
+            [
+              "service": .string("\(nation)/\($0.service)"), "kind": .string($0.kind.rawValue),
+              "waiting": .integer($0.waiting),
+            ]
+          }
       } catch {
-        silent.append(.string("\(nation)"))
+        if error.code == .unauthorised {
+          refused.append(.string("\(nation)"))
+        } else {
+          silent.append(.string("\(nation)"))
+        }
       }
     }
-    if queues.isEmpty, let refusal = ledger.facts.withLock({ $0.refusal }) { throw refusal }
-    return ["queues": .array(queues), "silent": .array(silent)]
+    return ["queues": .array(queues), "silent": .array(silent), "refused": .array(refused)]
   }
 
   private func events(of service: Service, for caller: Principal?, _ admit: @escaping @Sendable () throws -> Pass?)

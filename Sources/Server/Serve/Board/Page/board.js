@@ -273,15 +273,30 @@ async function fillMenu() {
   if (document.hidden || !byID("sign-in").hidden) return;
   const answer = await ask("board/queues");
   if (answer.status === 401) return askForToken(await reason(answer));
-  const waiting = new Map(service() ? [[service(), 0]] : []);
-  for (const queue of answer.ok ? (await answer.json()).queues : []) {
-    waiting.set(queue.service, (waiting.get(queue.service) ?? 0) + queue.waiting);
-  }
+  if (!answer.ok) throw new Error(await reason(answer));
+  const { queues, silent, refused } = await answer.json();
+  const waiting = new Map();
+  for (const queue of queues) waiting.set(queue.service, (waiting.get(queue.service) ?? 0) + queue.waiting);
+  const missing = [...silent.map((nation) => `${nation} does not answer`), ...refused.map((nation) => `you may not read ${nation}`)];
   if (!service() && waiting.size > 0) location.hash = [...waiting.keys()][0];
-  if (!service() && waiting.size === 0) tell("No queue has a task. Add #england/ODS to the address to watch an empty one.");
+  if (!service() && waiting.size === 0) {
+    const found = missing.length ? `No queue is listed: ${missing.join(", ")}.` : "No queue has a task.";
+    tell(`${found} Add #england/ODS to the address to watch one.`, missing.length > 0);
+  }
+  const isKnown = ![...silent, ...refused].includes(service().split("/")[0]);
+  if (service() && !waiting.has(service())) waiting.set(service(), isKnown ? 0 : "?");
+  showMenu(waiting, missing);
+}
+
+function showMenu(waiting, missing) {
   if (document.activeElement === byID("service")) return;
   byID("service").replaceChildren(
-    ...[...waiting].sort().map(([name, count]) => element("option", { value: name, selected: name === service() }, `${name} (${count})`)));
+    ...[...waiting].sort().map(([name, count]) => element("option", { value: name, selected: name === service() }, `${name} (${count})`)),
+    ...missing.map((cause) => element("option", { disabled: true }, `⚠ ${cause}`)));
+}
+
+function refreshMenu() {
+  fillMenu().catch(() => showMenu(new Map(service() ? [[service(), "?"]] : []), ["the server lists no queues"]));
 }
 
 // The cluster
@@ -343,7 +358,7 @@ function begin() {
   byID("sign-out").hidden = !sessionStorage.getItem("token");
   tell("");
   listen();
-  fillMenu().catch(() => {});
+  refreshMenu();
   draw();
 }
 
@@ -363,5 +378,5 @@ addEventListener("hashchange", begin);
 document.addEventListener("visibilitychange", listen);
 setInterval(draw, 250);
 setInterval(drawCluster, 2000);
-setInterval(() => fillMenu().catch(() => {}), 10000);
+setInterval(refreshMenu, 10000);
 begin();
