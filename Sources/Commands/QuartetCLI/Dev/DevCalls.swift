@@ -3,10 +3,14 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetNetwork
+import Synchronization
 
 /// Lets synthetic calls arrive and be worked, so that the board has something to show.
-struct DevCalls: Sendable {
-  let store: EncounterStore<Keyspace>
+final class DevCalls: Sendable {
+  private let console: Console
+  private let toldCauses = Mutex<Set<EncounterError.Code>>([])
+
+  init(console: Console) { self.console = console }
 
   /// The calls have a service of their own, because nobody works on the tasks of the loaded encounters.
   static let serviceCode: String = "Z1999"
@@ -25,15 +29,22 @@ struct DevCalls: Sendable {
   ]
 
   /// Runs until it is cancelled.
-  func run(perMinute rate: Int) async {
+  func run(perMinute rate: Int, in store: EncounterStore<some KeyValueStore>) async {
     guard rate > 0, let service = Service(.england, Self.serviceCode) else { return }
     await withDiscardingTaskGroup { group in
       // A unit that an earlier run has left on a task is not asked for again.
       var unit = Int.random(in: 100..<9_000)
       repeat {
         unit += 1
-        // Somebody may take the call on the board, or stop the cluster. The call is then left as it is.
-        group.addTask { [unit] in try? await work(at: service, callsign: "S\(unit)") }
+        group.addTask { [self, unit] in
+          do { try await work(at: service, callsign: "S\(unit)", in: store) } catch {
+            // Somebody may take calls on the board, or stop nodes for a long time. So each cause is told once.
+            guard let error = error as? EncounterError, !Task.isCancelled,
+              toldCauses.withLock({ $0.insert(error.code).inserted })
+            else { return }
+            console.say("a synthetic call is left as it is: \(error.message)")
+          }
+        }
       } while (try? await pause(about: 60 / Double(rate))) != nil
     }
   }
@@ -42,12 +53,11 @@ struct DevCalls: Sendable {
     try await Task.sleep(for: .seconds(seconds * .random(in: 0.5...1.5)))
   }
 
-  private func perform<Work: EncounterOperation>(_ work: Work) async throws -> Work.Result {
-    guard let now = Instant(milliseconds: Clock.wall().milliseconds) else { throw CancellationError() }
-    return try await store.perform(work, as: Request(by: Self.agent, at: now, deadline: .seconds(30))).result
-  }
-
-  private func work(at service: Service, callsign: String) async throws {
+  private func work(at service: Service, callsign: String, in store: EncounterStore<some KeyValueStore>) async throws {
+    func perform<Work: EncounterOperation>(_ work: Work) async throws -> Work.Result {
+      guard let now = Instant(milliseconds: Clock.wall().milliseconds) else { throw CancellationError() }
+      return try await store.perform(work, as: Request(by: Self.agent, at: now, deadline: .seconds(30))).result
+    }
     guard let category = Self.categories.randomElement(), let priority = Priority(.england, category.code),
       let spot = Self.spots.randomElement(), let street = Self.streets.randomElement(),
       let unit = Unit(callsign, of: service)

@@ -48,7 +48,8 @@ struct DevStartup: Sendable {
     defer { client.close() }
     try await found(client)
     let keyspaces = try await waitForLeaders(client)
-    async let calls: Void = DevCalls(store: EncounterStore(client, secrets: plan.indexKeys)).run(perMinute: plan.callsPerMinute)
+    async let calls: Void = DevCalls(console: console).run(
+      perMinute: plan.callsPerMinute, in: EncounterStore(client, secrets: plan.indexKeys))
     try await load(client) { count in
       ready(Summary(encounters: count, wanted: plan.encounters, keyspaces: keyspaces, took: Clock.now() - begun))
     }

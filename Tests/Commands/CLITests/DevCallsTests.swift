@@ -1,0 +1,21 @@
+import QuartetClient
+import QuartetEncounters
+import QuartetTesting
+import Testing
+
+@testable import QuartetCLI
+
+@Suite struct DevCallsTests {
+  @Test("Synthetic calls that fail say why", .timeLimit(.minutes(1)))
+  func failure() async {
+    let keyspace = MemoryKeyspace("england")
+    keyspace.intercept { _ in .refused }
+    let (said, saying) = AsyncStream<String>.makeStream()
+    let console = Console(output: { _ in }, errors: { saying.yield(String(decoding: $0, as: UTF8.self)) })
+    let calls = Task { await DevCalls(console: console).run(perMinute: 1, in: EncounterStore { _ in keyspace }) }
+    let line = await said.first { _ in true }
+    calls.cancel()
+    await calls.value
+    #expect(line?.hasPrefix("a synthetic call is left as it is: ") == true)
+  }
+}
