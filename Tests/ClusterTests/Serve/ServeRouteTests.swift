@@ -73,12 +73,15 @@ extension ClusterScenarios {
           try await transaction(price, call, Sample.observation(of: "urn:uuid:0", in: "Encounter/none")).status >= 400)
         #expect(try await transaction(price, call, Sample.observation(of: #require(made.json?.name))).status == 422)
         #expect(try await caller.find(search).isEmpty)
-        let done = try await transaction(price, call, Sample.observation(of: "urn:uuid:0", in: "urn:uuid:1"))
+        let link: JSONValue = [["url": "https://example.org/seen-in", "valueUri": "urn:uuid:1"]]
+        let finding = Sample.observation(of: "urn:uuid:0", in: "urn:uuid:1").with("extension", link)
+        let done = try await transaction(price, call, finding)
         let names = (done.json?["entry"]?.array ?? []).compactMap {
           $0["response"]?["location"]?.string?.replacing("/_history/1", with: "")
         }
         try #require(names.count == 3, "\(done.text)")
         #expect(try await Set(caller.find("\(names[1])/$everything")) == Set(names))
+        #expect(try await caller.send("GET", names[2]).json?["extension"]?[0]?["valueUri"]?.string == names[1])
       }
     }
 

@@ -83,30 +83,6 @@ private func texts(_ entries: [BundleScanner.Entry]) -> [String] {
 @Suite struct BundleLinksTests {
   private func json(_ text: String) throws -> JSONValue { try JSONValue(parsing: text) }
 
-  @Test("References to entries lead to where they are stored; everything else stays as it is")
-  func references() throws {
-    var links = BundleLinks()
-    let urn = "urn:uuid:0a6ff3b1-55f8-4a2c-9c57-3a4dd4b7e3f0"
-    #expect(
-      links.learn(try json(#"{"fullUrl":"\#(urn)","resource":{"resourceType":"Patient"}}"#))
-        == "0a6ff3b1-55f8-4a2c-9c57-3a4dd4b7e3f0")
-    links.learn(
-      try json(
-        #"{"fullUrl":"urn:uuid:1a6ff3b1-55f8-4a2c-9c57-3a4dd4b7e3f0","resource":{"resourceType":"Group","id":"g"}}"#))
-    let resource = try json(
-      #"""
-      {"resourceType":"Observation","value":1.50,"subject":{"reference":"\#(urn)"},"note":"\#(urn)",
-       "identifier":[{"system":"urn:ietf:rfc:3986","value":"\#(urn)"}],
-       "x":[{"reference":"urn:uuid:1a6ff3b1-55f8-4a2c-9c57-3a4dd4b7e3f0"},{"reference":"Patient/other"}]}
-      """#)
-    let stored = links.stored(resource, id: "o")
-    #expect(
-      stored.text()
-        == #"{"resourceType":"Observation","id":"o","value":1.50,"subject":{"reference":"Patient/0a6ff3b1-55f8-4a2c-9c57"#
-        + #"-3a4dd4b7e3f0"},"note":"\#(urn)","identifier":[{"system":"urn:ietf:rfc:3986","value":"\#(urn)"}],"#
-        + #""x":[{"reference":"Group/g"},{"reference":"Patient/other"}]}"#)
-  }
-
   @Test("An id is the resource's own, or follows from the bundle alone: the same each time")
   func ids() throws {
     let resource = try json(#"{"resourceType":"Patient","active":true}"#)

@@ -180,13 +180,16 @@ private struct AnyResource: R4Resource {
 }
 
 extension JSONValue {
+  /// FHIR's rules for transactions name references and URIs. An identifier's value stays, as it names something beyond the bundle.
+  private static let links: Set<String> = ["reference", "url", "valueUri", "valueUrl", "valueCanonical"]
+
   fileprivate func replacingReferences(_ targets: [String: String]) -> JSONValue {
     switch self {
     case .array(let elements): .array(elements.map { $0.replacingReferences(targets) })
     case .object(let members):
       .object(
         members.map { member in
-          let target = member.name == "reference" ? member.value.string.flatMap { targets[$0] } : nil
+          let target = Self.links.contains(member.name) ? member.value.string.flatMap { targets[$0] } : nil
           return JSONMember(member.name, target.map { .string($0) } ?? member.value.replacingReferences(targets))
         })
     case .null, .bool, .number, .string: self
