@@ -161,8 +161,8 @@ extension NodeConfiguration {
         "scrub-pause", .duration(.milliseconds(10) ... .seconds(3_600)), .means(.duration(.seconds(1))),
         """
         The rest between two slices of the background reading that finds rows which have rotted on the disk: a slice is at \
-        most 5,000 rows or 8 MiB. A small state is read once in sixty pauses, a larger one rests for about sixty times as long as \
-        reading it took, and the largest are read within a day whatever stands here.
+        most 5,000 rows or 8 MiB. It is followed by one pause for each 20 ms that it took, and by 30 at most. A small state is \
+        read once in sixty pauses, and the largest are read within a day whatever stands here.
         """),
     ])
 

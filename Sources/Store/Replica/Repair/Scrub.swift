@@ -26,6 +26,7 @@ struct Scrub: Sendable {
   private(set) var passes: UInt64 = 0
   /// Slices of the last complete pass, or what the state's size lets expect.
   private var slicesExpected: UInt64 = 1
+  private var sliceBegan = Moment.zero
 
   /// From the beginning of a pass over the smallest state to that of the next. Larger states rest the longer, the longer they
   /// take: a quarter of a million rows read without end cost an idle node 6 % of a core.
@@ -35,6 +36,10 @@ struct Scrub: Sendable {
   /// What one slice covers at least, twice over: a pass goes by key and by table.
   private static let sliceRows: UInt64 = 2_500
   private static let sliceBytes: UInt64 = 4 << 20
+  /// A slice earns a pause for each such time that it took. In a large state or on a busy node it takes ten times as long.
+  private static let workPerPause = Interval.milliseconds(20)
+  /// A slice that a frozen process held up must not stop the pass for hours.
+  private static let pausesPerSliceMax: Int64 = 30
 
   /// Rests as between two passes. A process that has just started has others to catch up with; and an administrator who
   /// verifies it then is told of damage before it is mended.
@@ -45,6 +50,7 @@ struct Scrub: Sendable {
   /// What the next slice reads.
   mutating func begin(_ job: UInt64, _ header: StateHeader, at now: Moment) -> (revision: Revision, start: Key) {
     self.job = job
+    sliceBegan = now
     if let pass { return (pass.revision, pass.next) }
     let begun = Pass(
       revision: header.revision, expected: (header.setHash, header.liveKeys), began: now)
@@ -70,7 +76,8 @@ struct Scrub: Sendable {
     if let next = slice.next {
       current.next = next
       pass = current
-      nextAt = now + min(pause, Self.passMax / Int64(clamping: max(slicesExpected, 1)))
+      let pauses = min(max((now - sliceBegan).nanoseconds / Self.workPerPause.nanoseconds, 1), Self.pausesPerSliceMax)
+      nextAt = now + min(pause * pauses, Self.passMax / Int64(clamping: max(slicesExpected, 1)))
       return .well
     }
     pass = nil

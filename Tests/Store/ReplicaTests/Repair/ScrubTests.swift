@@ -49,6 +49,15 @@ struct ScrubTests {
     #expect(scrub.took((.zero, 0, nil), pause: pause, at: now) == .well)
   }
 
+  @Test("A slow slice earns a longer rest, within bounds", arguments: [(5, 1), (200, 10), (60_000, 30)])
+  func slowSlice(milliseconds: Int64, restSeconds: Int64) {
+    var scrub = Scrub()
+    _ = scrub.begin(1, header(keys: 2_000_000), at: now)
+    let end = now + .milliseconds(milliseconds)
+    _ = scrub.took((.zero, 2_000, Key([1])), pause: pause, at: end)
+    #expect(scrub.nextAt == end + .seconds(restSeconds))
+  }
+
   @Test("A small state is read once a minute, a large one within half a day")
   func pace() {
     var small = Scrub()
