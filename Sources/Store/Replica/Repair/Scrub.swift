@@ -76,7 +76,9 @@ struct Scrub: Sendable {
     if let next = slice.next {
       current.next = next
       pass = current
-      let pauses = min(max((now - sliceBegan).nanoseconds / Self.workPerPause.nanoseconds, 1), Self.pausesPerSliceMax)
+      // The number of slices is a guess, so a pass that has become long takes no long rests.
+      let pausesMax = now - current.began < Self.passMax / 2 ? Self.pausesPerSliceMax : 1
+      let pauses = min(max((now - sliceBegan).nanoseconds / Self.workPerPause.nanoseconds, 1), pausesMax)
       nextAt = now + min(pause * pauses, Self.passMax / Int64(clamping: max(slicesExpected, 1)))
       return .well
     }

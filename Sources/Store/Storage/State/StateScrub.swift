@@ -121,6 +121,8 @@ struct StateScrub {
         if try rows.index.alive(key, at: .last) != (last.isDeletion ? nil : last) { work.damaged(key.hash) }
         if last > bound { newest = try rows.index.newest(key, upTo: bound) }
       }
+      // Every entry counts. Otherwise a slice would run through all keys that are deleted or newer than the revision.
+      work.rowsLeft -= steps
       if let newest, !newest.isDeletion { try cover(key, newest, &work) }
     }
     return nil
@@ -131,7 +133,7 @@ struct StateScrub {
     do throws(SQLiteError) { row = try rows.row(id) } catch {
       guard error.isCorruption else { throw error }
     }
-    work.spent(row)
+    work.bytesLeft -= row?.value?.bytes.count ?? 0
     guard let row, row.key == key, let head = row.head, row.hasHonestDigest else { return work.damaged(key.hash) }
     let member = SetHash.member(key: key, head: head)
     work.result.setHash.insert(member)

@@ -49,7 +49,7 @@ struct ScrubTests {
     #expect(scrub.took((.zero, 0, nil), pause: pause, at: now) == .well)
   }
 
-  @Test("A slow slice earns a longer rest, within bounds", arguments: [(5, 1), (200, 10), (60_000, 30)])
+  @Test("A slow slice earns a longer rest, within bounds", arguments: [(5, 1), (200, 10), (60_000, 30), (7 * 3_600_000, 1)])
   func slowSlice(milliseconds: Int64, restSeconds: Int64) {
     var scrub = Scrub()
     _ = scrub.begin(1, header(keys: 2_000_000), at: now)

@@ -54,6 +54,27 @@ struct KeyIndexTests {
     #expect(forms.first == .allVersions && forms.count(where: { $0 == .filling }) >= 2)
   }
 
+  @Test(
+    "A slice of the scrub ends also among keys that are deleted or newer than its revision", arguments: [false, true])
+  func scrubSlices(isConverted: Bool) throws {
+    var work = StateWorkload(seed: 3)
+    let store = try StateSetup().created(work.founding)
+    while isConverted, store.wantsConversion { try store.convert() }
+    try apply([put("z")], &work, store)
+    let (early, sum) = (work.revision, work.header.setHash)
+    let groups = 0..<(SQLiteStateReader.Slice.rowsMax / 100 + 1)
+    for group in groups { try apply((0..<100).map { put("q/\(group)/\($0)") }, &work, store) }
+    for group in groups {
+      try apply([.delete(KeyRange(prefix: Key("q/\(group)/")), wantsPrevious: false)], &work, store)
+    }
+    let reader = try store.makeReader()
+    for revision in [early, work.revision] {
+      let first = try reader.digest(DigestQuery(revision: revision, range: .all, limit: 0, perRow: false))
+      #expect(first.rows == 0 && first.next?.bytes.starts(with: "q/".utf8) == true)
+      #expect(try wholeDigest(reader, revision: revision).setHash == sum)
+    }
+  }
+
   @Test("A range does not step over what has gone through it, now or a moment ago")
   func oldQueue() throws {
     var work = StateWorkload(seed: 3)
