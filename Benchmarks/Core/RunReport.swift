@@ -10,11 +10,25 @@ public struct ServerUse: Hashable, Sendable {
   /// Resident at the end.
   public var memory: Int64 = 0
   public var largestNodeMemory: Int64 = 0
+  /// The processes of `quartet serve` are no nodes, so they count apart. It is nil if none was measured.
+  public var fhir: FHIRServerUse?
   /// Blocks of the data directories at the end.
   public var disk: Int64 = 0
   /// By node; empty when nobody counted.
   public var syncsPerSecond: [Double] = []
   public init() {}
+}
+
+public struct FHIRServerUse: Hashable, Sendable {
+  /// All servers together, within the window.
+  public var cpuMicroseconds: Int64
+  /// The most that any one server has had resident.
+  public var peakMemory: Int64
+
+  public init(cpuMicroseconds: Int64, peakMemory: Int64) {
+    self.cpuMicroseconds = cpuMicroseconds
+    self.peakMemory = peakMemory
+  }
 }
 
 /// What else the machine did during the window.
@@ -153,10 +167,9 @@ public struct RunReport: Sendable {
     ]
     if options.target == .postgres { members.append(JSONMember("standbys", .string(options.standbys.rawValue))) }
     if options.workload == "winter-weekend" {
-      let lines = WinterWeekend.passLines(recorder)
       members.append(JSONMember("scale", .decimal(options.scale)))
       members.append(
-        JSONMember("pass_lines", .object(lines.map { JSONMember($0.line, .bool($0.passed)) })))
+        JSONMember("pass_lines", .object(passLines.map { JSONMember($0.line, .bool($0.passed)) })))
     }
     if let killed {
       members.append(
@@ -181,6 +194,8 @@ public struct RunReport: Sendable {
         ? .null : .decimal(Double(server.written) / Double(recorder.payload)),
       "memory_bytes": .integer(server.memory), "memory_bytes_largest_node": .integer(server.largestNodeMemory),
       "disk_bytes": .integer(server.disk),
+      "fhir_cpu_us_per_op": server.fhir.map { .decimal(perOperation($0.cpuMicroseconds), digits: 1) } ?? .null,
+      "fhir_memory_bytes_peak": server.fhir.map { .integer($0.peakMemory) } ?? .null,
       "fsyncs_per_second": server.syncsPerSecond.isEmpty
         ? .null : .array(server.syncsPerSecond.map { .decimal($0, digits: 1) }),
       "fsyncs_per_op": syncsPerOperation.map { .decimal($0) } ?? .null,
@@ -246,9 +261,19 @@ public struct RunReport: Sendable {
       lines += check.findings.prefix(20).map { "  \($0)" }
     }
     if options.workload == "winter-weekend" {
-      lines += WinterWeekend.passLines(recorder).map { "\($0.passed ? "pass" : "FAIL"): \($0.line)" }
+      lines += passLines.map { "\($0.passed ? "pass" : "FAIL"): \($0.line)" }
     }
     return lines + warnings.map { "warning: \($0)" }
+  }
+
+  public var passLines: [(line: String, passed: Bool)] {
+    var lines = WinterWeekend.passLines(recorder)
+    guard options.transport == .fhir else { return lines }
+    var reads = Histogram()
+    for (kind, latency) in recorder.latency where kind == .look || kind == .pollDesk { reads.add(latency) }
+    lines.append(("p99 of reads below 50 ms", reads.percentile(99) < 50_000_000))
+    if let fhir = server.fhir { lines.append(("a FHIR server needs at most 100 MB", fhir.peakMemory <= 100_000_000)) }
+    return lines
   }
 
   private var useLines: [String] {
@@ -263,6 +288,11 @@ public struct RunReport: Sendable {
         + "; memory \(bytes(server.memory)), largest node \(bytes(server.largestNodeMemory)); "
         + "disk \(bytes(server.disk)) (\(machine.fileSystem))",
     ]
+    if let fhir = server.fhir {
+      lines.append(
+        "FHIR servers: CPU \(fixed(perOperation(fhir.cpuMicroseconds), 1)) µs per operation; "
+          + "the largest needed \(bytes(fhir.peakMemory))")
+    }
     if !waits.isEmpty {
       let some = OperationKind.allCases.compactMap { kind in waits[kind].map { "\(kind.name) \(fixed($0, 1))" } }
       lines.append("waits for the cluster: " + some.joined(separator: ", "))

@@ -137,6 +137,8 @@ enum ProcessTree {
     return uses
   }
 
+  static func peakMemory(of pid: Int32) -> Int64 { field("VmHWM:", of: "/proc/\(pid)/status") * 1_024 }
+
   private static func field(_ name: String, of path: String) -> Int64 {
     guard let text = System.text(path) else { return 0 }
     for line in text.split(separator: "\n") where line.hasPrefix(name) {
@@ -165,6 +167,7 @@ enum ProcessTree {
 struct Meter {
   private let servers: [Int32]
   private let drivers: [Int32]
+  private let fhirServers: [Int32]
   private var first: [Int32: ProcessTree.Use] = [:]
   private var last: [Int32: ProcessTree.Use] = [:]
   private var firstOwn: Int64 = 0
@@ -173,8 +176,9 @@ struct Meter {
   private let countsSyncs: Bool
   private var syncs: SyncCounter?
 
-  init(_ options: RunOptions, servers: [Int32], drivers: [Int32] = []) throws {
+  init(_ options: RunOptions, servers: [Int32], drivers: [Int32] = [], fhirServers: [Int32] = []) throws {
     self.servers = servers
+    self.fhirServers = fhirServers
     self.drivers = drivers
     countsSyncs = options.countsSyncs
     if countsSyncs { try SyncCounter.prepare() }
@@ -182,17 +186,17 @@ struct Meter {
 
   mutating func begin() throws {
     if countsSyncs { syncs = try SyncCounter.start(servers: servers) }
-    first = ProcessTree.uses(of: servers + drivers)
+    first = ProcessTree.uses(of: servers + drivers + fhirServers)
     last = first
     firstOwn = ProcessTree.ownMicroseconds
     firstAll = ProcessTree.allMicroseconds
     begun = Clock.now()
   }
 
-  mutating func look() { last.merge(ProcessTree.uses(of: servers + drivers)) { $1 } }
+  mutating func look() { last.merge(ProcessTree.uses(of: servers + drivers + fhirServers)) { $1 } }
 
   mutating func end(into report: inout RunReport) throws {
-    let alive = ProcessTree.uses(of: servers + drivers, withMemory: true)
+    let alive = ProcessTree.uses(of: servers + drivers + fhirServers, withMemory: true)
     last.merge(alive) { $1 }
     let own = ProcessTree.ownMicroseconds - firstOwn
     let all = ProcessTree.allMicroseconds - firstAll
@@ -205,7 +209,9 @@ struct Meter {
     report.server.largestNodeMemory = servers.map { alive[$0]?.memory ?? 0 }.max() ?? 0
     report.clientCPUMicroseconds = own + sum(drivers, \.cpuMicroseconds)
     let length = Double((Clock.now() - begun).nanoseconds) / 1e3
-    let others = Double(all - report.server.cpuMicroseconds - report.clientCPUMicroseconds)
+    let fhirCPU = sum(fhirServers, \.cpuMicroseconds)
+    report.server.fhir = fhirServers.map(ProcessTree.peakMemory).max().map { FHIRServerUse(cpuMicroseconds: fhirCPU, peakMemory: $0) }
+    let others = Double(all - report.server.cpuMicroseconds - fhirCPU - report.clientCPUMicroseconds)
     report.machine.others = max(0, others / length)
     report.machine.cores = Self.cores
     report.server.syncsPerSecond = try syncs?.stop() ?? []

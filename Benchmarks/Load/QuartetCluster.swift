@@ -129,6 +129,8 @@ struct QuartetCluster {
   }
 
   var pids: [Int32] { nodes.map(\.pid).filter { $0 > 0 } }
+  /// The cluster's file does not name them, but they are the only other children of `quartet dev`.
+  var fhirServerPids: [Int32] { dev.map { dev in ProcessTree.members(of: dev).filter { $0 != dev && !pids.contains($0) } } ?? [] }
   var addresses: [String] { nodes.map(\.client) }
 
   var httpAddresses: [String] {

@@ -101,7 +101,7 @@ enum Run {
     _ window: Recorder.Window
   ) async throws -> RunReport {
     var report = RunReport(options: options, connections: driver.connections, recorder: Recorder(window))
-    var meter = try Meter(options, servers: cluster.pids)
+    var meter = try Meter(options, servers: cluster.pids, fhirServers: options.transport == .fhir ? cluster.fhirServerPids : [])
     var progress = Progress()
     try await sleep(until: window.start)
     try meter.begin()
