@@ -36,7 +36,7 @@ struct Scrub: Sendable {
   /// What one slice covers at least, twice over: a pass goes by key and by table.
   private static let sliceRows: UInt64 = 2_500
   private static let sliceBytes: UInt64 = 4 << 20
-  /// A slice earns a pause for each such time that it took. In a large state or on a busy node it takes ten times as long.
+  /// A slice earns a pause for each such time that it took. So a cold disk or a busy node gets longer rests.
   private static let workPerPause = Interval.milliseconds(20)
   /// A slice that a frozen process held up must not stop the pass for hours.
   private static let pausesPerSliceMax: Int64 = 30
