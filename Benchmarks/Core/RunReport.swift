@@ -267,7 +267,7 @@ public struct RunReport: Sendable {
   }
 
   public var passLines: [(line: String, passed: Bool)] {
-    var lines = WinterWeekend.passLines(recorder)
+    var lines = WinterWeekend.passLines(recorder, overFHIR: options.transport == .fhir)
     guard options.transport == .fhir else { return lines }
     var reads = Histogram()
     for (kind, latency) in recorder.latency where kind == .look || kind == .pollDesk { reads.add(latency) }

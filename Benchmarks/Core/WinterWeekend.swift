@@ -155,9 +155,11 @@ public struct WinterWeekend: Hashable, Sendable {
 
   /// What must hold for the store to be fit for such a day: the Booking and Referral Standard's times, and answers at
   /// all.
-  public static func passLines(_ recorder: Recorder) -> [(line: String, passed: Bool)] {
+  /// - Parameter overFHIR: a claim is then an ordinary write, and no part of a hot spot.
+  public static func passLines(_ recorder: Recorder, overFHIR: Bool = false) -> [(line: String, passed: Bool)] {
     var writes = Histogram()
-    for (kind, latency) in recorder.latency where ![.look, .pollDesk, .replay, .claim, .race].contains(kind) { writes.add(latency) }
+    let unjudged: [OperationKind] = [.look, .pollDesk, .replay, .race] + (overFHIR ? [] : [.claim])
+    for (kind, latency) in recorder.latency where !unjudged.contains(kind) { writes.add(latency) }
     let failed = recorder.failures.values.reduce(0) { $0 + $1.values.reduce(0, +) }
     return [
       ("p99 of writes below 250 ms", writes.percentile(99) < 250_000_000),

@@ -75,13 +75,17 @@ extension ClusterScenarios {
         #expect(try await caller.find(search).isEmpty)
         let link: JSONValue = [["url": "https://example.org/seen-in", "valueUri": "urn:uuid:1"]]
         let finding = Sample.observation(of: "urn:uuid:0", in: "urn:uuid:1").with("extension", link)
+          .with("note", [["text": "urn:uuid:1"]]).with(
+            "identifier", [["system": "https://example.org/id", "value": "urn:uuid:1"]])
         let done = try await transaction(price, call, finding)
         let names = (done.json?["entry"]?.array ?? []).compactMap {
           $0["response"]?["location"]?.string?.replacing("/_history/1", with: "")
         }
         try #require(names.count == 3, "\(done.text)")
         #expect(try await Set(caller.find("\(names[1])/$everything")) == Set(names))
-        #expect(try await caller.send("GET", names[2]).json?["extension"]?[0]?["valueUri"]?.string == names[1])
+        let stored = try #require(try await caller.send("GET", names[2]).json)
+        #expect(stored["extension"]?[0]?["valueUri"]?.string == names[1])
+        #expect(stored["note"] == finding["note"] && stored["identifier"] == finding["identifier"])
       }
     }
 

@@ -241,21 +241,22 @@ struct WinterWeekendTests {
     #expect(!opened.isEmpty)
   }
 
-  @Test("Over FHIR, reads and the servers' memory are judged too")
+  @Test("Over FHIR, claims, reads and the servers' memory are judged too")
   func fhirPassLines() {
-    func judge(readMilliseconds: Int64, megabytes: Int64) -> [Bool] {
+    func judge(_ kind: OperationKind, _ milliseconds: Int64, megabytes: Int64) -> [Bool] {
       var options = RunOptions()
       options.transport = .fhir
       var recorder = Recorder(Recorder.Window(start: .zero, end: Moment(nanoseconds: 1_000_000_000)))
       recorder.record(
-        .pollDesk, intended: .zero, begun: .zero, end: Moment(nanoseconds: readMilliseconds * 1_000_000), failure: nil,
+        kind, intended: .zero, begun: .zero, end: Moment(nanoseconds: milliseconds * 1_000_000), failure: nil,
         payload: 0)
       var report = RunReport(options: options, connections: 1, recorder: recorder)
       report.server.fhir = FHIRServerUse(cpuMicroseconds: 1, peakMemory: megabytes * 1_000_000)
-      return report.passLines.suffix(2).map(\.passed)
+      return report.passLines.map(\.passed)
     }
-    #expect(judge(readMilliseconds: 40, megabytes: 101) == [true, false])
-    #expect(judge(readMilliseconds: 60, megabytes: 32) == [false, true])
+    #expect(judge(.pollDesk, 40, megabytes: 101) == [true, true, true, true, false])
+    #expect(judge(.pollDesk, 60, megabytes: 32) == [true, true, true, false, true])
+    #expect(judge(.claim, 300, megabytes: 32) == [false, true, true, true, true])
   }
 
   @Test("Pass lines are judged on writes, on everything that hangs, and on failures")
