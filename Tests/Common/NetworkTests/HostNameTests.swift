@@ -74,8 +74,8 @@ import Testing
   @Test("Each dial resolves the name anew")
   func moves() throws {
     let unknown = AddressProblem.unknownName("node.test")
-    let result = try dial([.failure(unknown), Self.found("127.0.0.2"), Self.found("127.0.0.1"), .failure(unknown)])
-    #expect(result.connected == [false, false, true, false])
+    let result = try dial([.failure(unknown), Self.found("127.0.0.2"), .failure(unknown), Self.found("127.0.0.1")])
+    #expect(result.connected == [false, false, false, true])
     #expect(result.problems == [unknown, unknown])
   }
 
@@ -96,10 +96,11 @@ import Testing
     #expect(result.connected == [true])
   }
 
-  @Test("The last answer serves while the resolver fails or hangs")
+  @Test("The last answer serves while the resolver fails, denies the name or hangs")
   func lastAnswer() throws {
     let failure = AddressProblem.resolverFailed(name: "node.test", reason: "no server")
-    #expect(try dial([Self.found("127.0.0.1"), .failure(failure), nil]).connected == [true, true, true])
+    let result = try dial([Self.found("127.0.0.1"), .failure(failure), .failure(.unknownName("node.test")), nil])
+    #expect(result.connected == [true, true, true, true])
   }
 
   @Test("Where only loopback is allowed, what a name resolves to counts")

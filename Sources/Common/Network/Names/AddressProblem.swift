@@ -1,6 +1,6 @@
 /// Why there is no address to dial or to listen at.
 public enum AddressProblem: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The resolver says that the name has no address.
+  /// The resolver says that the name has no address. Some resolvers also say so if no name server answers.
   case unknownName(String)
   /// The resolver has failed, or has not answered. The name may be right.
   case resolverFailed(name: String, reason: String)

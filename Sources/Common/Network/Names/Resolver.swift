@@ -12,7 +12,8 @@ struct Resolver {
   struct Name {
     /// When the lookup that is under way began.
     var asked: Moment?
-    /// The last answer. It is kept while the resolver fails, so that links survive the loss of a name server.
+    /// The last addresses that were found. No failure erases them, so that links survive the loss of a name server.
+    /// That includes an unknown name: with `hosts: files dns myhostname`, glibc reports a lost name server as one.
     var addresses: [Address] = []
     /// Where a connection was last made or a listener bound.
     var inUse: Address?
@@ -49,7 +50,6 @@ struct Resolver {
     for (name, answer) in taken {
       names[name]?.asked = nil
       if case .success(let addresses) = answer { names[name]?.addresses = addresses }
-      if case .failure(.unknownName) = answer { names[name] = Name() }
     }
     return taken
   }
