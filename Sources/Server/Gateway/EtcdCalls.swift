@@ -206,10 +206,16 @@ struct EtcdCalls: Sendable {
 
   /// A range that ends before it starts holds nothing, for etcd; only the header has to be asked for.
   private func emptyRange(_ request: EtcdRange) async throws(GatewayError) -> [UInt8] {
-    let query = RangeQuery(range: KeyRange(only: request.range.start), revision: request.revision, countOnly: true)
+    let query = RangeQuery(range: Self.probe(of: request.range), revision: request.revision, countOnly: true)
     let page = try await page(query, serializable: request.serializable, notBefore: .zero)
     var text = RangeText()
     return text.takeAnswer(try await header(request, page), more: false, count: 0)
+  }
+
+  /// One key at the start of a range, for a question that needs only a header. The start itself may be too long for a key,
+  /// because the page after the longest key begins one byte behind it.
+  private static func probe(of range: KeyRange) -> KeyRange {
+    KeyRange(only: Key(Array(range.start.bytes.prefix(Limits.keyBytesMax))))
   }
 
   /// The header tells the keyspace's present revision, for etcd. A page of the past carries that of the past, so the
@@ -217,7 +223,7 @@ struct EtcdCalls: Sendable {
   private func header(_ request: EtcdRange, _ page: RangePage) async throws(GatewayError) -> JSONValue {
     var page = page
     if request.revision > .zero {
-      let query = RangeQuery(range: KeyRange(only: request.range.start), countOnly: true)
+      let query = RangeQuery(range: Self.probe(of: request.range), countOnly: true)
       page = try await self.page(query, serializable: request.serializable, notBefore: page.origin.revision)
     }
     return EtcdAnswer.header(page.origin, age: page.age)

@@ -39,6 +39,32 @@ struct FakeSource: DigestSource {
   }
 }
 
+/// A node with one key that goes on to check its tables, as the store on SQLite does.
+private struct TableCheckingSource: DigestSource {
+  /// The places among the tables. The first stands for the row number -1, so it is greater than the second.
+  private static let places = [0xFF, 0].map { Key([UInt8](repeating: 0xFF, count: 1_008) + [UInt8](repeating: $0, count: 16) + [1]) }
+
+  var name: String
+  var key: Key
+  /// It is found only in the last slice.
+  var damaged: [Digest] = []
+
+  func digest(of keyspace: String, _ query: DigestQuery) async throws(QuartetError) -> DigestResult {
+    var result = DigestResult(setHash: .zero, rows: 0, next: nil, members: [], damaged: [], error: "")
+    switch query.range.start {
+    case Self.places[0]: result.next = Self.places[1]
+    case Self.places[1]: result.damaged = damaged
+    default:
+      if query.range.contains(key) {
+        result.setHash.insert(key.hash)
+        result.rows = 1
+      }
+      if query.range.end == nil { result.next = Self.places[0] }
+    }
+    return result
+  }
+}
+
 @Suite struct VerifyTests {
   private static let rows = (0..<45).map { ($0, "content") }
 
@@ -58,6 +84,18 @@ struct FakeSource: DigestSource {
     #expect(report.nodes.map(\.verdict) == Array(repeating: .equal, count: 5))
     #expect(Set(report.nodes.map(\.setHash)).count == 1)
     #expect(VerifyReport(keyspaces: [report]).exit == .ok)
+  }
+
+  @Test(
+    "No key is mistaken for a node's place among its tables, and every node checks all of them",
+    arguments: [Key("k"), Key([UInt8](repeating: 0xFF, count: Limits.keyBytesMax))], 0..<3)
+  func tables(key: Key, damagedNode: Int) async {
+    var sources = (0..<3).map { TableCheckingSource(name: "node-\($0)", key: key) }
+    sources[damagedNode].damaged = [key.hash]
+    let report = await DigestComparison(keyspace: "wales", revision: Revision(9), sources: sources).run()
+    #expect(report.nodes.map(\.verdict) == [.equal, .equal, .equal])
+    #expect(report.nodes.map(\.rows) == [1, 1, 1])
+    #expect(report.nodes.map(\.damaged) == sources.map(\.damaged))
   }
 
   @Test("An empty keyspace is verified too")

@@ -114,6 +114,9 @@ final class FakeCluster: Stores {
   private static func range(
     _ query: RangeQuery, _ now: Revision, _ memory: MemoryState, _ pageKeys: Int
   ) -> Result<RangeResult, QuartetError> {
+    do { try query.validate() } catch {
+      return .failure(QuartetError(code: .tooLarge, outcome: .notApplied, message: "\(error)"))
+    }
     let asOf = query.revision == .zero ? nil : query.revision
     if let asOf, asOf > now { return .failure(.refused(.futureRevision(now))) }
     if let asOf, asOf < memory.header.compacted { return .failure(.refused(.compacted(memory.header.compacted))) }

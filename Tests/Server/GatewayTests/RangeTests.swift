@@ -19,6 +19,18 @@ private func keys(_ json: JSONValue) -> [String] {
 private func body(_ more: String) -> String { #"{"key":"\#(base64("k"))","range_end":"\#(base64("l"))"\#(more)}"# }
 
 @Suite struct RangeTests {
+  @Test("The page after the longest key can be asked for", arguments: [("l", ["k5"]), ("k4", [])])
+  func afterLongestKey(end: String, expected: [String]) async {
+    let cluster = FakeCluster()
+    let longest = "k4" + String(repeating: "z", count: Limits.keyBytesMax - 2)
+    cluster.put(longest, "v")
+    let revision = cluster.put("k5", "v")
+    let request = #"{"key":"\#(base64(longest + "\0"))","range_end":"\#(base64(end))","revision":\#(revision)}"#
+    let answer = await gateway(cluster).post("kv/range", request)
+    #expect(answer.code == 200)
+    #expect(keys(answer.json) == expected)
+  }
+
   @Test(
     "Rows leave in etcd's order, filtered and cut as etcd does",
     arguments: [

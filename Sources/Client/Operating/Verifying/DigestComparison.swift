@@ -136,10 +136,14 @@ package struct DigestComparison: Sendable {
       do throws(QuartetError) {
         let query = DigestQuery(revision: revision, range: KeyRange(start: start, end: nil), limit: 0, perRow: false)
         let result = try await sources[position].digest(of: keyspace, query)
-        if let next = result.next, next <= start { throw Self.standsStill }
         var sum = Sum()
         sum.add(result)
-        sum.end = result.next
+        guard let rest = try Self.rest(of: query.range, after: result) else { return (position, sum) }
+        if rest.start.isPlaceBehindKeys {
+          // The node has passed its last key, so this range has no end.
+          return (position, try await self.sum(rest, at: sources[position], addedTo: sum).get())
+        }
+        sum.end = rest.start
         return (position, sum)
       } catch {
         progress.reports[position].verdict = .notVerified(reason: "\(error)")
@@ -148,8 +152,15 @@ package struct DigestComparison: Sendable {
     return nil
   }
 
-  private static var standsStill: QuartetError {
-    QuartetError(code: .malformedAnswer, outcome: .notApplied, message: "a slice of digests ends where it began")
+  /// Returns what is left of a range after one slice of it, or nil if nothing is.
+  private static func rest(of range: KeyRange, after slice: DigestResult) throws(QuartetError) -> KeyRange? {
+    guard let next = slice.next else { return nil }
+    let hasAdvanced = next.isPlaceBehindKeys ? next != range.start : next > range.start
+    guard hasAdvanced else {
+      throw QuartetError(code: .malformedAnswer, outcome: .notApplied, message: "a slice of digests ends where it began")
+    }
+    let rest = KeyRange(start: next, end: range.end)
+    return rest.isEmpty ? nil : rest
   }
 
   private func askOthers(
@@ -166,18 +177,18 @@ package struct DigestComparison: Sendable {
   }
 
   /// The whole of a range, in as many slices as the node makes of it.
-  private func sum(_ range: KeyRange, at source: any DigestSource) async -> Result<Sum, QuartetError> {
-    var sum = Sum()
+  private func sum(
+    _ range: KeyRange, at source: any DigestSource, addedTo earlier: Sum = Sum()
+  ) async -> Result<Sum, QuartetError> {
+    var sum = earlier
     var left = range
     do throws(QuartetError) {
       while true {
         let query = DigestQuery(revision: revision, range: left, limit: 0, perRow: false)
         let result = try await source.digest(of: keyspace, query)
         sum.add(result)
-        guard let next = result.next else { return .success(sum) }
-        if next <= left.start { throw Self.standsStill }
-        left.start = next
-        if left.isEmpty { return .success(sum) }
+        guard let rest = try Self.rest(of: left, after: result) else { return .success(sum) }
+        left = rest
       }
     } catch {
       // A node that was found damaged by the last slice leaves service and answers no further one.
@@ -256,10 +267,14 @@ package struct DigestComparison: Sendable {
       let query = DigestQuery(revision: revision, range: left, limit: 0, perRow: true)
       let result = try await source.digest(of: keyspace, query)
       members += result.members
-      guard let next = result.next else { return members }
-      if next <= left.start { throw Self.standsStill }
-      left.start = next
-      if left.isEmpty { return members }
+      guard let rest = try Self.rest(of: left, after: result), !rest.start.isPlaceBehindKeys else { return members }
+      left = rest
     }
   }
+}
+
+extension Key {
+  /// After its last key a node checks its tables, and names its place there by bytes that are neither a key nor a key's
+  /// successor. These places have no order, and a key can be greater than them. So they never end a range.
+  fileprivate var isPlaceBehindKeys: Bool { bytes.count > Limits.keyBytesMax && bytes.last != 0 }
 }
