@@ -61,6 +61,37 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("Disks that one writer has filled are emptied by a compaction, without a restart", .timeLimit(.minutes(5)))
+    func emptied() async throws {
+      let volume = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(volume) }
+      guard Self.mount(volume, megabytes: 160) else { return print("skipped: \(Self.noMount)") }
+      defer { try? LabFiles.run("umount", "-l", volume) }
+      let crowded = ["england-1", "scotland-1", "wales-1"]
+      let options = LabCluster.Options(
+        settings: ["storage.reserve": "4MiB", "storage.low-space": "32MiB"],
+        data: Dictionary(uniqueKeysWithValues: crowded.map { ($0, "\(volume)/\($0)") }))
+      try await LabCluster.with(options) { lab in
+        let england = lab.client.keyspace("england")
+        let free = try #require(await lab.status(crowded[0])?.diskFree)
+        try LabFiles.run("fallocate", "-l", "\(free - 44 << 20)", volume + "/filler")
+        // Three logs and three states take more than the 12 MiB above the mark.
+        for _ in 0..<3 { _ = try await england.put(Key("junk"), [UInt8](repeating: 7, count: 1_000_000)) }
+        _ = try await eventually("new data is refused") { () -> Bool? in
+          do throws(QuartetError) {
+            _ = try await england.put(Key("a"), [1])
+            return nil
+          } catch {
+            return error.code == .noSpace ? true : nil
+          }
+        }
+
+        let deleted = try await england.delete(KeyRange(only: Key("junk")))
+        _ = try await england.compact(deleted.revision)
+        _ = try await eventually("new data is accepted") { try? await england.put(Key("a"), [2]) }
+      }
+    }
+
     @Test(
       "A node without space stops leading and acknowledging, goes on reading, and recovers when there is space",
       .timeLimit(.minutes(5)))

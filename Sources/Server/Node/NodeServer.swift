@@ -225,6 +225,7 @@ public final class NodeServer: Sendable {
       let usage = context.usage
       let gauge = context.gauge
       let logQueue = context.logQueue
+      let stateQueue = context.stateQueue
       let stores = Handover(value: stores)
       let waker = reactor.waker
       let tls = context.tls
@@ -244,6 +245,12 @@ public final class NodeServer: Sendable {
           usage.store(latest)
           // Where nothing is written the log's thread would not look for room.
           if gauge.lacksReserve, !gauge.isFull { logQueue.put(.takeReserve) }
+          // This begins well above the mark, so that free pages inside the files never keep a node low.
+          if let free = latest.free, free <= 2 * lowSpaceBytes {
+            // A thread that waits for space takes nothing from its queue, which must not grow without end.
+            if !gauge.isFull || logQueue.count == 0 { logQueue.put(.releaseSpace) }
+            if !gauge.isFull { stateQueue.put(.releaseSpace) }
+          }
           tls?.reloadCertificates()
           Pause.untilStopping(waker, for: .seconds(1))
         }

@@ -44,6 +44,8 @@ struct LogThread {
     case found(Genesis, NodeRecord)
     /// There may be room for the reserve.
     case takeReserve
+    /// The disk is short of space.
+    case releaseSpace
   }
 
   let stores: any NodeStore
@@ -57,6 +59,7 @@ struct LogThread {
     while queue.takeAll(into: &batch) {
       var operations: [LogOperation] = []
       var last: UInt64?
+      var isShortOfSpace = false
       for request in batch {
         switch request {
         case .perform(let sequence, let list):
@@ -65,6 +68,7 @@ struct LogThread {
         case .found(let genesis, let record):
           found(genesis, record)
         case .takeReserve: break
+        case .releaseSpace: isShortOfSpace = true
         }
       }
       if let last {
@@ -72,13 +76,26 @@ struct LogThread {
         mailbox.put(.logDone(last))
       }
       gauge.beginUpkeep(at: Clock.now())
-      let failure = last == nil ? worker.takeReserve() : worker.tidy(isIdle: queue.count == 0)
+      var failure = last == nil ? worker.takeReserve() : worker.tidy(isIdle: queue.count == 0)
+      if failure == nil, isShortOfSpace { failure = releaseSpace(worker) }
       gauge.setLacksReserve(worker.lacksReserve)
       gauge.endUpkeep()
       if let failure {
         mailbox.put(.storageFailed(failure))
         return
       }
+    }
+  }
+
+  /// Releases one slice. The next waits behind the writes that have come meanwhile.
+  private func releaseSpace(_ worker: LogWorker) -> StorageFailure? {
+    // This thread does not wait for space, so a state does. No further write may come that would make the log ask.
+    if gauge.isFull { return worker.lacksReserve ? nil : worker.giveReserve() }
+    do throws(StorageError) {
+      if try stores.releaseLogSpace() { queue.put(.releaseSpace) }
+      return nil
+    } catch {
+      return StorageFailure(error, of: "raft.db")
     }
   }
 
@@ -156,6 +173,8 @@ struct StateThread {
     /// See `StateWorker.backedUp`.
     case keep([GroupID: Revision])
     case housekeep
+    /// The disk is short of space.
+    case releaseSpace
     case close
   }
 
@@ -189,6 +208,7 @@ struct StateThread {
           if case .adopt(let group, _) = operation { refreshReaders(worker, group, &hasFailed) }
         case .keep(let revisions): worker?.backedUp = revisions
         case .housekeep: break
+        case .releaseSpace: worker?.releaseSpace()
         case .close:
           do throws(StorageError) { try worker?.close() } catch {
             mailbox.put(.storageFailed(StorageFailure(error, of: "state file")))

@@ -122,6 +122,8 @@ public final class SQLiteNodeStore: NodeStore {
   /// Upkeep of the log between two writes, on the log's thread; see ``SQLiteLogStore/maintain()``.
   public func maintainLog() throws(StorageError) { try raftLog.maintain() }
 
+  public func releaseLogSpace() throws(StorageError) -> Bool { try raftLog.releaseSpace() }
+
   /// The path of a state or snapshot file. A name that is none would be this program's bug: names come from the replica
   /// and from `raft.db`, never from a peer.
   private func path(_ name: String) -> String {

@@ -21,6 +21,7 @@ struct LogThreadTests {
     var closesWhenFull = false
     private(set) var written = 0
     private(set) var maintained = 0
+    private(set) var released = 0
     private(set) var isReserveHeld = true
 
     init(_ queue: BlockingQueue<LogThread.Request>) { self.queue = queue }
@@ -38,6 +39,10 @@ struct LogThreadTests {
     func makeReader() throws(StorageError) -> any LogReader { memory.memoryLog.makeReader() }
     var bytesOnDisk: UInt64 { 0 }
     func maintainLog() throws(StorageError) { maintained += 1 }
+    func releaseLogSpace() throws(StorageError) -> Bool {
+      released += 1
+      return false
+    }
     func setReserve(_ held: Bool) throws(StorageError) {
       if held, !reserveErrors.isEmpty { throw reserveErrors.removeFirst() }
       isReserveHeld = held
@@ -108,6 +113,23 @@ struct LogThreadTests {
     #expect(gauge.isFull)
     gauge.setStateFull(false)
     #expect(!gauge.isFull)
+  }
+
+  @Test("A state that finds no space gets the reserve, although the log has room")
+  func reserveForAFullState() {
+    gauge.setStateFull(true)
+    queue.put(.releaseSpace)
+    #expect(run().done == [1])
+    #expect(!store.isReserveHeld)
+    #expect(gauge.lacksReserve)
+  }
+
+  @Test("On a disk that is only short of space, the log shrinks and the reserve stays")
+  func shortOfSpace() {
+    queue.put(.releaseSpace)
+    #expect(run().done == [1])
+    #expect(store.isReserveHeld)
+    #expect(store.released == 1)
   }
 
   @Test("A stop ends a write that waits for space, without a word that it is durable")

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetModel
 import QuartetRaft
 
 /// Letting the log forget what nobody is likely to ask for.
@@ -13,16 +14,28 @@ extension Replicas {
     guard let needless = needless(slot) else { return }
     let heavy = min(needless, groups[slot].weight.excess(over: configuration.retainedBytes))
     var through = max(heavy, needless.rawValue > retained ? needless - retained : .zero)
+    let compacted = compactedForSpace(slot)
+    if let compacted { through = max(through, min(needless, compacted)) }
     if let sending = groups[slot].sending { through = min(through, sending.from) }
     if let held = groups[slot].holds.cutMax { through = min(through, held) }
     let first = groups[slot].raft.firstIndex
     // Small cuts are not worth a write.
     guard through > first,
-      through - first >= max(retained / 8, 64)
+      through == compacted || through - first >= max(retained / 8, 64)
         || groups[slot].weight.bytes(through: through) >= max(configuration.retainedBytes / 8, 1)
     else { return }
     groups[slot].isCutting = true
     operations.append(.cut(groups[slot].group, through: through))
+  }
+
+  /// The log holds the same values as the history. So on a disk that is low, a compaction also ends the log's retention.
+  /// - Returns: the entry of the compacted revision, or nil if the disk has room or little would be freed.
+  private func compactedForSpace(_ slot: Int) -> LogIndex? {
+    guard isLowOnSpace else { return nil }
+    let header = groups[slot].header
+    guard header.compacted.rawValue > header.base else { return nil }
+    let index = LogIndex(header.compacted.rawValue - header.base)
+    return groups[slot].weight.bytes(through: index) >= 1 << 20 ? index : nil
   }
 
   /// Small writes can fill the log long before they fill the state file's WAL.
@@ -30,7 +43,9 @@ extension Replicas {
     let (applied, durable) = (groups[slot].applied, groups[slot].stateDurable)
     guard !groups[slot].isCheckpointing, applied > durable else { return }
     let bytes = groups[slot].weight.bytes(through: applied) - groups[slot].weight.bytes(through: durable)
-    guard applied - durable >= max(retained / 2, 64) || bytes >= max(configuration.retainedBytes / 2, 1) else { return }
+    let isLong = applied - durable >= max(retained / 2, 64) || bytes >= max(configuration.retainedBytes / 2, 1)
+    let holdsSpaceBack = (compactedForSpace(slot) ?? .zero) > durable
+    guard isLong || holdsSpaceBack else { return }
     groups[slot].isCheckpointing = true
     effects.append(.state(.checkpoint(groups[slot].group)))
   }

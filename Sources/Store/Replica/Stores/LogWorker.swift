@@ -39,21 +39,24 @@ public final class LogWorker {
       return .durable
     } catch .full {
       isFull = true
-      return reserve == .missing ? .noSpace(retryAfter: Self.fullRetry) : giveReserve()
+      if reserve == .missing { return .noSpace(retryAfter: Self.fullRetry) }
+      if let failure = giveReserve() { return .failed(failure) }
+      return .noSpace(retryAfter: .zero)
     } catch {
       return .failed(StorageFailure(error, of: "raft.db"))
     }
   }
 
   /// The reserve is for exactly this: what was accepted before the disk was full.
-  private func giveReserve() -> Attempt {
+  /// - Returns: what failed; then the process stops.
+  public func giveReserve() -> StorageFailure? {
     reserve = .missing
     do throws(StorageError) { try stores.setReserve(false) } catch .full {
       // Even deleting found no room; the write is tried again all the same.
     } catch {
-      return .failed(StorageFailure(error, of: "reserve"))
+      return StorageFailure(error, of: "reserve")
     }
-    return .noSpace(retryAfter: .zero)
+    return nil
   }
 
   /// What is better done when the answers to a write are out: the reserve is taken again, and the log is kept in order if

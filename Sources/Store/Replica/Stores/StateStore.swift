@@ -28,6 +28,8 @@ public protocol StateStore: StateView {
   func deleteCompacted() throws(StorageError) -> Bool
   /// The same, but the changes after `limit` stay, because a backup still needs them.
   func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool
+  /// Makes the next slices of ``deleteCompacted()`` also give back the free pages that are kept for later writes.
+  func releaseFreePages()
   /// Whether the store has an older form than its feature level allows.
   var wantsConversion: Bool { get }
   /// Converts a bounded slice. Answers do not change.
@@ -50,6 +52,9 @@ extension StateStore {
 
   /// For stores that cannot be backed up.
   public func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool { try deleteCompacted() }
+
+  /// For stores that keep no free pages.
+  public func releaseFreePages() {}
 
   /// For stores that have one form.
   public var wantsConversion: Bool { false }
@@ -130,6 +135,7 @@ extension StateReader {
 extension NodeStore {
   public func stopVerifying() {}
   /// For stores that keep nothing.
+  public func releaseLogSpace() throws(StorageError) -> Bool { false }
   public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {}
   public func confirm(_ confirmation: Confirmation, of file: String) throws(StorageError) {}
   public func keep(_ aside: SetAside) throws(StorageError) { throw .missing }
@@ -144,6 +150,8 @@ public protocol NodeStore: AnyObject {
   /// What is better done to the log between two writes than within one; the log's thread calls it when the answers to a
   /// write are out and nothing waits. Nothing of what was performed depends on it.
   func maintainLog() throws(StorageError)
+  /// Gives a slice of the space of cut entries back to the file system, on the log's thread. Returns whether more is left.
+  func releaseLogSpace() throws(StorageError) -> Bool
   /// Opens the state file in force of a group.
   /// - Throws: `.corrupt` for one that is damaged or condemned.
   func openState(_ group: GroupID, file: String) throws(StorageError) -> any StateStore

@@ -250,6 +250,11 @@ public final class StateWorker {
     return more
   }
 
+  /// The disk is short of space. The next calls of ``housekeep()`` give back what the states keep for later writes.
+  public func releaseSpace() {
+    for slot in states.indices where !broken[slot] { states[slot].store.releaseFreePages() }
+  }
+
   /// Whether a snapshot is being written: ``housekeep()`` must be called until it is done.
   public var hasHousekeeping: Bool { !exports.isEmpty }
 

@@ -121,7 +121,7 @@ public final class SQLiteLogStore: LogStore {
       for operation in operations { try carryOut(operation) }
       try closeRow()
       try savePeers()
-      try sweep(appended: appendedRows(operations))
+      _ = try sweep(appended: appendedRows(operations))
       try storing("commit a write of the log") { () throws(SQLiteError) in try connection.commit() }
     } catch {
       connection.rollback()
@@ -314,13 +314,15 @@ public final class SQLiteLogStore: LogStore {
   }
 
   /// Removes rows that a cut or a snapshot left, some at a time: more than were appended meanwhile, so that it ends.
-  private func sweep(appended: Int) throws(StorageError) {
+  /// - Returns: whether rows may be left.
+  private func sweep(appended: Int) throws(StorageError) -> Bool {
     var budget = max(options.sweepRows, 2 * appended)
     for slot in shapes.indices where budget > 0 {
       budget -= try storing("remove entries that were cut") { () throws(SQLiteError) in
         try tables[slot].sweep(through: shapes[slot].snapshot.mark.index, rows: budget)
       }
     }
+    return budget <= 0
   }
 
   // MARK: between writes
@@ -349,6 +351,35 @@ public final class SQLiteLogStore: LogStore {
       failure = stored
       throw stored
     }
+  }
+
+  /// Gives a slice of the space of cut entries back to the file system. Otherwise only writes do that, and a cluster that
+  /// is low on space takes none.
+  /// - Returns: whether more is left.
+  public func releaseSpace() throws(StorageError) -> Bool {
+    precondition(isOpen, "upkeep of a closed log")
+    if let failure { throw failure }
+    var isMore: Bool
+    do throws(StorageError) {
+      try storing("begin to shrink raft.db") { () throws(SQLiteError) in try connection.begin() }
+      isMore = try sweep(appended: 0)
+      try storing("shrink raft.db") { () throws(SQLiteError) in
+        if try connection.pragma("freelist_count") > Self.pagesShrunk {
+          try connection.execute("PRAGMA incremental_vacuum(\(Self.pagesShrunk))")
+          isMore = true
+        }
+        try connection.commit()
+      }
+    } catch {
+      connection.rollback()
+      for table in tables { table.forgetSweep() }
+      if case .full = error { return false }
+      failure = error
+      throw error
+    }
+    // SQLite shortens the file only at a complete checkpoint.
+    if !isMore || connection.walFrames >= checkpointDue { try checkpoint() }
+    return isMore
   }
 
   /// Always on the writing thread, so that on no libsqlite3 a checkpoint overlaps a commit.

@@ -56,6 +56,10 @@ public final class SQLiteStateStore: StateStore {
   /// Of the WAL, as it was found on a disk that was full: they may look durable and not be.
   private var unsettledBytes: Int64 = 0
   private var snapshot: StateSnapshotCopy?
+  /// The disk is short of space, so the present vacuum keeps no free pages for later writes.
+  private var releasesAllPages = false
+  /// A vacuum has removed pages that the file still holds.
+  private var awaitsTruncation = false
 
   public private(set) var header: StateHeader
 
@@ -238,6 +242,13 @@ public final class SQLiteStateStore: StateStore {
   }
 
   public func checkpoint() throws(StorageError) -> LogIndex {
+    try checkpoint(.passive)
+    return frames.durable
+  }
+
+  /// Returns false if another connection stood in the way of `mode`. It never waits for one.
+  @discardableResult
+  private func checkpoint(_ mode: Connection.CheckpointMode) throws(StorageError) -> Bool {
     precondition(!isInTransaction, "a checkpoint in a batch")
     if unsettledBytes > 0 {
       try SettledWAL.rewrite(of: path, through: unsettledBytes, files)
@@ -245,13 +256,15 @@ public final class SQLiteStateStore: StateStore {
     }
     if frames.frames >= options.walFramesMax { readers.fire() }
     let found = try guarded("a checkpoint") { (tables) throws(SQLiteError) in
-      try tables.connection.checkpoint(.passive)
+      tables.connection.setBusyTimeout(milliseconds: 0)
+      defer { tables.connection.setBusyTimeout() }
+      return try tables.connection.checkpoint(mode)
     }
     // Busy: another connection is at it, or recovers; nothing is known, and nothing is lost by waiting.
     if let log = found.logFrames, let backfilled = found.backfilledFrames, !found.wasBusy {
       frames.checkpointed(log: log, backfilled: backfilled)
     }
-    return frames.durable
+    return !found.wasBusy
   }
 
   // MARK: compaction
@@ -273,9 +286,17 @@ public final class SQLiteStateStore: StateStore {
       try tables.connection.transaction { () throws(SQLiteError) in try Self.sweep(tables, through: bound) }
       return true
     }
-    if isMore { frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames) }
+    if isMore {
+      frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames)
+    } else if awaitsTruncation {
+      // SQLite shortens a file only at a complete checkpoint, and no write may come that leads to one.
+      let isTruncated = try checkpoint(.truncate)
+      awaitsTruncation = !isTruncated
+    }
     return isMore
   }
+
+  public func releaseFreePages() { releasesAllPages = true }
 
   /// Each row through `bound` supersedes what its key had before, and a deletion then has nothing left to hide. Rows
   /// are looked at in the order of their changes, once in their life, so the work follows what was written, not what is
@@ -293,8 +314,13 @@ public final class SQLiteStateStore: StateStore {
     guard snapshot == nil else { return false }
     let free = try tables.connection.pragma("freelist_count")
     let pages = try tables.connection.pragma("page_count")
-    guard free > Self.freePagesKept + pages / 8 else { return false }
+    let kept = releasesAllPages ? Int64(Self.vacuumedPagesPerSlice) : Self.freePagesKept + pages / 8
+    guard free > kept else {
+      releasesAllPages = false
+      return false
+    }
     try tables.connection.execute("PRAGMA incremental_vacuum(\(Self.vacuumedPagesPerSlice))")
+    awaitsTruncation = true
     return true
   }
 
