@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 import QuartetWire
 
 /// Room on the disks: new data is refused while there is still room to delete, to compact and to
@@ -12,8 +13,10 @@ extension Replicas {
     guard let free = report.isFull ? 0 : report.free else { return }
     let low = configuration.lowSpaceBytes
     let isLow = report.isFull || free < (space.own.isLow ? low + low / 8 : low)
-    let hasChanged = isLow != space.own.isLow || report.isFull != space.own.isFull
-    space.own = SpaceReport(free: free, isLow: isLow)
+    let seen = SpaceReport(free: free, isLow: isLow)
+    let hasChanged =
+      isLow != space.own.isLow || report.isFull != space.own.isFull || isNearlyFull(seen) != isNearlyFull(space.own)
+    space.own = seen
     if hasChanged { space.toldAt = nil }
   }
 
@@ -31,16 +34,39 @@ extension Replicas {
   public var isLowOnSpace: Bool { space.own.isLow }
 
   /// Why `command` is refused for want of room; nil when it may go on.
-  func refusalForSpace(_ slot: Int, _ command: Command) -> Failure? {
-    guard let lack = lackOfRoom(slot), command.addsData || lack.isTotal else { return nil }
-    return Failure(
-      code: .noSpace, outcome: .notApplied,
-      message: lack.isTotal
-        ? "the disks of too many nodes of '\(groups[slot].keyspace)' are full (\(lack.nodes)): nothing can be written, deletes "
-          + "included; free space on them or add disks"
-        : "too many nodes of '\(groups[slot].keyspace)' are low on disk space (\(lack.nodes)): new data is refused, "
-          + "deletes and compaction are accepted; free space on them or add disks")
+  func refusalForSpace(_ slot: Int, _ command: Command, by caller: Caller?) -> Failure? {
+    guard let lack = lackOfRoom(slot) else { return nil }
+    let keyspace = groups[slot].keyspace
+    func refusal(_ reason: String) -> Failure {
+      Failure(code: .noSpace, outcome: .notApplied, message: reason + "; see 'Full disks' in RECOVERY.md")
+    }
+
+    if lack.isTotal {
+      return refusal(
+        "the disks of too many nodes of '\(keyspace)' are full (\(lack.nodes)): nothing can be written, deletes included. "
+          + "Free space on them or add disks")
+    }
+    guard command.addsData else { return nil }
+    guard mayUseLastRoom(caller) else {
+      return refusal(
+        "too many nodes of '\(keyspace)' are low on disk space (\(lack.nodes)): new data is refused. Free space on them, or "
+          + "have an administrator first revert any damage and then compact")
+    }
+    guard let nodes = majorityWithout(slot, isNearlyFull) else { return nil }
+    return refusal(
+      "the disks of too many nodes of '\(keyspace)' are nearly full (\(nodes)): even an administrator's new data is refused. "
+        + "Free space on them or add disks, and do not compact what you still need to revert")
   }
+
+  /// An administrator must be able to put earlier values back before a compaction removes them. A request that is passed on
+  /// does not count, because the stolen key of any node could make one.
+  private func mayUseLastRoom(_ caller: Caller?) -> Bool {
+    guard let caller, !caller.isPassedOn else { return false }
+    return control.access.isOpen ? caller.hasAdministratorsCertificate : control.access.isAdministrator(caller)
+  }
+
+  /// The last quarter of `low-space` is kept for deletes and compaction, which need room too.
+  private func isNearlyFull(_ report: SpaceReport) -> Bool { report.isLow && report.free < configuration.lowSpaceBytes / 4 }
 
   /// The voters that lack room, when the others are no majority. A leader that is low itself goes on while a majority is not: only
   /// that majority must hold the data.

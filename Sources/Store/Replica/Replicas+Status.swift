@@ -86,7 +86,7 @@ extension Replicas {
     guard let lack = lackOfRoom(slot) else { return "" }
     return lack.isTotal
       ? "the disks of too many nodes are full (\(lack.nodes))"
-      : "too many nodes are low on disk space (\(lack.nodes)): deletes and compaction are accepted"
+      : "too many nodes are low on disk space (\(lack.nodes)): see 'Full disks' in RECOVERY.md"
   }
 
   /// The links to the other nodes.

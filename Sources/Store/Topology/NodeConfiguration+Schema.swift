@@ -149,7 +149,7 @@ extension NodeConfiguration {
         "low-space", .size(0...(1 << 40)), .means(.size(128 << 20)),
         """
         Free space of the data directory's volume below which the node says that it is low. Once a majority of a \
-        keyspace's nodes is low, new data is refused; deletes and compaction are still accepted.
+        keyspace's nodes is low, new data is refused; deletes, compaction and an administrator's writes are still accepted.
         """),
       Knob(
         "power-loss-vfs", .boolean, .means(.boolean(false)),

@@ -1,6 +1,8 @@
+import QuartetAdministration
 import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetRights
 import Testing
 import QuartetWire
 
@@ -25,10 +27,10 @@ struct SpaceTests {
   }
 
   /// The code of the refusal; nil when the command went into the log.
-  private func propose(_ bench: Bench, _ body: CommandBody) -> FailureCode? {
+  private func propose(_ bench: Bench, _ body: CommandBody, by caller: Caller? = nil) -> FailureCode? {
     let before = bench.replies.count
     let command = Command(envelope: Envelope(), body: body)
-    bench.feed(.client(ClientToken(connection: 1, number: 1), .propose(keyspace: "england", command: command.bytes)))
+    bench.feed(.client(ClientToken(connection: 1, number: 1), .propose(keyspace: "england", command: command.bytes), caller))
     guard bench.replies.count > before, case .failed(let failure) = bench.replies[before].body else { return nil }
     #expect(failure.outcome == .notApplied)
     return failure.code
@@ -64,6 +66,65 @@ struct SpaceTests {
     #expect(propose(bench, .openSession(timeToLive: .seconds(60))) == nil)
     hear(bench, from: 3, isLow: false)
     #expect(propose(bench, put) == nil)
+  }
+
+  @Test("An administrator writes on low disks, but leaves the last quarter to deletes", arguments: [false, true])
+  func administrator(hasGrants: Bool) throws {
+    let bench = try leader()
+    let onCall = try #require(Principal("health/person/on-call"))
+    let administrator = Caller(onCall, hasAdministratorsCertificate: true)
+    let service = Caller(try #require(Principal("s2/service/booking")))
+    if hasGrants {
+      let grants = [(onCall, "administrator"), (service.principal, "booking")].map { name, role in
+        ControlCopy.Row(key: ControlKey.grant(name.description).key, value: Array(#"{"roles":["\#(role)"]}"#.utf8))
+      }
+      try bench.replicas.control.adopt(ControlCopy(revision: Revision(5), rows: grants), at: bench.now)
+    }
+    let slot = Key("r/Slot/1")
+    let write = CommandBody.transaction(Transaction(success: [.put(key: slot, value: Value([1]), wantsPrevious: false)]))
+
+    for number in UInt64(2)...3 { hear(bench, from: number, isLow: true, free: Self.low / 4) }
+    #expect(propose(bench, write, by: administrator) == nil)
+    #expect(propose(bench, write, by: service) == .noSpace)
+    #expect(propose(bench, write, by: Caller(onCall, via: Principal("s3/node/wales-1"))) == .noSpace)
+
+    for number in UInt64(2)...3 { hear(bench, from: number, isLow: true, free: Self.low / 4 - 1) }
+    #expect(propose(bench, write, by: administrator) == .noSpace)
+    #expect(propose(bench, .transaction(Transaction(success: [delete])), by: administrator) == nil)
+    #expect(propose(bench, .compact(Revision(1)), by: administrator) == nil)
+  }
+
+  @Test("A node tells its peers at once when it reaches the last quarter")
+  func nearlyFull() throws {
+    let bench = try leader()
+    report(bench, free: Self.low / 4)
+    bench.forgetFrames()
+    report(bench, free: Self.low / 4 - 1)
+    #expect(bench.frames.contains { $0.frame.spaceReport?.free == Self.low / 4 - 1 })
+  }
+
+  @Test("A compaction cuts the log only on a disk that is low, and only through its revision")
+  func compactionCutsLog() throws {
+    let bench = try leader()
+    func commit() throws -> LogIndex {
+      let last = try #require(bench.replicas.lastIndex(of: Bench.group))
+      let reply = AppendReply(round: Round(1), result: .matched(last), fsyncAge: .zero)
+      for _ in 0..<4 {
+        bench.receive(from: 3, term: 2, .appendReply(reply))
+        bench.wait(.milliseconds(110))
+      }
+      return last
+    }
+    let large = Value([UInt8](repeating: 7, count: 600_000))
+    for _ in 0..<2 { #expect(propose(bench, .put(key: Key("k"), value: large, wantsPrevious: false)) == nil) }
+    let compacted = try commit()
+    #expect(propose(bench, .compact(bench.replicas.groups[0].revision)) == nil)
+    _ = try commit()
+    #expect(bench.replicas.groups[0].raft.firstIndex == LogIndex(2))
+
+    report(bench, free: Self.low - 1)
+    _ = try commit()
+    #expect(bench.replicas.groups[0].raft.firstIndex == compacted + 1)
   }
 
   @Test("When the disks of a majority are full every write is refused at once, deletes too, and a disk is full whose writes find no room")

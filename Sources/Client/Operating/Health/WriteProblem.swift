@@ -61,7 +61,7 @@ package enum WriteProblem: Hashable {
     case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:
       "Reads are answered where a stale answer will do. If the nodes are lost for good, see 'A lost majority' in RECOVERY.md."
     case .noMajority, .noLeader, .full: "Reads are answered where a stale answer will do."
-    case .noRoom: "Reads, deletes and compaction go on."
+    case .noRoom: "Reads and deletes go on. Revert any damage before you compact: see 'Full disks' in RECOVERY.md."
     case .refusedByLeader: ""
     }
   }

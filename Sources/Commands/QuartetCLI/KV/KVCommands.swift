@@ -164,7 +164,8 @@ enum KVCommands {
   private static let compact = CommandSpec(
     "compact", "Forget what was superseded at or below a revision",
     discussion: """
-      Live rows stay; histories and reads as of older revisions go. This cannot be undone.
+      Live rows stay; histories and reads as of older revisions go. This cannot be undone, and 'quartet kv revert' \
+      cannot put back what is compacted. So revert any damage first.
       """,
     arguments: [ArgumentSpec("REVISION", "The newest revision whose superseded rows go.", .one, .wholeNumber)], options: writing,
     examples: [.init("quartet kv compact 12000 --keyspace england", "Keep only what happened after.")],

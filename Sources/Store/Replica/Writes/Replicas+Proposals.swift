@@ -102,7 +102,7 @@ extension Replicas {
       // Nodes that are low on space must be replaceable by larger ones.
       if control.isControl(command), lackOfRoom(slot)?.isTotal == false { return nil }
     }
-    return refusalForSpace(slot, command)
+    return refusalForSpace(slot, command, by: caller)
   }
 
   mutating func proposeQueued(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
