@@ -1,0 +1,30 @@
+import QuartetSystem
+import QuartetTestSupport
+import Testing
+
+/// No test runs systemd. These keep out the settings that are known to break the programs under it.
+@Suite("The package's systemd units")
+struct UnitFileTests {
+  private func values(of setting: String, in unit: String) throws -> [String] {
+    let text = try LocalFiles.text(of: ProjectFiles.root + "/cluster/debian/\(unit).service")
+    let lines = text.split(separator: "\n").filter { $0.hasPrefix(setting + "=") }
+    return lines.map { String($0.dropFirst(setting.count + 1)) }
+  }
+
+  @Test("A node may write its backups, and systemd does not wait for their storage")
+  func backupStorage() throws {
+    #expect(try values(of: "ProtectSystem", in: "quartet") == ["full"])
+    for setting in ["ReadWritePaths", "BindPaths", "RequiresMountsFor"] {
+      #expect(try values(of: setting, in: "quartet") == [])
+    }
+  }
+
+  @Test("The server may listen on port 443")
+  func lowPort() throws {
+    for setting in ["AmbientCapabilities", "CapabilityBoundingSet"] {
+      #expect(try values(of: setting, in: "quartet-serve") == ["CAP_NET_BIND_SERVICE"])
+    }
+    // A capability in a user namespace of its own does not count for the machine's ports.
+    #expect(try values(of: "PrivateUsers", in: "quartet-serve") == [])
+  }
+}
