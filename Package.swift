@@ -151,7 +151,7 @@ let layers: KeyValuePairs<String, [Target]> = [
         "Encounters", "Import",
       ]), path: "Serve", exclude: ["README.md", "board.png"],
       resources: ["html", "css", "js"].map { .embedInCode("Board/Page/board.\($0)") }, swiftSettings: beside),
-    tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport"]),
+    tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],
   "Commands": [

@@ -1,0 +1,142 @@
+# Each test shows when its alerts fire and when they do not. A series has one value a minute, and 0x9 means ten zeros.
+# The tests ask for ALERTS, so that they need not repeat the rules' texts.
+rule_files:
+  - ../../cluster/alerts.yml
+evaluation_interval: 1m
+
+tests:
+  - name: a keyspace alerts only when no node says that it takes writes, and not for an election
+    interval: 1m
+    input_series:
+      - {series: 'quartet_group_takes_writes{job="q", instance="a", keyspace="wales"}', values: 0x9}
+      - {series: 'quartet_group_takes_writes{job="q", instance="b", keyspace="wales"}', values: 1 1 0 1 0x5}
+      - {series: 'quartet_group_takes_writes{job="q", instance="b", keyspace="england"}', values: 1x9}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: QuartetRefusesWrites}
+      - {eval_time: 2m, alertname: QuartetRefusesWrites}
+      - eval_time: 5m
+        alertname: QuartetRefusesWrites
+        exp_alerts:
+          - exp_labels: {job: q, keyspace: wales, severity: critical}
+            exp_annotations:
+              summary: The keyspace wales takes no writes.
+              runbook: RECOVERY.md#writes-are-refused
+
+  - name: Prometheus alerts when the last node is gone
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x4 stale}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: QuartetIsNotWatched}
+    promql_expr_test:
+      - expr: &firing count by (alertname, instance, peer, keyspace) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="QuartetIsNotWatched"}', value: 1}
+
+  - name: a node that is down alerts once, and a restart does not
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x9}
+      - {series: 'quartet_node_alive{job="q", instance="b"}', values: 1x5 0x3}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-1"}', values: 1 0 0 1 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="b", peer="wales-1"}', values: 1 0 0 1 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-2"}', values: 1x9}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="QuartetNodeIsUnreachable", peer="wales-1"}', value: 1}
+          - {labels: '{alertname="QuartetNodeHangs", instance="b"}', value: 1}
+
+  - name: replicas that stay out of service alert, and so does a rebuild
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x9}
+      - {series: 'quartet_node_ready{job="q", instance="a"}', values: 0x9}
+      - {series: 'quartet_node_ready{job="q", instance="b"}', values: 1x9}
+      - {series: 'quartet_node_serving{job="q", instance="b"}', values: 0x9}
+      - {series: 'quartet_node_ready{job="q", instance="c"}', values: 0 0 1x7}
+      - {series: 'quartet_group_role{job="q", instance="a", keyspace="wales", role="quarantined"}', values: 1x9}
+      - {series: 'quartet_group_role{job="q", instance="b", keyspace="wales", role="suspended"}', values: 1x9}
+      - {series: 'quartet_group_role{job="q", instance="c", keyspace="wales", role="suspended"}', values: 1 1 0x7}
+      - {series: 'quartet_group_role{job="q", instance="c", keyspace="wales", role="follower"}', values: 0 0 1x7}
+      - {series: 'quartet_group_rebuilds_total{job="q", instance="a", keyspace="england"}', values: 0x5 1x3}
+      - {series: 'quartet_group_rebuilds_total{job="q", instance="b", keyspace="england"}', values: 2x5 0x3}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="QuartetNodeIsNotReady", instance="a"}', value: 1}
+          - {labels: '{alertname="QuartetNodeIsNotReady", instance="b"}', value: 1}
+          - {labels: '{alertname="QuartetReplicaIsOutOfService", instance="a", keyspace="wales"}', value: 1}
+          - {labels: '{alertname="QuartetReplicaIsOutOfService", instance="b", keyspace="wales"}', value: 1}
+          - {labels: '{alertname="QuartetStateWasRebuilt", instance="a", keyspace="england"}', value: 1}
+
+  - name: disks and backups
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x40}
+      - {series: 'quartet_disk_low{job="q", instance="a"}', values: 0x20 1x19}
+      - {series: 'quartet_disk_full_in_seconds{job="q", instance="a"}', values: 700000x20 600000x19}
+      - {series: 'quartet_fsync_worst_seconds{job="q", instance="a"}', values: 0.01x18 2 2 0.4x19}
+      - {series: 'quartet_fsync_age_seconds{job="q", instance="b"}', values: 0x20 60+60x19}
+      - {series: 'quartet_backup_lag_seconds{job="q", instance="a"}', values: 10x20 70+60x19}
+      - {series: 'quartet_backup_lag_seconds{job="q", instance="b"}', values: 10x20 stale}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 20m}
+      - expr: *firing
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuartetDiskIsLow", instance="a"}', value: 1}
+          - {labels: '{alertname="QuartetDiskIsFilling", instance="a"}', value: 1}
+          - {labels: '{alertname="QuartetDiskIsSlow", instance="a"}', value: 1}
+          - {labels: '{alertname="QuartetDiskIsSlow", instance="b"}', value: 1}
+          - {labels: '{alertname="QuartetBackupIsBehind", instance="a"}', value: 1}
+          - {labels: '{alertname="QuartetLacksBackupWriters"}', value: 1}
+
+  - name: a cluster without any backups alerts
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuartetLacksBackupWriters"}', value: 1}
+
+  - name: certificates that expire in 31, 29 and 2 days
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x1}
+      - {series: 'quartet_certificate_expiry_timestamp_seconds{job="q", instance="a"}', values: 2678400x1}
+      - {series: 'quartet_certificate_expiry_timestamp_seconds{job="q", instance="b"}', values: 2505600x1}
+      - {series: 'quartet_certificate_expiry_timestamp_seconds{job="q", instance="c"}', values: 172800x1}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="QuartetCertificateExpiresSoon", instance="b"}', value: 1}
+          - {labels: '{alertname="QuartetCertificateExpiresSoon", instance="c"}', value: 1}
+          - {labels: '{alertname="QuartetCertificateExpiresNow", instance="c"}', value: 1}
+
+  - name: callers and warnings
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'quartet_remembered_requests_limit{job="q", instance="a"}', values: 1000x14}
+      - {series: 'quartet_group_remembered_requests{job="q", instance="a", keyspace="wales"}', values: 499x6 500x7}
+      - {series: 'quartet_group_remembered_requests{job="q", instance="a", keyspace="england"}', values: 499x14}
+      - {series: 'quartet_requests_refused_total{job="q", instance="a"}', values: 3x9 4x4}
+      - {series: 'quartet_node_warnings{job="q", instance="a"}', values: 1x14}
+      - {series: 'quartet_node_warnings{job="q", instance="b"}', values: 1 1 0x12}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m}
+      - expr: *firing
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="QuartetRequestMemoryIsFilling", keyspace="wales"}', value: 1}
+          - {labels: '{alertname="QuartetRefusesCallers"}', value: 1}
+          - {labels: '{alertname="QuartetNodeWarns", instance="a"}', value: 1}

@@ -1,0 +1,68 @@
+import QuartetBase
+import QuartetSystem
+import QuartetTestSupport
+import QuartetWire
+import Testing
+
+@testable import QuartetGateway
+
+/// `Tests/run --long alerts` checks when the rules fire. This suite checks that what they name exists.
+@Suite("The alert rules")
+struct AlertRuleTests {
+  /// The text of each rule, which begins with its name.
+  private let rules: [Substring]
+
+  init() throws {
+    let file = try LocalFiles.text(of: ProjectFiles.root + "/cluster/alerts.yml")
+    rules = Array(file.split(separator: "- alert: ").dropFirst())
+    try #require(!rules.isEmpty)
+  }
+
+  /// Returns the samples of a node that has TLS, backups and a forecast for its disk.
+  private func samples() async -> [Substring] {
+    var facts = NodeStatus.Facts()
+    facts.diskFullIn = .seconds(60)
+    facts.backup = BackupStatus()
+    var status = NodeStatus.well
+    let group = NodeStatus.GroupDetail(group: GroupID(1), writeRefusal: "", remembered: 0)
+    status.detail = NodeStatus.Detail(warnings: [], groups: [group])
+    status.detail?.facts = facts
+
+    let gateway = Gateway(
+      stores: FakeCluster(), node: FakeCluster.nodeName, limits: GatewayLimits(),
+      status: { [status] in $0(status, true) }, tls: { Gateway.TLSState(expires: .zero, knowsRevocations: true) })
+    return await gateway.get("/metrics").text.split(separator: "\n").filter { !$0.hasPrefix("#") }
+  }
+
+  @Test("Each rule uses only metrics and labels that a node exports")
+  func metrics() async {
+    let samples = await samples()
+    for rule in rules {
+      let selectors = rule.matches(of: /(quartet_\w+)(?:\{(.*?)\})?/)
+      #expect(!selectors.isEmpty, "\(rule)")
+      var exported: [Substring] = []
+      for selector in selectors {
+        let (text, name, label) = selector.output
+        let named = samples.filter { $0.hasPrefix(name + " ") || $0.hasPrefix(name + "{") }
+        #expect(named.contains { $0.contains(label ?? name) }, "no node exports \(text)")
+        exported += named
+      }
+
+      // Prometheus itself adds the label `instance`.
+      for label in rule.matches(of: /\$labels\.(\w+)/).map(\.output.1) where label != "instance" {
+        #expect(exported.contains { $0.contains("\(label)=") }, "no metric has the label \(label): \(rule)")
+      }
+    }
+  }
+
+  @Test("Each rule links to a heading of RECOVERY.md")
+  func links() throws {
+    let page = try LocalFiles.text(of: ProjectFiles.root + "/cluster/RECOVERY.md")
+    let headings = page.split(separator: "\n").filter { $0.hasPrefix("#") }
+    let anchors = headings.map { $0.lowercased().split(separator: " ").dropFirst().joined(separator: "-") }
+    for rule in rules {
+      let link = try #require(rule.firstMatch(of: /runbook: RECOVERY\.md#(\S+)/), "\(rule)")
+      #expect(anchors.contains(String(link.output.1)), "\(link.output.0)")
+    }
+  }
+}

@@ -1,0 +1,155 @@
+# Alert rules for Prometheus. 'Alerts' in RECOVERY.md says how to load them, and what to do when one fires.
+# The package installs that page in /usr/share/doc/quartet.
+groups:
+  - name: quartet
+    rules:
+      - alert: QuartetRefusesWrites
+        expr: max by (job, keyspace) (quartet_group_takes_writes) == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The keyspace {{ $labels.keyspace }} takes no writes.
+          runbook: RECOVERY.md#writes-are-refused
+
+      - alert: QuartetIsNotWatched
+        expr: absent(quartet_node_alive)
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus reaches no node.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetNodeIsUnreachable
+        expr: min by (job, peer) (quartet_peer_connected) == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Some nodes have no link to {{ $labels.peer }}.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetNodeHangs
+        expr: quartet_node_alive == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node at {{ $labels.instance }} hangs.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetNodeIsNotReady
+        expr: quartet_node_ready == 0 or quartet_node_serving == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node at {{ $labels.instance }} does not serve every keyspace.
+          runbook: RECOVERY.md#a-replica-is-out-of-service
+
+      - alert: QuartetReplicaIsOutOfService
+        expr: quartet_group_role{role="quarantined"} == 1 or quartet_group_role{role="suspended"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The replica of {{ $labels.keyspace }} at {{ $labels.instance }} is {{ $labels.role }}.
+          runbook: RECOVERY.md#a-replica-is-out-of-service
+
+      - alert: QuartetStateWasRebuilt
+        expr: increase(quartet_group_rebuilds_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The state of {{ $labels.keyspace }} at {{ $labels.instance }} was rebuilt from the leader.
+          runbook: RECOVERY.md#a-replica-is-out-of-service
+
+      - alert: QuartetDiskIsLow
+        expr: quartet_disk_low == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The node at {{ $labels.instance }} is low on disk space.
+          runbook: RECOVERY.md#full-disks
+
+      - alert: QuartetDiskIsFilling
+        expr: quartet_disk_full_in_seconds < 7 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk at {{ $labels.instance }} will be full within a week.
+          runbook: RECOVERY.md#full-disks
+
+      - alert: QuartetDiskIsSlow
+        expr: quartet_fsync_worst_seconds > 0.3 or quartet_fsync_age_seconds > 0.3
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Writes to the disk at {{ $labels.instance }} take more than 0.3 s.
+          runbook: RECOVERY.md#a-disk-is-slow
+
+      - alert: QuartetBackupIsBehind
+        expr: quartet_backup_lag_seconds > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The backups of {{ $labels.instance }} are more than a minute behind.
+          runbook: RECOVERY.md#backups-are-behind
+
+      - alert: QuartetLacksBackupWriters
+        expr: count by (job) (quartet_node_alive) unless count by (job) (quartet_backup_lag_seconds) >= 2
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Fewer than two nodes write backups.
+          runbook: RECOVERY.md#backups-are-behind
+
+      - alert: QuartetCertificateExpiresSoon
+        expr: quartet_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: A certificate of {{ $labels.instance }} expires within 30 days.
+          runbook: RECOVERY.md#a-certificate-expires
+
+      - alert: QuartetCertificateExpiresNow
+        expr: quartet_certificate_expiry_timestamp_seconds - time() < 3 * 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: A certificate of {{ $labels.instance }} expires within three days, or has expired.
+          runbook: RECOVERY.md#a-certificate-expires
+
+      - alert: QuartetRequestMemoryIsFilling
+        expr: >-
+          max by (job, keyspace) (quartet_group_remembered_requests
+          / on (job, instance) group_left quartet_remembered_requests_limit) >= 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The memory of requests of {{ $labels.keyspace }} is at least half full.
+          runbook: RECOVERY.md#the-memory-of-requests
+
+      - alert: QuartetRefusesCallers
+        expr: sum by (job) (increase(quartet_requests_refused_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Requests were refused for lack of rights.
+          runbook: RECOVERY.md#callers-are-refused
+
+      - alert: QuartetNodeWarns
+        expr: quartet_node_warnings > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node at {{ $labels.instance }} has warnings in its status.
+          runbook: RECOVERY.md#status-has-warnings
