@@ -158,10 +158,30 @@ extension ClusterScenarios {
                 "kv", "get", "none", "--tls-certificate", files.certificate, "--timeout", "2s")
               #expect((result.code == 1) == mayRead, "\(name): \(result.errors)")
             }
+            try await replaceRecords(lab, as: try pki.issue("a", "service/calls"))
             try await livesOn(lab, place)
           }
         }
       }
+    }
+
+    /// A service may replace the record of an undone request, as taking back a hand-over does, but no other record.
+    private func replaceRecords(_ lab: LabCluster, as files: TLSFiles) async throws {
+      let service = try QuartetClient(nodes: lab.nodes.map(\.client), options: .init(tls: files))
+      defer { service.close() }
+      let england = service.keyspace("england")
+      var records: [KeyValue] = []
+      for try await page in england.pages(RangeQuery(range: KeyRange(prefix: "rq/"))) { records += page.value.items }
+      func replace(_ record: KeyValue?) async throws {
+        let row = try #require(record)
+        let compare = Compare(key: row.key, relation: .equal, target: .modRevision(row.modRevision))
+        let put = Operation.put(key: row.key, value: try #require(row.value), wantsPrevious: false)
+        #expect(try await england.transaction(Transaction(compares: [compare], success: [put])).value.succeeded)
+      }
+      try await replace(records.first { $0.modRevision.rawValue > 1 << 32 })
+      let kept = records.first { $0.modRevision.rawValue < 1 << 32 }
+      let error = await #expect(throws: QuartetError.self) { try await replace(kept) }
+      #expect(error?.code == .unauthorised)
     }
 
     private func repeatRequests(_ sent: [Sent], _ point: Revision, _ client: QuartetClient, _ list: String) async throws

@@ -43,8 +43,10 @@ extension Replicas {
   func refusal(
     of act: AccessRules.Act, in keyspace: String, by caller: Caller?, into effects: inout [ReplicaEffect]
   ) -> Failure? {
-    guard let caller, let failure = revocation(of: caller) ?? control.access.refusal(of: act, in: keyspace, by: caller)
-    else { return nil }
+    guard let caller else { return nil }
+    let restored = slot(keyspace: keyspace).flatMap { groups[$0].header.restoreRevisions }
+    let failure = revocation(of: caller) ?? control.access.refusal(of: act, in: keyspace, by: caller, restoreRevisions: restored)
+    guard let failure else { return nil }
     // A mistyped keyspace is no lack of rights, and a name that a client made up does not belong in the log.
     guard keyspace.isEmpty || slot(keyspace: keyspace) != nil else { return unknownKeyspace(keyspace) }
     effects.append(.note(.callerRefused(failure.message)))

@@ -4,7 +4,7 @@ public import QuartetWire
 
 /// Holds the callers' rights.
 ///
-/// ``refusal(of:in:by:)`` is the one place that decides, for nodes and for their gateways.
+/// ``refusal(of:in:by:restoreRevisions:)`` is the one place that decides, for nodes and for their gateways.
 public struct AccessRules: Hashable, Sendable {
   /// A bearer token for HTTP.
   public struct Token: Hashable, Sendable {
@@ -28,6 +28,8 @@ public struct AccessRules: Hashable, Sendable {
     case write(CommandBody)
     /// The caller asks for a remembered result, which may hold rows.
     case see(RequestOutcome)
+    /// The caller asks for the state of nodes and keyspaces.
+    case seeStatus
     case transferLeadership
     /// Only an administrator may do this, even without grants. The text completes "… may not".
     case steer(String)
@@ -80,14 +82,20 @@ public struct AccessRules: Hashable, Sendable {
   }
 
   /// Returns nil if the caller may do it. The message names the caller, and never a key.
-  public func refusal(of act: Act, in keyspace: String, by caller: Caller) -> Failure? {
-    guard let reason = objection(to: act, in: keyspace, by: caller) else { return nil }
+  ///
+  /// - Parameter restoreRevisions: the revisions at which a restore has written rows of its own.
+  public func refusal(
+    of act: Act, in keyspace: String, by caller: Caller, restoreRevisions: ClosedRange<Revision>? = nil
+  ) -> Failure? {
+    guard let reason = objection(to: act, in: keyspace, by: caller, restoreRevisions) else { return nil }
     let message = "\(caller.writer) may not \(reason)"
     return Failure(code: .unauthorised, outcome: .notApplied, message: message)
   }
 
   /// Returns nil if the caller may do it. The text completes "… may not".
-  private func objection(to act: Act, in keyspace: String, by caller: Caller) -> String? {
+  private func objection(
+    to act: Act, in keyspace: String, by caller: Caller, _ restoreRevisions: ClosedRange<Revision>?
+  ) -> String? {
     if let steering = Self.steering(act, in: keyspace) {
       return objection(toSteering: steering, by: caller)
     }
@@ -97,6 +105,10 @@ public struct AccessRules: Hashable, Sendable {
     if caller.principal.kind == .node { return Self.objection(toNodes: act, in: keyspace) }
 
     switch act {
+    case .seeStatus:
+      // A node that starts from an old disk lacks later grants, and administrators must see it.
+      let maySee = caller.hasAdministratorsCertificate || hasRole(caller) { _ in true }
+      return maySee ? nil : "see the cluster's status: it has no role. An administrator runs 'quartet grant'"
     case .steer, .transferLeadership:
       return isAdministrator(caller) ? nil : "transfer leadership: that needs the role administrator"
     case .write(.compact):
@@ -106,7 +118,7 @@ public struct AccessRules: Hashable, Sendable {
     case .write where caller.isPassedOn && keyspace == Self.system:
       return "write in 'system' over HTTP"
     case .read, .write, .see:
-      return objection(toKeysOf: act, in: keyspace, by: caller)
+      return objection(toKeysOf: act, in: keyspace, by: caller, restoreRevisions)
     }
   }
 
@@ -119,13 +131,17 @@ public struct AccessRules: Hashable, Sendable {
     return maySteer ? nil : "\(steering): that needs the role administrator"
   }
 
-  private func objection(toKeysOf act: Act, in keyspace: String, by caller: Caller) -> String? {
+  private func objection(
+    toKeysOf act: Act, in keyspace: String, by caller: Caller, _ restoreRevisions: ClosedRange<Revision>?
+  ) -> String? {
     var namesKeys = false
-    let missing = act.firstNeed { need in
+    var missing: [Need] = []
+    act.forEachNeed(restoreRevisions: restoreRevisions) { need in
       namesKeys = true
-      return !hasRole(caller) { $0.covers(need, in: keyspace) }
+      let isCovered = hasRole(caller) { $0.covers(need, in: keyspace) }
+      if !isCovered { missing.append(need) }
     }
-    if let missing { return objection(toMissing: missing, in: keyspace, by: caller) }
+    if !missing.isEmpty { return objection(toMissing: missing, in: keyspace, by: caller) }
     if namesKeys { return nil }
 
     // Sessions and outcomes name no key, so any right in the keyspace is enough for them.
@@ -134,18 +150,28 @@ public struct AccessRules: Hashable, Sendable {
     return "use '\(keyspace)': \(rolesText(caller)). An administrator runs 'quartet grant'"
   }
 
-  private func objection(toMissing need: Need, in keyspace: String, by caller: Caller) -> String {
-    let verb = need.access == .deleteRanges ? "delete a range of" : need.access.word
-    let sufficientRoles = Role.builtIn.filter { $0.covers(need, in: keyspace) }.map(\.name)
-    return "\(verb) these keys in '\(keyspace)': \(rolesText(caller)). "
-      + "Built-in roles with this right: \(sufficientRoles.joined(separator: ", "))"
+  private func objection(toMissing needs: [Need], in keyspace: String, by caller: Caller) -> String {
+    let access = needs[0].access
+    let verb = access == .deleteRanges ? "delete a range of" : access.word
+    var text = "\(verb) these keys in '\(keyspace)': \(rolesText(caller))"
+    if needs[0].isReplacement {
+      text =
+        "replace a seal, an index mark or a request's record in '\(keyspace)': \(rolesText(caller)), "
+        + "and may only create one under the condition that it does not exist"
+    }
+
+    let least = Role.least { role in needs.allSatisfy { role.covers($0, in: keyspace) } }
+    text += ". The least built-in role that allows it is \(least.map(\.name).joined(separator: " or "))"
+    let isWide = least.contains { !Role.desks.contains($0) }
+    guard isWide, !needs[0].isReplacement else { return text }
+    return text + ". 'quartet role set' makes a narrower one"
   }
 
   /// A node may read, because it holds the data anyway. It writes only for the callers of its
   /// gateway, and needs sessions for that.
   private static func objection(toNodes act: Act, in keyspace: String) -> String? {
     switch act {
-    case .read, .see:
+    case .read, .see, .seeStatus:
       nil
     case .write(.openSession), .write(.closeSession):
       keyspace == system ? "write in 'system' over HTTP" : nil

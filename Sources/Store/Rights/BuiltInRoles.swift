@@ -4,6 +4,17 @@ extension Role {
     administrator, callHandling, dispatch, booking, prescribing, records, auditor, serve,
   ]
 
+  static let desks: [Role] = [callHandling, dispatch, booking, prescribing]
+
+  /// Returns the built-in roles that suffice and give least beyond that. No desk ranks below another.
+  static func least(where suffices: (Role) -> Bool) -> [Role] {
+    for rank in [desks, [auditor], [records]] {
+      let sufficient = rank.filter(suffices)
+      if !sufficient.isEmpty { return sufficient }
+    }
+    return [administrator]
+  }
+
   /// Only this role may compact, transfer leadership and steer the cluster.
   public static let administrator = Role(
     "administrator",
@@ -14,13 +25,11 @@ extension Role {
 
   private static let callHandling = desk(
     "call-handling",
-    reads: KeyPrefix.resources(
-      "Appointment", "AllergyIntolerance", "Condition", "Flag", "Observation")
-      + [KeyPrefix.units],
+    reads: KeyPrefix.resources("Appointment", "AllergyIntolerance", "Flag") + [KeyPrefix.units],
     writes: KeyPrefix.resources(
       "Encounter", "Patient", "QuestionnaireResponse", "Task", "ServiceRequest", "Location",
-      "Communication")
-      + [KeyPrefix.claimFences, KeyPrefix.knownQueues],
+      "Communication", "CarePlan")
+      + KeyPrefix.findings + [KeyPrefix.claimFences, KeyPrefix.knownQueues],
     deletes: [
       KeyPrefix.allQueues,
       KeyPrefix.outbox,
@@ -38,11 +47,17 @@ extension Role {
 
   private static let dispatch = desk(
     "dispatch",
-    reads: KeyPrefix.resources("QuestionnaireResponse", "AllergyIntolerance", "Flag")
+    reads: KeyPrefix.resources("QuestionnaireResponse", "CarePlan", "AllergyIntolerance", "Flag")
       + [KeyPrefix.allQueues],
-    writes: KeyPrefix.resources("Task", "ServiceRequest", "Location", "Encounter")
-      + [KeyPrefix.knownQueues],
+    // Closing an encounter leaves a message for the practice.
+    writes: KeyPrefix.resources("Task", "ServiceRequest", "Location", "Encounter", "Communication")
+      + KeyPrefix.findings + [KeyPrefix.knownQueues, KeyPrefix.outbox],
     deletes: [
+      // A call that is cancelled as a duplicate no longer counts for its caller.
+      KeyPrefix.callerMarks,
+      KeyPrefix.callsByNumber,
+      KeyPrefix.callsByPatient,
+      KeyPrefix.callsByDemographics,
       KeyPrefix.units,
       KeyPrefix.dispatchQueues,
       KeyPrefix.deadlineQueues,
@@ -60,7 +75,8 @@ extension Role {
 
   private static let prescribing = desk(
     "prescribing",
-    reads: KeyPrefix.resources("Medication", "AllergyIntolerance") + [KeyPrefix.importedDispenses],
+    reads: KeyPrefix.resources("Medication", "AllergyIntolerance", "Condition", "Observation")
+      + [KeyPrefix.importedDispenses],
     writes: KeyPrefix.resources("MedicationRequest", "MedicationDispense", "Communication")
       + [KeyPrefix.prescriptionClaims],
     deletes: [KeyPrefix.itemsByPharmacy, KeyPrefix.itemsByPrescription, KeyPrefix.outbox])
@@ -126,12 +142,15 @@ extension Role {
       KeyPrefix.indexKeySeal,
       KeyPrefix.fullyIndexedMark,
     ]
-    let readable = reads + KeyPrefix.resources("Patient", "Encounter") + lookups
+    let readable = reads + KeyPrefix.resources("Patient", "Encounter") + lookups + KeyPrefix.directoryHeads
     let writable = writes + bookkeeping
     let deletable = deletes + [KeyPrefix.patientFilings]
 
     // The right to change a key includes the right to read it.
-    let readOnly = readable.filter { !writable.contains($0) && !deletes.contains($0) }
+    var readOnly: [String] = []
+    for prefix in readable where !(writable + deletes + readOnly).contains(prefix) {
+      readOnly.append(prefix)
+    }
 
     var rights = writable.map { Right(.write, $0) }
     rights += deletable.map { Right(.delete, $0) }

@@ -18,6 +18,14 @@ enum KeyPrefix {
     types.flatMap { type in allResources.map { "\($0)\(type)/" } }
   }
 
+  static let findings = resources("Observation", "Condition", "Procedure")
+
+  /// A desk reads a head to see that a reference leads somewhere. No type of an encounter's own
+  /// resources may stand here, because desks take a readable head to mean a readable body.
+  static let directoryHeads = [
+    "Organization", "Practitioner", "PractitionerRole", "HealthcareService", "Location", "Device",
+  ].map { "\(heads)\($0)/" }
+
   // MARK: Requests
 
   static let requestRecords = "rq/"

@@ -11,6 +11,8 @@ struct Need {
 
   let access: Right.Access
   let keys: Keys
+  /// Whether the need arises because a write-once row may be replaced.
+  private(set) var isReplacement: Bool = false
 
   init(_ access: Right.Access, _ key: Key) {
     self.access = access
@@ -20,6 +22,12 @@ struct Need {
   init(_ access: Right.Access, _ range: KeyRange) {
     self.access = access
     keys = .range(range)
+  }
+
+  /// Replacing a write-once row does as much harm as deleting it.
+  fileprivate init(replacing key: Key) {
+    self.init(.delete, key)
+    isReplacement = true
   }
 
   fileprivate init(_ operation: Operation) {
@@ -36,36 +44,30 @@ struct Need {
 }
 
 extension AccessRules.Act {
-  /// Returns the first need that `isMissing` accepts.
   /// Both lists of a transaction count, whichever of them will run.
-  func firstNeed(where isMissing: (Need) -> Bool) -> Need? {
-    func first<Part>(of parts: [Part], _ needOfPart: (Part) -> Need) -> Need? {
-      for part in parts {
-        let need = needOfPart(part)
-        if isMissing(need) { return need }
-      }
-      return nil
-    }
-
+  func forEachNeed(restoreRevisions: ClosedRange<Revision>?, _ visit: (Need) -> Void) {
     switch self {
     case .read(.range(let query)):
-      return first(of: [query.range]) { Need(.read, $0) }
+      visit(Need(.read, query.range))
     case .read(.history(let key, _, _)):
-      return first(of: [key]) { Need(.read, $0) }
+      visit(Need(.read, key))
     case .read(.rows(let keys, _)):
-      return first(of: keys) { Need(.read, $0) }
+      for key in keys { visit(Need(.read, key)) }
     case .write(.transaction(let transaction)):
-      if let need = first(of: transaction.success, Need.init) { return need }
-      if let need = first(of: transaction.failure, Need.init) { return need }
-      if let need = first(of: transaction.compares, { Need(.read, $0.key) }) { return need }
+      for operation in [transaction.success, transaction.failure].joined() {
+        visit(Need(operation))
+        if let resource = operation.listedResource { visit(Need(.write, resource)) }
+      }
+      for compare in transaction.compares { visit(Need(.read, compare.key)) }
+      for key in transaction.replacedWriteOnceKeys(restoreRevisions: restoreRevisions) { visit(Need(replacing: key)) }
       // A key that is put with a lease is deleted later.
-      return first(of: Array(transaction.leases.keys)) { Need(.delete, $0) }
+      for key in transaction.leases.keys { visit(Need(.delete, key)) }
     case .see(.applied(_, _, _, let bytes)):
-      guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return nil }
-      return first(of: result.responses.flatMap(\.rows)) { Need(.read, $0.key) }
-    case .read(.outcome), .read(.sessionOutcome), .see(.notRemembered), .write,
+      guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return }
+      for row in result.responses.flatMap(\.rows) { visit(Need(.read, row.key)) }
+    case .read(.outcome), .read(.sessionOutcome), .see(.notRemembered), .write, .seeStatus,
       .transferLeadership, .steer:
-      return nil
+      break
     }
   }
 }

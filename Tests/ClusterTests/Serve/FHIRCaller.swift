@@ -1,8 +1,10 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetHTTP
 import QuartetIdentifiers
 import QuartetJSON
 import QuartetNetwork
+import QuartetRights
 import QuartetTestSupport
 import QuartetTesting
 import Testing
@@ -15,6 +17,20 @@ struct FHIRCaller: Sendable {
 
   var address: String
   var token: String?
+  /// Takes the place of the server and its connection.
+  var handler: (@Sendable (HTTPRequest) async -> HTTPResponse)?
+
+  /// Returns a caller that has one role alone, and calls a server's routes in this process.
+  static func with(role: String, on store: GuardedStore) throws -> FHIRCaller {
+    let caller = Caller(try #require(Principal("a/service/desk")))
+    let pass = Pass(caller: caller, rules: AccessRules(grants: ["a/service/desk": [role]]))
+    return FHIRCaller(address: "") { request in
+      let call = Call(request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600))
+      do { return try await call.answer(Array((request.pathSegments ?? []).dropFirst(2))) } catch {
+        return Problem(error).response(to: request)
+      }
+    }
+  }
 
   /// Runs `body` against a server in this process, on a store of one node.
   static func withServer(_ body: (FHIRCaller, EphemeralStore) async throws -> Void) async throws {
@@ -33,7 +49,18 @@ struct FHIRCaller: Sendable {
       headers + (isTyped ? [] : ["content-type: application/fhir+json"])
       + (token.map { ["authorization: Bearer \($0)"] } ?? [])
     let whole = path.hasPrefix("/") ? path : "/fhir/R4/" + path.replacing("|", with: "%7C")
-    return try await onThread { try RawHTTP(address).exchange(method, whole, bytes, all, .seconds(30)) }
+    guard let handler else {
+      return try await onThread { try RawHTTP(address).exchange(method, whole, bytes, all, .seconds(30)) }
+    }
+
+    let target = whole.split(separator: "?").map(String.init)
+    var request = HTTPRequest(
+      method: method == "GET" ? .get : .post, path: target[0], query: target.dropFirst().first, body: bytes)
+    for field in all.map({ $0.split(separator: ": ") }) { request.headers.set(String(field[0]), String(field[1])) }
+    let response = await handler(request)
+    var answer = Answer(status: response.status.code, body: response.body)
+    for field in response.headers.fields { answer.headers[field.name] = field.value }
+    return answer
   }
 
   func send(_ method: String, _ path: String, _ body: JSONValue? = nil, _ headers: String...) async throws -> Answer {

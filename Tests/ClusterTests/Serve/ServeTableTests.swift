@@ -170,6 +170,17 @@ private final class TableWalk {
     try await run("\(second)/$cancelEncounter", ["reason": "hung up"])
     try await run("\(caller.open())/$markEnteredInError", ["reason": "a test call"])
   }
+
+  /// A crew records its findings, and the control room ends the calls of one incident.
+  func atTheScene(of patient: String, calls: [String]) async throws {
+    try await run("\(calls[0])/$moveEncounter", ["step": "attend"])
+    let finding = Sample.observation(of: patient, in: calls[0]).with("performer", [["reference": "Practitioner/crew"]])
+    try await expect("Observation?encounter=\(calls[0])", finds: [caller.create(finding)])
+    try await run("\(calls[0])/$transferCare", ["service": "england/RX6", "reason": "conveyed"])
+    try await run("\(calls[1])/$cancelEncounter", ["reason": "one incident", "duplicateOf": .string(calls[0])])
+    try await run("\(calls[2])/$markEnteredInError", ["reason": "a test call"])
+    try await run("\(calls[0])/$closeEncounter", ["outcome": Sample.outcome, "sendTo": "A83008"])
+  }
 }
 
 extension ClusterScenarios {
@@ -211,6 +222,38 @@ extension ClusterScenarios {
         #expect(others.allSatisfy { $0.hasPrefix("Location/") }, "\(others)")
         for name in record { #expect(try await caller.find(name.replacing("/", with: "?_id=")) == [name]) }
       }
+    }
+
+    @Test("Every operation is the work of a desk whose built-in role is enough for it")
+    func everyRole() async throws {
+      let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
+      let store = EncounterStore { keyspaces[Int($0.rawValue) - 1] }
+      let agent = Agent(user: "u", role: "", organisation: "", software: "s")
+      try await store.perform(
+        StoreResources(at: .england, [["resourceType": "Practitioner", "id": "crew"]]),
+        as: Request(by: agent, at: try #require(Instant("2026-01-10T09:30:00Z"))))
+      func desk(_ role: String) throws -> TableWalk { TableWalk(try .with(role: role, on: store.erased)) }
+      let (calls, dispatch) = (try desk("call-handling"), try desk("dispatch"))
+      let (booking, prescribing) = (try desk("booking"), try desk("prescribing"))
+
+      let patient = try await calls.patients()
+      let call = try await calls.call(of: patient)
+      try await dispatch.dispatch(for: call)
+      try await calls.callbacks(for: call)
+      try await booking.bookings(for: call)
+      try await prescribing.prescriptions(for: call)
+      try await calls.ends(of: call)
+      let done = [calls, dispatch, booking, prescribing].flatMap(\.operations)
+      #expect(Set(done) == Set(Operation.all.map(\.name)))
+
+      let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
+      var incident: [String] = []
+      for _ in 0..<3 {
+        incident.append(try await calls.run("Encounter/$openEncounter", opening).reference("encounter"))
+      }
+      try await dispatch.atTheScene(of: patient, calls: incident)
+      let refusal = try await booking.caller.send("POST", "Observation", Sample.observation(of: patient))
+      #expect(refusal.status == 403 && refusal.text.contains("allows it is call-handling or dispatch"))
     }
 
     @Test("Each operation of the library has a row")

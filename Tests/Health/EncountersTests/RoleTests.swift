@@ -52,7 +52,7 @@ struct RoleTests {
       try await Tutorial.PrescribingService(store: $0, agent: agent).issue(
         PrescriptionNumber("24F5DA-A83008-7EFE6Z"), for: call, to: "FH542", at: at)
     }
-    try await only("call-handling") { try await calls($0).close(call, practice: "A83008", at: at.adding(seconds: 99)) }
+    try await calls(try store("call-handling")).close(call, practice: "A83008", at: at.adding(seconds: 99))
 
     let (handler, trust) = (calls(try store("call-handling")), service(.england, "RX6"))
     let incident = try await handler.answer(number("9434765870"), at: at).encounter.id

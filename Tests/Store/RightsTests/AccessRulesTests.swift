@@ -100,6 +100,32 @@ struct AccessRulesTests {
     }
   }
 
+  @Test("A refusal names the least role that covers all that is missing")
+  func leastRole() throws {
+    let own = ". 'quartet role set' makes a narrower one"
+    let cases: [(act: AccessRules.Act, advice: String)] = [
+      (write(put("r/Task/1")), "call-handling or dispatch"),
+      (write(put("r/Task/1"), put("r/Slot/1"), put("u/RX6/A1")), "dispatch"),
+      (write(put("r/CarePlan/1")), "call-handling"),
+      (read(KeyRange(prefix: "r/")), "auditor" + own),
+      (write(put("r/Organization/1")), "records" + own),
+      (write(put("rota/1")), "administrator" + own),
+    ]
+    for (act, advice) in cases {
+      let refusal = try #require(rules.refusal(of: act, in: "wales", by: try caller("b/service/booking")))
+      #expect(refusal.message.hasSuffix("allows it is \(advice)"), "\(refusal.message)")
+    }
+  }
+
+  @Test("The status needs some role, a node's certificate or an administrator's")
+  func status() throws {
+    for name in ["b/service/booking", "b/token/web", "c/service/any", "b/node/wales-1", "health/person/other"] {
+      #expect(try may(name, .seeStatus, in: ""), "\(name)")
+    }
+    #expect(try !may("b/service/other", .seeStatus, in: "") && !may("a/person/x", .seeStatus, in: ""))
+    #expect(AccessRules().refusal(of: .seeStatus, in: "", by: try caller("b/service/other")) == nil)
+  }
+
   @Test("Control rows need an administrator's certificate and the role")
   func controlRows() throws {
     let act = write(put("c/grant/b/"))

@@ -14,7 +14,10 @@ struct Pass: Sendable {
   let rules: AccessRules
 
   func refusal(of act: AccessRules.Act, in keyspace: String) -> Problem? {
-    rules.refusal(of: act, in: keyspace, by: caller).map { Problem(.forbidden, "unauthorised", $0.message) }
+    // Only the leader knows which rows a restore has written. It checks that against this server's own role.
+    let anyRevision = Revision.zero...Revision(.max)
+    let failure = rules.refusal(of: act, in: keyspace, by: caller, restoreRevisions: anyRevision)
+    return failure.map { Problem(.forbidden, "unauthorised", $0.message) }
   }
 }
 
