@@ -22,6 +22,7 @@ extension ClusterScenarios {
         defer { booking.close() }
         try await firstGrants(lab, booking.keyspace("wales"))
         try await refusals(lab, booking.keyspace("wales"))
+        try await withoutRole(lab, pki, booking: files)
         let token = try await overHTTP(lab, files)
         try await writers(lab, booking.keyspace("wales"))
         try await takenBack(lab, booking.keyspace("wales"))
@@ -67,6 +68,24 @@ extension ClusterScenarios {
       await expectRefusal { try await stolen.put(Self.secret, "x") }
       await expectRefusal { try await stolen.delete(KeyRange(prefix: "r/Slot/")) }
       await expectRefusal { try await stolen.compact(revision) }
+      await expectRefusal { try await stolen.put("meta/index-keys", "x") }
+    }
+
+    private func withoutRole(_ lab: LabCluster, _ pki: LabCertificates, booking: TLSFiles) async throws {
+      let stranger = try pki.issue("c", "service/stranger")
+      let status = try await lab.quartet("cluster", "status", "--tls-certificate", stranger.certificate)
+      #expect(status.code != 0 && status.text.hasPrefix("No node tells its status"), "\(status.text)")
+      try await lab.does("cluster", "status", "--tls-certificate", booking.certificate)
+
+      let http = lab.node("england-2").http
+      for (files, code) in [(stranger, 403), (booking, 200)] {
+        #expect(try await RawConnection.http(http, "/keyspaces", as: files).text.hasPrefix("HTTP/1.1 \(code)"))
+        let own = try await RawConnection.http(http, "/keyspaces/wales/v3/maintenance/status", body: "{}", as: files)
+        #expect(own.text.hasPrefix("HTTP/1.1 \(code)"))
+      }
+      for path in ["/livez", "/metrics"] {
+        #expect(try await RawConnection.http(http, path, as: stranger).text.hasPrefix("HTTP/1.1 200"))
+      }
     }
 
     private func put(_ key: String, _ lab: LabCluster, as files: TLSFiles, token: String? = nil) async throws -> String
@@ -92,7 +111,9 @@ extension ClusterScenarios {
       let person = try #require(lab.certificates).person
       for (holder, token) in [(files, nil), (person, token)] {
         #expect(try await put("r/Slot/1", lab, as: holder, token: token).hasPrefix("HTTP/1.1 200"))
-        #expect(try await put("r/Patient/1", lab, as: holder, token: token).hasPrefix("HTTP/1.1 403"))
+        for key in ["r/Patient/1", "meta/index-keys"] {
+          #expect(try await put(key, lab, as: holder, token: token).hasPrefix("HTTP/1.1 403"))
+        }
       }
       for bad in [expired, revoked] {
         #expect(try await put("r/Slot/1", lab, as: person, token: bad).hasPrefix("HTTP/1.1 401"))

@@ -146,6 +146,11 @@ public final class Gateway: Sendable {
     _ match: RouteMatch, _ request: HTTPRequest, _ ticket: Admission.Ticket, _ caller: Caller?, _ state: TLSState?
   ) async throws(GatewayError) -> [UInt8] {
     let headers = try CallHeaders(request.headers, limits: limits)
+    let showsStatus = match.route == .keyspaces || match.route == .status
+    if showsStatus, let caller, let refusal = state?.rules.refusal(of: .seeStatus, in: "", by: caller) {
+      noteRefusal(refusal.message)
+      throw GatewayError(QuartetError(code: .unauthorised, outcome: .notApplied, message: refusal.message))
+    }
     if match.route == .keyspaces { return try await keyspaces(headers).serialized() }
     // A keyspace is named like a node: whatever else is asked for cannot exist.
     guard NodeID(match.keyspace) != nil else { throw .unknownKeyspace() }

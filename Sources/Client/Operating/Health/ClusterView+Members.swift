@@ -35,7 +35,9 @@ extension ClusterView {
             let status = try await client.status(at: file.client, timeout: .seconds(1))
             return (position, NodeAnswer(file: file, status: status))
           } catch {
-            return (position, NodeAnswer(file: file, status: nil, failure: "\(error.message)"))
+            var answer = NodeAnswer(file: file, status: nil, failure: "\(error.message)")
+            answer.isUnauthorised = error.code == .unauthorised
+            return (position, answer)
           }
         }
       }

@@ -7,6 +7,9 @@ extension ClusterView {
   /// One line: what callers experience now.
   package var summary: String {
     let silent = nodes.filter { $0.status == nil }.map(\.name)
+    if !isAnswered, let refusing = nodes.first(where: \.isUnauthorised) {
+      return "No node tells its status to this caller: \(refusing.failure)."
+    }
     guard silent.count < nodes.count else { return "No node answers: from here nothing can be read or written." }
     guard !keyspaces.isEmpty else { return "Nothing can be read or written: " + adviceForBlankNodes(silent: silent) }
     var problems: [(problem: WriteProblem, names: [String])] = []

@@ -13,6 +13,8 @@ package struct NodeAnswer: Sendable {
   package var failure = ""
   /// What the cluster has on record under its name.
   package var row: NodeRow?
+  /// It refused the caller's certificate or its roles.
+  package var isUnauthorised = false
 
   package var name: String { file.name }
   /// It answers with another store than the one on record, so it is not the member of that name.

@@ -78,13 +78,14 @@ extension NodeLoop {
     if revocationWait != nil, record.genesis != nil, RevocationWait.holdsBack(request) {
       return (.unavailable, "this node does not know yet which certificates are revoked")
     }
-    let act: String
+    let act: AccessRules.Act
     switch request {
-    case .genesis: act = "found a cluster"
-    case .backup: act = "ask for a backup"
+    case .genesis: act = .steer("found a cluster")
+    case .backup: act = .steer("ask for a backup")
+    case .status: act = .seeStatus
     default: return nil
     }
-    guard let refusal = replicas.controlView.access.refusal(of: .steer(act), in: "", by: caller) else { return nil }
+    guard let refusal = replicas.controlView.access.refusal(of: act, in: "", by: caller) else { return nil }
     tls.noteRefusal(refusal.message)
     return (refusal.code, refusal.message)
   }
