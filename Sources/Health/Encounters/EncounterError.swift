@@ -38,7 +38,7 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let unavailable = Code("unavailable")
     /// The deadline passed. The same request may be sent again.
     public static let deadline = Code("deadline")
-    /// The index keys are not those that the store's rows were made with.
+    /// The index keys are not those that the store's rows were made with, or a keyspace has a false seal.
     public static let wrongIndexKeys = Code("wrong-index-keys")
     /// The caller's roles lack a right to one of the rows, or its certificate is refused.
     public static let unauthorised = Code("unauthorised")
@@ -111,12 +111,6 @@ extension EncounterError {
 
   static func broken(rule: Int, _ message: String, _ about: [String] = []) -> EncounterError {
     EncounterError(.invariant, message, about: about, rule: rule)
-  }
-
-  static func wrongIndexKeys(_ nation: Nation) -> EncounterError {
-    EncounterError(
-      .wrongIndexKeys,
-      "the index keys are not those that the rows of '\(nation)' were made with: nobody would be found by them; give those")
   }
 
   static func damaged(_ what: String, _ about: [String] = []) -> EncounterError {

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetClient
 import QuartetEncounters
 import QuartetJSON
 import QuartetSystem
@@ -57,6 +58,52 @@ import Testing
     try await used.json("encounter", "open", "--service", "wales/7A1AU")
     #expect(try await used.failure("encounters", "seal", "--index-keys", path).code == "wrong-index-keys")
     try await used.json("encounter", "open", "--service", "england/X26")
+  }
+
+  @Test(
+    "A false seal is named, stops only its nation, and an administrator replaces it",
+    arguments: ["x", "", String(repeating: "a", count: 26)])
+  func falseSeal(seal: String) async throws {
+    let (shift, directory) = (Shift(), try TemporaryDirectory())
+    let path = "\(directory.path)/keys.json"
+    try LocalFiles.replace(path, with: Self.file())
+    let keys = ["--index-keys", path]
+    let open = ["encounter", "open", "--service", "wales/7A1AU"] + keys
+    try await shift.json(
+      words: ["encounter", "open", "--service", "england/X26", "--number", "9434765919", "--new"] + keys)
+    try await shift.nations[2].put("meta/index-keys", Array(seal.utf8))
+
+    let failure = try await shift.failure(words: open)
+    #expect(failure.code == "wrong-index-keys" && failure.message.contains("the seal of 'wales'"))
+    #expect(failure.message.contains("'quartet encounters seal --replace --nation wales --index-keys FILE'"))
+    #expect(failure.message.contains("no index keys make it") == (seal.count != 26))
+    #expect(try await shift.json(words: ["patient", "find", "9434765919"] + keys)["patients"]?.array?.count == 1)
+    #expect(try await shift.failure(words: ["patient", "find", "9434765870"] + keys).message == failure.message)
+
+    let replace = ["encounters", "seal", "--replace", "--nation", "Wales"] + keys
+    var desk = shift
+    desk.role = "booking"
+    #expect(try await desk.failure(words: replace).code == "unauthorised")
+    desk.role = "administrator"
+    for isReplaced in [true, false] { #expect(try await desk.json(words: replace)["replaced"] == .bool(isReplaced)) }
+    try await shift.json(words: open)
+    #expect(try await shift.json(words: ["encounters", "check"] + keys)["clean"] == true)
+  }
+
+  @Test("A seal under which patients were stored is replaced by their own keys, or by force")
+  func trueSeal() async throws {
+    let (shift, directory) = (Shift(), try TemporaryDirectory())
+    let (right, wrong) = ("\(directory.path)/right.json", "\(directory.path)/wrong.json")
+    try LocalFiles.replace(right, with: Self.file())
+    try LocalFiles.replace(wrong, with: Self.file { $0[0].value = .string(String(repeating: "ab", count: 32)) })
+    try await shift.json(
+      "encounter", "open", "--service", "england/X26", "--number", "9434765919", "--new", "--index-keys", right)
+
+    let replace = ["encounters", "seal", "--replace", "--nation", "england", "--index-keys"]
+    #expect(try await shift.failure(words: replace + [wrong]).message.contains("the seal stays"))
+    #expect(try await shift.json(words: replace + [wrong, "--force"])["replaced"] == true)
+    #expect(try await shift.json(words: replace + [right])["replaced"] == true)
+    #expect(try await shift.json("encounters", "check", "--index-keys", right)["clean"] == true)
   }
 
   @Test("A command warns once if it seals the development keys, and only then")

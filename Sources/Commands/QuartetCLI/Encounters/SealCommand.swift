@@ -8,16 +8,28 @@ enum SealCommand {
     "seal", "Bind a new cluster to your index keys",
     discussion: """
       Run it before the first patient is stored. From then on a command or service with other keys, or with none, is \
-      refused. It cannot be undone. Running it again changes nothing. See 'quartet help index-keys'.
+      refused. Running it again changes nothing. See 'quartet help index-keys'.
+
+      A seal is false if the services' own keys do not match it. It stops all operations in its nation, until an \
+      administrator replaces it. That is refused if the nation's patients were indexed with other keys than those given.
       """,
-    options: DeskWords.reading,
-    examples: [.init("quartet encounters seal --index-keys index-keys.json", "Once, after 'quartet cluster init'.")],
+    options: [
+      OptionSpec("--replace", nil, "Replace a false seal."),
+      OptionSpec("--nation", "NATION", "Whose seal to replace.", .nation),
+      OptionSpec("--force", nil, "Replace it although patients were stored under it."),
+    ] + DeskWords.reading,
+    examples: [
+      .init("quartet encounters seal --index-keys index-keys.json", "Once, after 'quartet cluster init'."),
+      .init("quartet encounters seal --replace --nation wales --index-keys index-keys.json", "After a false seal."),
+    ],
     work: { try await run($0) })
 
   private static func run(_ desk: EncounterDesk) async throws -> ExitCode {
     guard desk.indexKeys.path != nil else {
       throw CommandFailure.usage("--index-keys FILE is needed; see 'quartet help index-keys'")
     }
+    if ["--replace", "--nation", "--force"].contains(where: desk.invocation.has) { return try await replace(desk) }
+
     let sealed = try await desk.store.sealIndexKeys(timeout: try desk.invocation.timeout())
     if desk.invocation.isJSON {
       desk.console.json(["newly_sealed": .array(sealed.map { .string("\($0)") })])
@@ -25,5 +37,19 @@ enum SealCommand {
       desk.console.line("All four nations \(sealed.isEmpty ? "were already" : "are now") bound to these index keys.")
     }
     return .ok
+  }
+
+  private static func replace(_ desk: EncounterDesk) async throws -> ExitCode {
+    let invocation = desk.invocation
+    guard invocation.has("--replace"), let nation = try FHIRCommands.nation(invocation) else {
+      throw CommandFailure.usage("to replace a false seal, give both --replace and --nation NATION")
+    }
+    let isReplaced = try await desk.store.replaceSeal(
+      of: nation, isForced: invocation.has("--force"), timeout: try invocation.timeout())
+    let line =
+      isReplaced
+      ? "\(nation) is now bound to these index keys. Run 'quartet encounters rebuild' and 'check'."
+      : "\(nation) was already bound to these index keys."
+    return invocation.report(["nation": .string("\(nation)"), "replaced": .bool(isReplaced)], [line])
   }
 }

@@ -214,7 +214,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       view.put(Keys.indexKeys, seal)
       view.put(Keys.fullyIndexed, [])
     case seal: break
-    default: throw .refused(.wrongIndexKeys(view.home))
+    case let other?: throw .refused(.otherSeal(other, in: view.home))
     }
     return []
   }
@@ -303,7 +303,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     for (question, answer) in zip(asked, answers).dropFirst(claims.count) {
       guard case .row(let row?, _) = answer else { continue }
       guard row.value?.bytes == view.secrets.seal else {
-        return .done(.failure(.wrongIndexKeys(question.address.nation)))
+        return .done(.failure(.otherSeal(row.value?.bytes ?? [], in: question.address.nation)))
       }
       sealed.append(question.address.nation)
     }

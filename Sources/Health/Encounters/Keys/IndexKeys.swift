@@ -22,6 +22,13 @@ public struct IndexKeys: Sendable {
     seal = Array(base32(hasher.finish().bytes, 26).utf8)
   }
 
+  /// Whether the bytes have the form of a seal: 26 characters of base 32.
+  static func canMake(seal: [UInt8]) -> Bool {
+    let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
+    let digits = UInt8(ascii: "2")...UInt8(ascii: "7")
+    return seal.count == 26 && seal.allSatisfy { letters.contains($0) || digits.contains($0) }
+  }
+
   /// Fixed keys, for development and tests.
   public static let development = IndexKeys(
     nations: Nation.allCases.map { Array("quartet development index key of \($0)".utf8) },

@@ -110,6 +110,8 @@ enum Keys {
   /// index rows that they do not expect, but they accept claims.
   static func patient(alikeInPlain code: String, _ patient: ResourceID) -> Key { Key("un/pid/pd/\(code)/\(patient)") }
   static func patients(alikeInPlain code: String) -> KeyRange { KeyRange(prefix: Key("un/pid/pd/\(code)/")) }
+  /// All rows that lead to patients by a number or by demographics.
+  static let patientsByHashes = [KeyRange(prefix: Key("ix/pid/")), KeyRange(prefix: Key("ix/pd/"))]
   /// What a call was recognised by.
   static func caller(_ encounter: ResourceID) -> Key { Key("rc/\(encounter)") }
   /// Calls of the last 96 h of a verified number.

@@ -3,12 +3,13 @@ package import QuartetModel
 import QuartetClient
 import Synchronization
 
-/// The keyspaces whose rows are known to be made with the store's index keys: a seal never changes, so that a process looks
-/// once.
+/// The keyspaces whose rows are known to be made with the store's index keys: only a false seal is ever replaced, so a
+/// process looks once.
 final class SealedKeyspaces: Sendable {
   private let known = Mutex<Set<Nation>>([])
 
   var areAll: Bool { known.withLock { $0.count == Nation.allCases.count } }
+  var areNone: Bool { known.withLock { $0.isEmpty } }
   func insert(_ nation: Nation) { known.withLock { _ = $0.insert(nation) } }
 }
 
@@ -43,26 +44,24 @@ extension EncounterStore {
         continue
       }
       let row = try await keyspace.get(Keys.indexKeys, options: ReadOptions(timeout: timeout)).value
-      guard row?.value?.bytes == secrets.seal else { throw EncounterError.wrongIndexKeys(nation) }
+      guard row?.value?.bytes == secrets.seal else { throw EncounterError.otherSeal(row?.value?.bytes ?? [], in: nation) }
     }
     return newlySealed
   }
 
-  /// Refuses to look for anybody with other index keys than those that the rows were made with.
+  /// Refuses to go on if any keyspace has the seal of other index keys.
+  func requireOwnKeys(timeout: Interval) async throws(EncounterError) {
+    if sealed.areAll { return }
+    if let first = try await surveySeals(timeout: timeout).mismatches.first { throw first.error }
+  }
+
+  /// Prepares a search by hashed details. One nation's false seal must not stop the search in the others.
   ///
-  /// - Returns: nations that did not tell: who is not found there may be on record.
-  @discardableResult
-  func requireOwnKeys(timeout: Interval) async throws(EncounterError) -> [Nation] {
-    if sealed.areAll { return [] }
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
-      try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout))
-    }
-    for (nation, reply) in answers.heard {
-      // A keyspace without a seal has no rows of operations yet.
-      guard let bytes = reply.value?.value?.bytes else { continue }
-      guard bytes == secrets.seal else { throw .wrongIndexKeys(nation) }
-      sealed.insert(nation)
-    }
-    return answers.silent.map(\.nation)
+  /// - Throws: `wrongIndexKeys` if a keyspace has another seal, and none has that of these keys.
+  func surveyForSearch(timeout: Interval) async throws(EncounterError) -> SealSurvey {
+    if sealed.areAll { return SealSurvey() }
+    let survey = try await surveySeals(timeout: timeout)
+    if sealed.areNone, let first = survey.mismatches.first { throw first.error }
+    return survey
   }
 }

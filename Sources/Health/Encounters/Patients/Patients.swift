@@ -37,7 +37,7 @@ extension EncounterStore {
     _ number: PatientNumber, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> PatientsFound {
     let clock = Deadline(timeout)
-    let untold = try await requireOwnKeys(timeout: Self.patience(of: clock))
+    let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
     let code = secrets.code(of: number)
     let patience = Self.patience(of: clock)
     let answers = try await everywhere { (store: Store) async throws(QuartetError) in
@@ -48,7 +48,7 @@ extension EncounterStore {
     }
     var found = PatientsFound(patients: [], revisions: [], silent: answers.silent.map(\.nation))
     for (nation, (revision, ids, records)) in answers.heard {
-      if untold.contains(nation), ids.isEmpty { found.silent.append(nation) }
+      if seals.doubtful.contains(nation), ids.isEmpty { found.silent.append(nation) }
       found.revisions.append(PatientsFound.KeyspaceRevision(nation: nation, revision: revision))
       for id in ids {
         guard let patient = ResourceID(id, at: nation), let record = records[id] else { continue }
@@ -62,7 +62,7 @@ extension EncounterStore {
         }
       }
     }
-    try found.requireSomebody()
+    try found.requireSomebody(seals)
     return found
   }
 
@@ -119,7 +119,7 @@ extension EncounterStore {
       throw .invalid("demographics", "give three at least of given name, family name, date of birth, gender and postcode")
     }
     let clock = Deadline(timeout)
-    let untold = try await requireOwnKeys(timeout: Self.patience(of: clock))
+    let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
     let patience = Deadline(Self.patience(of: clock))
     let answers = try await everywhere { (store: Store) async throws(QuartetError) in
       let (agreements, revision) = try await search.run(in: store, within: patience)
@@ -134,12 +134,12 @@ extension EncounterStore {
       }
     }
     matches.sort { ($1.agreement ?? 0, $0.patient) < ($0.agreement ?? 0, $1.patient) }
-    let unheard = answers.heard.filter { untold.contains($0.nation) && $0.value.agreements.isEmpty }
+    let unheard = answers.heard.filter { seals.doubtful.contains($0.nation) && $0.value.agreements.isEmpty }
     let found = PatientsFound(
       patients: matches,
       revisions: answers.heard.map { PatientsFound.KeyspaceRevision(nation: $0.nation, revision: $0.value.revision) },
       silent: answers.silent.map(\.nation) + unheard.map(\.nation))
-    try found.requireSomebody()
+    try found.requireSomebody(seals)
     return found
   }
 
@@ -207,8 +207,9 @@ extension EncounterStore {
 
 extension PatientsFound {
   /// That nobody was found says nothing while a keyspace is silent.
-  fileprivate func requireSomebody() throws(EncounterError) {
+  fileprivate func requireSomebody(_ seals: SealSurvey) throws(EncounterError) {
     guard patients.isEmpty, !silent.isEmpty else { return }
+    if let mismatch = seals.mismatches.first { throw mismatch.error }
     let names = silent.map { "'\($0)'" }.joined(separator: " and ")
     throw EncounterError(.unavailable, "nobody was found, and \(names) did not answer: ask again")
   }

@@ -1,0 +1,54 @@
+package import QuartetBase
+import QuartetClient
+import QuartetModel
+
+extension EncounterStore {
+  private static var sampleSize: Int { 16 }
+
+  /// Puts the seal of this store's index keys in the place of a false one.
+  ///
+  /// - Parameter isForced: go ahead although the nation's patients were indexed with other keys.
+  /// - Returns: false if the nation had this seal already.
+  package func replaceSeal(of nation: Nation, isForced: Bool, timeout: Interval) async throws -> Bool {
+    let clock = Deadline(timeout)
+    let row = try await sealRow(of: nation, clock)
+    if row?.value?.bytes == secrets.seal { return false }
+
+    // A true seal that is replaced by mistake stops the nation just as a false one does.
+    if !isForced, try await hasPatientsOfOtherKeys(nation, clock) {
+      throw EncounterError(
+        .wrongIndexKeys,
+        "the seal stays, because the patients of '\(nation)' were indexed with other keys than these: give those. "
+          + "If they were stored under a false seal, add --force")
+    }
+
+    let replacement = Transaction(
+      compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))],
+      success: [.put(key: Keys.indexKeys, value: Value(secrets.seal), wantsPrevious: false)])
+    let reply = try await store(of: nation).transaction(replacement, options: WriteOptions(timeout: clock.rest))
+    guard reply.value.succeeded else {
+      throw EncounterError(.conflict, "the seal of '\(nation)' has changed meanwhile: repeat the command")
+    }
+    return true
+  }
+
+  /// Looks at some rows that lead to patients. Returns true if there are any, and these keys make none of them.
+  private func hasPatientsOfOtherKeys(_ nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
+    var sample: [(key: Key, patient: ResourceID)] = []
+    for range in Keys.patientsByHashes {
+      try await scan(range, of: nation, clock.rest, limit: Self.sampleSize) { row in
+        guard let patient = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }) else { return }
+        sample.append((row.key, patient))
+      }
+    }
+
+    let patients = try await bodies(R4.Patient.type, sample.map(\.patient), near: nation, clock)
+    let index = IndexEntries(home: nation, secrets: secrets)
+    for (key, patient) in sample {
+      guard let body = patients[patient] else { continue }
+      let isMadeByTheseKeys = index.of(R4.Patient.type, patient, body).contains { $0.key == key }
+      if isMadeByTheseKeys { return false }
+    }
+    return !patients.isEmpty
+  }
+}

@@ -1,0 +1,62 @@
+package import QuartetBase
+import QuartetClient
+import QuartetModel
+
+/// Says which nations cannot be worked in with a store's index keys.
+package struct SealSurvey: Sendable {
+  package var silent: [Nation] = []
+  /// These nations have a seal that the index keys do not make.
+  package var mismatches: [(nation: Nation, error: EncounterError)] = []
+
+  /// Somebody who is not found in one of these nations may be on record there.
+  package var doubtful: [Nation] { silent + mismatches.map(\.nation) }
+}
+
+extension EncounterStore {
+  /// Reads the seals of all four nations.
+  ///
+  /// - Throws: if no nation answers.
+  package func surveySeals(timeout: Interval) async throws(EncounterError) -> SealSurvey {
+    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
+      try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout))
+    }
+    var survey = SealSurvey(silent: answers.silent.map(\.nation))
+    for (nation, reply) in answers.heard {
+      // A keyspace without a seal has no rows of operations yet.
+      guard let seal = reply.value?.value?.bytes else { continue }
+      if seal == secrets.seal {
+        sealed.insert(nation)
+      } else {
+        survey.mismatches.append((nation, .otherSeal(seal, in: nation)))
+      }
+    }
+    return survey
+  }
+
+  /// Returns the error that a nation's seal causes for every operation there, or nil.
+  package func sealMismatch(in nation: Nation, timeout: Interval) async throws(EncounterError) -> EncounterError? {
+    guard let seal = try await sealRow(of: nation, Deadline(timeout))?.value?.bytes else { return nil }
+    return seal == secrets.seal ? nil : .otherSeal(seal, in: nation)
+  }
+
+  func sealRow(of nation: Nation, _ clock: Deadline) async throws(EncounterError) -> KeyValue? {
+    try await reading { () async throws(QuartetError) in
+      try await store(of: nation).get(Keys.indexKeys, options: clock.reading).value
+    }
+  }
+}
+
+extension EncounterError {
+  /// The seal's bytes stay out of the message, because anybody's text may stand there.
+  static func otherSeal(_ seal: [UInt8], in nation: Nation) -> EncounterError {
+    let cause =
+      IndexKeys.canMake(seal: seal)
+      ? "the seal of '\(nation)' does not match these index keys. If other desks can work there, use their index keys. "
+        + "If none can, the seal is false"
+      : "the seal of '\(nation)' is false: no index keys make it"
+    return EncounterError(
+      .wrongIndexKeys,
+      "\(cause). 'quartet kv history meta/index-keys --keyspace \(nation)' shows who wrote it, and an administrator "
+        + "mends it with 'quartet encounters seal --replace --nation \(nation) --index-keys FILE'")
+  }
+}
