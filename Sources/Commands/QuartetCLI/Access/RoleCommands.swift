@@ -3,7 +3,6 @@ import QuartetBase
 import QuartetJSON
 import QuartetOperating
 import QuartetRights
-import QuartetTopology
 
 /// `quartet role …`
 enum RoleCommands {
@@ -45,12 +44,16 @@ enum RoleCommands {
     "set", "Make a role, or replace its rights",
     discussion: """
       ACCESS is read, write, delete or delete-ranges, and each includes those before it. With delete, a request deletes \
-      keys one by one. The keyspace * stands for all but 'system'. An empty prefix stands for all keys.
+      keys one by one. The keyspace * stands for all but 'system'. A prefix is no pattern: it stands for all keys \
+      that begin with it, and an empty one for all keys. Give each right as an argument of its own.
       """,
     arguments: [name, ArgumentSpec("RIGHT", "ACCESS:KEYSPACE:PREFIX", .any)], options: options,
     examples: [.init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For an application of your own.")],
     action: .asynchronous { invocation in
-      let role = Role(try roleName(invocation), try invocation.command.arguments.dropFirst().map(right))
+      let name = try roleName(invocation)
+      let typed = try invocation.command.arguments.dropFirst().map(TypedRight.init)
+      for warning in typed.compactMap(\.warning) { invocation.console.say("warning: \(warning)") }
+      let role = Role(name, typed.map(\.right))
       guard !role.rights.isEmpty else { throw CommandFailure.usage("give at least one right, as in write:wales:rota/") }
       let isChanged = try await invocation.changeAccess { try $0.set(role) }
       return invocation.report(
@@ -72,20 +75,6 @@ enum RoleCommands {
       throw .usage("the name of a role has 1 to 63 letters, digits, '-', '_' and '.'")
     }
     return name
-  }
-
-  private static func right(_ word: String) throws(CommandFailure) -> Right {
-    let parts = word.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
-    let keyspaces = ["*"] + ClusterDescription.standardKeyspaces
-    guard parts.count == 3,
-      let access = Right.Access.allCases.first(where: { $0.word == parts[0].trimmed.lowercased() }),
-      let keyspace = ValueKind.word(parts[1], of: keyspaces), parts[2].utf8.count <= Limits.keyBytesMax
-    else {
-      throw .usage(
-        "a right is ACCESS:KEYSPACE:PREFIX, as in write:wales:rota/. ACCESS is read, write, delete or delete-ranges, and "
-          + "KEYSPACE is one of \(keyspaces.joined(separator: ", "))")
-    }
-    return Right(access, in: keyspace == "*" ? nil : keyspace, parts[2])
   }
 
   private static func json(_ role: Role, _ access: AccessChange) -> JSONValue {

@@ -1,0 +1,87 @@
+import QuartetBase
+import QuartetRights
+import QuartetTopology
+
+/// A right as somebody has typed it: `ACCESS:KEYSPACE:PREFIX`.
+///
+/// A prefix may be any text, so a slip in it would give a right to no key, and nobody would notice.
+struct TypedRight {
+  private static let form: String = "a right is ACCESS:KEYSPACE:PREFIX, as in write:wales:rota/"
+  private static let keyspaces: [String] = ["*"] + ClusterDescription.standardKeyspaces
+  /// Keys may hold these, but more often they are meant as a pattern, a list, a quote or a variable.
+  private static let doubtfulCharacters: Set<Character> = Set("*?%^$[]{}<>|\\,; #\"'`“”‘’…")
+
+  let right: Right
+  /// Says why the right may not be what was meant.
+  let warning: String?
+
+  init(_ typed: String) throws(CommandFailure) {
+    // A right that was read from a file may bring the end of its line.
+    var word = typed
+    while word.last?.isNewline == true { word.removeLast() }
+    try Self.requireOneRight(word)
+
+    let parts = word.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
+    try Self.requireVisible(parts.dropLast().map(\.trimmed).joined() + (parts.last ?? ""), in: word)
+    guard parts.count == 3 else { throw .usage("'\(word)' lacks a part: \(Self.form)") }
+    guard let access = Right.Access.allCases.first(where: { $0.word == parts[0].trimmed.lowercased() }) else {
+      throw .usage("'\(parts[0])' is no kind of access. Give one of read, write, delete and delete-ranges")
+    }
+    guard let keyspace = ValueKind.word(parts[1], of: Self.keyspaces) else {
+      throw .usage("'\(parts[1])' is no keyspace. Give one of \(Self.keyspaces.joined(separator: ", "))")
+    }
+
+    let prefix = parts[2]
+    try Self.requirePlainEnds(of: prefix)
+    right = Right(access, in: keyspace == "*" ? nil : keyspace, prefix)
+    warning = Self.warning(about: prefix)
+  }
+
+  private static func requireOneRight(_ word: String) throws(CommandFailure) {
+    let pieces = word.lowercased().split { $0.isWhitespace || ",;|+&".contains($0) }
+    let rights = pieces.filter { piece in
+      let beginsWithAccess = Right.Access.allCases.contains { piece.hasPrefix("\($0.word):") }
+      return beginsWithAccess && piece.count { $0 == ":" } >= 2
+    }
+    guard rights.count > 1 else { return }
+    throw .usage("'\(word)' holds \(rights.count) rights. Give each as an argument of its own, without commas")
+  }
+
+  private static func requireVisible(_ text: String, in word: String) throws(CommandFailure) {
+    let invisible = text.unicodeScalars.first { scalar in
+      let category = scalar.properties.generalCategory
+      let isOddSpace = scalar.properties.isWhitespace && scalar != " "
+      return category == .control || category == .format || isOddSpace
+    }
+    guard let invisible else { return }
+    let digits = String(invisible.value, radix: 16, uppercase: true)
+    let name = "U+" + String(repeating: "0", count: max(0, 4 - digits.count)) + digits
+    throw .usage("'\(word)' holds the invisible character \(name): take it out")
+  }
+
+  /// Nothing is cut off in silence, because a shorter prefix gives a right to more keys.
+  private static func requirePlainEnds(of prefix: String) throws(CommandFailure) {
+    guard prefix.utf8.count <= Limits.keyBytesMax else {
+      throw .usage("a prefix has at most \(Limits.keyBytesMax) bytes, as a key has")
+    }
+    if prefix != prefix.trimmed {
+      throw .usage("the prefix '\(prefix)' begins or ends with a space: take it out")
+    }
+    if prefix.hasSuffix("*") {
+      throw .usage(
+        "the prefix '\(prefix)' ends with *, but a prefix is no pattern. It stands for all keys that begin with it, "
+          + "and an empty one for all keys: leave the * out")
+    }
+    if prefix.hasSuffix(",") || prefix.hasSuffix(";") {
+      throw .usage("the prefix '\(prefix)' ends with '\(prefix.suffix(1))'. Put only spaces between rights")
+    }
+  }
+
+  private static func warning(about prefix: String) -> String? {
+    let oddEnds = [prefix.hasPrefix("/") ? "/" : nil, prefix.hasSuffix("...") ? "..." : nil]
+    let doubtful = prefix.first(where: doubtfulCharacters.contains).map { String($0) }
+    guard let part = doubtful ?? oddEnds.compactMap(\.self).first else { return nil }
+    return "'\(part)' in the prefix '\(prefix)' has no special meaning. "
+      + "The right covers only keys that begin with exactly this text"
+  }
+}
