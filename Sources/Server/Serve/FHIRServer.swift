@@ -26,6 +26,7 @@ package final class FHIRServer: Sendable {
   private struct Running {
     let server: HTTPServer
     let refreshing: Task<Void, Never>?
+    let watchingRoom: Task<Void, Never>
   }
 
   private static let requestsMax: Int = 512
@@ -35,6 +36,8 @@ package final class FHIRServer: Sendable {
   private let cluster: EncounterStore<Keyspace>
   private let callers: Callers?
   private let board: Board
+  private let troubles: StoreTroubles
+  private let lackOfRoom: @Sendable () async -> [String: String]
   private let log: @Sendable (String) -> Void
   private let admission = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let answersByStatus = Mutex<[Int: Int]>([:])
@@ -42,16 +45,19 @@ package final class FHIRServer: Sendable {
 
   /// - Parameters:
   ///   - status: returns the JSON of `quartet cluster status`.
+  ///   - lackOfRoom: returns why keyspaces have no room for writes, by their names.
   ///   - log: never gets a path, a query or a body, which may hold a patient's data.
   package init(
     _ settings: Settings, client: QuartetClient, status: @escaping @Sendable () async -> JSONValue,
-    log: @escaping @Sendable (String) -> Void
+    lackOfRoom: @escaping @Sendable () async -> [String: String] = { [:] }, log: @escaping @Sendable (String) -> Void
   ) {
     self.settings = settings
     self.log = log
     cluster = EncounterStore(client, secrets: settings.indexKeys)
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
-    board = Board(cluster: cluster, status: status)
+    self.lackOfRoom = lackOfRoom
+    troubles = StoreTroubles(cluster: cluster.erased)
+    board = Board(cluster: cluster, troubles: troubles, status: status)
   }
 
   /// Returns the address at which it listens.
@@ -65,13 +71,15 @@ package final class FHIRServer: Sendable {
       refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
     let address = try server.start()
     let refreshing = callers.map { callers in Task { await keepRefreshing(callers) } }
-    running.withLock { $0 = Running(server: server, refreshing: refreshing) }
+    let watchingRoom = Task { await keepWatchingRoom() }
+    running.withLock { $0 = Running(server: server, refreshing: refreshing, watchingRoom: watchingRoom) }
     return address
   }
 
   package func stop() {
     guard let running = running.withLock({ $0.take() }) else { return }
     running.refreshing?.cancel()
+    running.watchingRoom.cancel()
     board.close()
     running.server.stop()
   }
@@ -84,6 +92,13 @@ package final class FHIRServer: Sendable {
       if problem != lastProblem { log(problem ?? "this server knows who may call") }
       lastProblem = problem
       try? await Task.sleep(for: .milliseconds(problem == nil ? 1_000 : 250))
+    }
+  }
+
+  private func keepWatchingRoom() async {
+    while !Task.isCancelled {
+      troubles.note(lackOfRoom: await lackOfRoom())
+      try? await Task.sleep(for: .seconds(3))
     }
   }
 
@@ -163,12 +178,10 @@ package final class FHIRServer: Sendable {
     return origin
   }
 
-  /// The server is ready while any nation answers. Otherwise one silent nation would take every server out of use.
   private func readiness() async -> HTTPResponse {
     do {
       if let problem = callers?.problem { throw problem }
-      let silent = try await cluster.despiteSilence(timeout: .seconds(2)) { _ in }.silent
-      return .text(.ok, "ready\n" + silent.map { "'\($0)' does not answer\n" }.joined())
+      return try await troubles.readiness()
     } catch {
       return .text(.serviceUnavailable, "not ready: \(Problem(error).message)\n")
     }

@@ -107,14 +107,17 @@ extension ClusterScenarios {
       let server = try await LabServer(
         lab, ["--tls-certificate", own.certificate, "--http-certificate", shown.certificate, "--http-key", shown.key])
       defer { server.process.destroy() }
-      func status(_ path: String) async throws -> String {
-        let request = "GET /fhir/R4/\(path) HTTP/1.1\r\nhost: \(server.address)\r\nconnection: close\r\n\r\n"
-        return String(
-          try await RawConnection(to: server.address, as: booking, sending: Array(request.utf8)).end().text.dropFirst(9)
-            .prefix(3))
+      func status(_ path: String, as files: TLSFiles? = nil) async throws -> String {
+        let whole = path.hasPrefix("/") ? path : "/fhir/R4/\(path)"
+        let request = "GET \(whole) HTTP/1.1\r\nhost: \(server.address)\r\nconnection: close\r\n\r\n"
+        let connection = try RawConnection(to: server.address, as: files ?? booking, sending: Array(request.utf8))
+        return String(try await connection.end().text.dropFirst(9).prefix(3))
       }
       _ = try await eventually("it admits the certificate") { try await status("Slot/none") == "404" ? true : nil }
       #expect(try await status("Task/none") == "403")
+      let stranger = try #require(lab.certificates).issue("c", "service/stranger")
+      #expect(try await [status("/board/cluster"), status("/board/cluster", as: stranger)] == ["200", "403"])
+      #expect(try await status("/readyz", as: stranger) == "200")
       try await lab.does("cert", "revoke", booking.certificate, "--reason", "stolen")
       _ = try await eventually("it refuses the certificate") { try await status("Slot/none") == "401" ? true : nil }
     }

@@ -103,6 +103,38 @@ struct ServeSilenceTests {
     #expect(await menu(for: stranger)["refused"]?.array?.count == 4)
   }
 
+  @Test("Readiness and the board name a false seal and full disks, and the server is ready while any nation works")
+  func troubles() async throws {
+    let troubles = StoreTroubles(cluster: nations.store.erased)
+    func readiness() async throws -> String {
+      let response = try await troubles.readiness()
+      return "\(response.status.code) \(String(decoding: response.body, as: UTF8.self))"
+    }
+    func banner(of nation: Nation) async throws -> String? {
+      var view = BoardView()
+      await view.refresh(Service(nation, "RT4")!, from: nations.store)
+      await view.addTrouble(of: nation, from: troubles)
+      return try JSONValue(parsing: Array(view.event.dropFirst("data: ".count)))["trouble"]?.string
+    }
+    // The server has seen all four seals before one becomes false.
+    for nation in Nation.allCases { _ = try await nations.open(at: nation) }
+    #expect(try await readiness() == "200 ready\n")
+
+    try await nations.keyspaces[.wales]?.put("meta/index-keys", "9434765919")
+    troubles.note(lackOfRoom: ["scotland": "the disks are full"])
+    let text = try await readiness()
+    #expect(text.hasPrefix("200 ready\noperations fail in 'scotland': the disks are full\n"))
+    #expect(text.contains("operations fail in 'wales': the seal of 'wales' is false") && !text.contains("9434765919"))
+    #expect(try await banner(of: .wales)?.contains("seal --replace --nation wales") == true)
+    #expect(try await banner(of: .scotland) == "Operations fail in scotland: the disks are full.")
+    #expect(try await banner(of: .england) == nil)
+
+    for nation in [Nation.england, .northernIreland] { nations.silence(nation) }
+    #expect(try await readiness().hasPrefix("200 ready\n'england' does not answer\n"))
+    nations.silence(.scotland)
+    #expect(try await readiness().hasPrefix("503 not ready: no nation works\n"))
+  }
+
   @Test("A second DELETE still tells of orders that may stand")
   func deletedTwice() async throws {
     let call = try await nations.open(at: .england)

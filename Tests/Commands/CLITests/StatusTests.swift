@@ -236,6 +236,21 @@ struct MadeUpCluster {
     #expect(view.summary.contains("quartet cluster init"))
   }
 
+  @Test("A caller that the nodes refuse is not told that the cluster is down")
+  func refusedCaller() {
+    var nodes = MadeUpCluster(down: Set(MadeUpCluster.names)).view.nodes
+    nodes[1].isUnauthorised = true
+    nodes[1].failure = "it has no role"
+    #expect(ClusterView(nodes: nodes).summary == "No node tells its status to this caller: it has no role.")
+  }
+
+  @Test("A server learns of keyspaces without room, and not of an election")
+  func lackOfRoom() {
+    let low = MadeUpCluster(lowOnSpace: ["england-1", "england-2", "wales-1"]).view
+    #expect(low.lackOfRoom["wales"]?.contains("low on disk space") == true)
+    #expect(MadeUpCluster(leaders: [:]).view.lackOfRoom.isEmpty)
+  }
+
   @Test("What all nodes warn of is said once")
   func warnedOnce() {
     let view = MadeUpCluster(refusals: [:], warnings: ["the memory is half full"]).view

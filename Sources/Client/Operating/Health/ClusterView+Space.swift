@@ -3,6 +3,18 @@ import QuartetWire
 
 /// What status says of disks that fill.
 extension ClusterView {
+  /// Why keyspaces take no writes for lack of disk space, by their names.
+  package var lackOfRoom: [String: String] {
+    var causes: [String: String] = [:]
+    for keyspace in keyspaces {
+      switch keyspace.problem {
+      case .noRoom?, .full?: causes[keyspace.name] = keyspace.problem?.cause
+      default: break
+      }
+    }
+    return causes
+  }
+
   private static let day = Interval.seconds(24 * 3_600)
   private static let warningTime = Interval.seconds(7 * 24 * 3_600)
 

@@ -69,7 +69,8 @@ enum ServeCommand {
       nodes: found.cluster.nodes.map(\.client), options: options, credentials: own, reloads: true)
     defer { client.close() }
     let server = FHIRServer(
-      settings, client: client, status: { await ClusterView.ask(client, found.cluster).json }, log: { console.say($0) })
+      settings, client: client, status: { await ClusterView.ask(client, found.cluster).json },
+      lackOfRoom: { await ClusterView.ask(client, found.cluster).lackOfRoom }, log: { console.say($0) })
     let address: Address
     do { address = try server.start() } catch {
       throw CommandFailure(

@@ -25,11 +25,13 @@ final class Board: Sendable {
   private static let servicesMax: Int = 64
 
   private let cluster: EncounterStore<Keyspace>
+  private let troubles: StoreTroubles
   private let status: @Sendable () async -> JSONValue
   private let state = Mutex(State())
 
-  init(cluster: EncounterStore<Keyspace>, status: @escaping @Sendable () async -> JSONValue) {
+  init(cluster: EncounterStore<Keyspace>, troubles: StoreTroubles, status: @escaping @Sendable () async -> JSONValue) {
     self.cluster = cluster
+    self.troubles = troubles
     self.status = status
   }
 
@@ -41,7 +43,9 @@ final class Board: Sendable {
   func answer(_ name: String, _ call: Call, admit: @escaping @Sendable () throws -> Pass?) async throws -> HTTPResponse
   {
     switch name {
-    case "cluster": return .json(await status())
+    case "cluster":
+      if let refusal = call.pass?.refusal(of: .seeStatus, in: "") { throw refusal }
+      return .json(await status())
     case "queues": return .json(await Self.queues(call))
     case "events":
       guard
@@ -148,6 +152,7 @@ final class Board: Sendable {
       var view = BoardView()
       for await _ in wakings {
         await view.refresh(service, from: cluster)
+        await view.addTrouble(of: service.nation, from: troubles)
         state.withLock { [view] state in
           guard !Task.isCancelled else { return }
           state.newest[service] = view

@@ -42,6 +42,12 @@ struct BoardView: Sendable {
     json.setMember("now", to: .integer(Clock.wall().milliseconds))
   }
 
+  /// Says why operations fail although the lists are live. A view that is not live has a banner already.
+  mutating func addTrouble(of nation: Nation, from troubles: StoreTroubles) async {
+    guard json["problem"] == nil, let cause = await troubles.cause(in: nation) else { return }
+    json.setMember("trouble", to: .string("Operations fail in \(nation): \(cause)."))
+  }
+
   private static func read(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async throws
     -> BoardView
   {

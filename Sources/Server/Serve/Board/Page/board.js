@@ -39,6 +39,10 @@ async function reason(answer) {
   return (await answer.json()).issue[0].details.text;
 }
 
+async function isNotApplied(answer) {
+  return (await answer.clone().json()).issue[0].details.coding.some(({ code }) => code === "notApplied");
+}
+
 // Time
 
 function clusterNow() {
@@ -176,10 +180,11 @@ function draw() {
   note("units", units, false, "No unit is on a task.");
   note("callbacks", callbacks, view?.more_callbacks, "Nobody waits.");
   const stale = stream !== null && isStale();
-  byID("banner").hidden = !stale;
+  const trouble = view?.trouble ? `⚠ New calls may be missing, and units may not be sent. ${view.trouble}` : "";
+  byID("banner").hidden = !stale && !trouble;
   const cause = view?.problem ? "The cluster does not answer." : "The server does not answer.";
-  setText(byID("banner-text"), stale ? `⚠ NOT LIVE. ${cause} New calls may be missing. Do not dispatch from this board.` : "");
-  setText(byID("banner-age"), view?.tasks ? `Age of the lists: ${span((view.age_ms ?? 0) + performance.now() - heardAt)}` : "");
+  setText(byID("banner-text"), stale ? `⚠ NOT LIVE. ${cause} New calls may be missing. Do not dispatch from this board.` : trouble);
+  setText(byID("banner-age"), stale && view?.tasks ? `Age of the lists: ${span((view.age_ms ?? 0) + performance.now() - heardAt)}` : "");
   setText(byID("link"), stale ? "✕ Not live" : view ? "● Live" : "Not connected");
   setText(byID("clock"), view ? new Date(clusterNow()).toLocaleTimeString("en-GB") : "");
   for (const control of byID("desk").querySelectorAll("button")) control.disabled = stale;
@@ -202,8 +207,8 @@ async function act(operation, task, values, done) {
   const headers = { "content-type": "application/fhir+json", "x-request-id": unanswered.get(path + body) };
   try {
     const answer = await ask(path, { method: "POST", headers, body });
-    if (answer.status >= 500) throw new Error(await reason(answer));
-    unanswered.delete(path + body);
+    if (answer.status >= 500 && !(await isNotApplied(answer))) throw new Error(await reason(answer));
+    if (answer.status < 500) unanswered.delete(path + body);
     if (!answer.ok) return tell(`✕ Refused: ${await reason(answer)}`, true);
     const warnings = (await answer.json()).parameter.filter(({ name }) => name === "warning");
     tell([`✓ ${done}`, ...warnings.map((warning) => `⚠ ${warning.valueCoding.display}`)].join(" "), warnings.length > 0);
@@ -335,7 +340,7 @@ async function drawCluster() {
   try {
     const answer = await ask("board/cluster", { signal: AbortSignal.timeout(SILENCE_MAX_MS) });
     if (answer.status === 401) return askForToken(await reason(answer));
-    sections = clusterSections(await answer.json());
+    sections = answer.ok ? clusterSections(await answer.json()) : [element("section", { className: "bad" }, `✕ ${await reason(answer)}`)];
   } catch {
     sections = [element("section", { className: "bad" }, "✕ The server does not tell the cluster's state.")];
   }
