@@ -55,6 +55,7 @@ extension ClusterScenarios {
         #expect(
           try await lab.quartet("kv", "revert", "--by", "B", "--since", "1h").text.contains("No key is put back"))
         try await namedOperations(lab, call)
+        try await stoodDown(lab, stolen: try pki.issue("c", "service/dispatch"))
         try await underFire(lab)
         try await passedOn(lab)
         try await byRevisions(lab)
@@ -92,6 +93,33 @@ extension ClusterScenarios {
       #expect(try await lab.quartet(words: words + ["--operations", request.uppercased()]).code == 0)
       #expect(try await lab.client.keyspace("wales").get(Key("r/Encounter/\(call)")).value == nil)
       #expect(try await EncounterStore(lab.client).check().isClean)
+    }
+
+    /// A stolen key stands a call down, and the unit is sent elsewhere before the revert.
+    private func stoodDown(_ lab: LabCluster, stolen: TLSFiles) async throws {
+      func firstWord(_ words: String...) async throws -> String {
+        String(try await lab.quartet(words: words).text.prefix { !$0.isWhitespace })
+      }
+      func sendUnit() async throws -> String {
+        let call = try await firstWord("encounter", "open", "--service", "england/X26")
+        let task = try await firstWord(
+          "encounter", "dispatch", call, "--service", "england/RX7", "--priority", "C1", "--to", "the pier")
+        try await lab.does("encounter", "allocate", task, "--unit", "Z1")
+        return task
+      }
+      let task = try await sendUnit()
+      try await lab.does("dispatch", "stand-down", task, "--reason", "hoax", "--tls-certificate", stolen.certificate)
+      let words = ["kv", "revert", "--by", "c/service/dispatch", "--since", "1h", "--keyspace", "england", "--plan"]
+      let deed = "(accepted C1 RX7 → cancelled C1 RX7); unit RX7/Z1 freed"
+
+      let listed = try await lab.quartet(words: words).text
+      #expect(listed.contains("those operations: 1 standDown") && listed.contains(deed), "\(listed)")
+      let chosen = try await lab.quartet(words: words + ["--operations", "all"]).text
+      #expect(chosen.contains("Put back: england@") && chosen.contains(deed), "\(chosen)")
+      _ = try await sendUnit()
+      let left = try await lab.quartet(words: words + ["--operations", "all"]).text
+      #expect(left.contains("changed since: u/RX7/Z1\n  This stays in force: standDown: "), "\(left)")
+      #expect(left.contains("\(deed), and written again since") && left.contains("No ambulance goes"), "\(left)")
     }
 
     /// A service rewrites damaged keys while they are put back.

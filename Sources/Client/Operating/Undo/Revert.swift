@@ -1,6 +1,6 @@
 package import QuartetBase
 package import QuartetClient
-import QuartetModel
+package import QuartetModel
 
 /// Puts back what some transactions of one keyspace have changed.
 ///
@@ -144,6 +144,19 @@ package struct Revert {
 
     for (revision, digests) in zip(unread.map(\.key), results) {
       ledger.learn(digests, before: revision)
+    }
+  }
+
+  /// Returns the rows of each unit with their values, which the plan does not keep.
+  package func rows(of units: [RevertLedger.Unit]) async throws -> [[StateRow]] {
+    let lookups = units.map { ChangeFeed.Lookup(keys: $0.keys, asOf: $0.revision) }
+    let results = try await feed.values(of: lookups) { $0 }
+    return zip(units, results).map { unit, found in
+      zip(unit.keys, found).map { key, row in
+        StateRow(
+          revision: unit.revision, ordinal: 0, key: key, value: row?.value,
+          createRevision: row?.createRevision ?? .zero, version: row?.version ?? 0)
+      }
     }
   }
 

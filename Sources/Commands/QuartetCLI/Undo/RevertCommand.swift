@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
 import QuartetOperating
 import QuartetTopology
 
@@ -38,6 +39,9 @@ enum RevertCommand {
     ],
     action: .asynchronous { try await run($0) })
 
+  /// The values of one operation may take megabytes.
+  private static let operationsReadAtOnce = 32
+
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     var selection = try selection(invocation)
     let keyspaces = try keyspaces(invocation)
@@ -52,7 +56,10 @@ enum RevertCommand {
         throw CommandFailure.usage("no operation \(name) is among the chosen transactions")
       }
 
-      let report = RevertReport(invocation: invocation)
+      var report = RevertReport(invocation: invocation)
+      for revert in reverts {
+        report.accounts[revert.keyspace] = try await accounts(of: revert, invocation.console)
+      }
       report.showPlan(reverts)
       if invocation.has("--plan") { return report.finish(reverts, isDone: false) }
 
@@ -74,6 +81,24 @@ enum RevertCommand {
     }
     console.clearProgress()
     return reverts
+  }
+
+  /// Reads what the operations of a plan did.
+  private static func accounts(of revert: Revert, _ console: Console) async throws -> [Revision: OperationAccount] {
+    let plan = revert.plan
+    let units = plan.operations + plan.undone + plan.conflicts.map(\.unit)
+    let operations = units.filter { OperationAccount.mayApply(to: $0.keys) }
+
+    var accounts: [Revision: OperationAccount] = [:]
+    for start in stride(from: 0, to: operations.count, by: operationsReadAtOnce) {
+      console.progress("\(revert.keyspace): operation \(start) of \(operations.count)", isMilestone: false)
+      let batch = Array(operations[start...].prefix(operationsReadAtOnce))
+      for (unit, rows) in zip(batch, try await revert.rows(of: batch)) {
+        accounts[unit.revision] = OperationAccount(rows)
+      }
+    }
+    console.clearProgress()
+    return accounts
   }
 
   private static func carryOut(_ reverts: inout [Revert], _ invocation: Invocation) async throws {

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetOperating
@@ -7,8 +8,15 @@ import QuartetOperating
 struct RevertReport {
   /// A working service has thousands of operations. They must not push the rest off the screen.
   private static let operationsShown = 10
+  private static let keysShown = 4
 
   let invocation: Invocation
+  /// What the chosen operations did, by keyspace and revision.
+  var accounts: [String: [Revision: OperationAccount]] = [:]
+
+  private func account(of unit: RevertLedger.Unit, in revert: Revert) -> OperationAccount? {
+    accounts[revert.keyspace]?[unit.revision]
+  }
 
   // MARK: The plan
 
@@ -33,11 +41,24 @@ struct RevertReport {
     lines += writerLines(plan.undone)
     lines.append(
       "  left for later changes: \(plan.conflicts.count); left as operations: \(plan.operations.count)")
+    lines += tallyLines(revert)
     if let span = revert.span {
       let options = "--keyspace \(revert.keyspace) --after \(span.after) --through \(span.through)"
       lines.append("  to repeat it, keep your other options and put these for any times: \(options)")
     }
-    return lines
+    let putBack = plan.undone.filter { account(of: $0, in: revert) != nil }
+    return lines + operationLines(putBack, of: revert, heading: "Put back")
+  }
+
+  /// Counts the operations that are left by their names, so that a flood of one kind stands out.
+  private func tallyLines(_ revert: Revert) -> [String] {
+    var counts: [String: Int] = [:]
+    for unit in revert.plan.operations {
+      counts[account(of: unit, in: revert)?.name ?? "others", default: 0] += 1
+    }
+    if counts.isEmpty { return [] }
+    let mostFirst = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+    return ["  those operations: " + mostFirst.map { "\($0.value) \($0.key)" }.joined(separator: ", ")]
   }
 
   /// Returns a line for each writer of the units.
@@ -90,26 +111,51 @@ struct RevertReport {
 
   /// Lists the transactions that are not put back.
   private func leftLines(_ revert: Revert) -> [String] {
-    func line(_ unit: RevertLedger.Unit, reason: String) -> String {
-      var line = "Left: \(revert.keyspace)@\(unit.revision)  "
-      if let stamp = unit.stamp { line += "\(stamp.timeText)  \(stamp.writerText)  " }
-      return line + reason
-    }
-
-    let operations = revert.plan.operations
-    let shown = invocation.has("--plan") ? operations[...] : operations.prefix(Self.operationsShown)
-    var lines = shown.map { line($0, reason: "operation \($0.operation ?? "")") }
-
-    let hiddenCount = operations.count - shown.count
-    if hiddenCount > 0 {
-      lines.append("Left: \(hiddenCount) more operations in \(revert.keyspace); --plan lists them")
-    }
-
+    var lines = operationLines(revert.plan.operations, of: revert, heading: "Left")
     for conflict in revert.plan.conflicts {
       let keys = conflict.keys.map { ByteText.oneLine($0.bytes) }.joined(separator: ", ")
-      lines.append(line(conflict.unit, reason: "changed since: \(keys)"))
+      lines.append("Left: \(place(of: conflict.unit, in: revert))changed since: \(keys)")
+      lines += remainsLines(conflict, of: revert)
     }
     return lines
+  }
+
+  /// Says what stays wrong because a transaction is left.
+  private func remainsLines(_ conflict: RevertLedger.Conflict, of revert: Revert) -> [String] {
+    guard let account = account(of: conflict.unit, in: revert) else {
+      let kept = conflict.unit.keys.filter { !conflict.keys.contains($0) }
+      return kept.isEmpty ? [] : ["  These keys are not put back either: \(text(of: kept))"]
+    }
+    let remedies = account.effects.compactMap(\.remedy).map { "  \($0)" }
+    return ["  This stays in force: \(account.line(changedKeys: conflict.keys))"] + remedies
+  }
+
+  /// Returns a line for each operation, with what it did.
+  private func operationLines(_ units: [RevertLedger.Unit], of revert: Revert, heading: String) -> [String] {
+    let shown = invocation.has("--plan") ? units[...] : units.prefix(Self.operationsShown)
+    var lines = shown.map { unit in
+      let name = unit.operation.map { "operation \($0)  " } ?? ""
+      let deed = account(of: unit, in: revert)?.line() ?? "wrote \(text(of: unit.keys))"
+      return "\(heading): \(place(of: unit, in: revert))\(name)\(deed)"
+    }
+
+    let hiddenCount = units.count - shown.count
+    if hiddenCount > 0 {
+      lines.append("\(heading): \(hiddenCount) more operations in \(revert.keyspace); --plan lists them")
+    }
+    return lines
+  }
+
+  /// Returns the first columns of a transaction's line.
+  private func place(of unit: RevertLedger.Unit, in revert: Revert) -> String {
+    let revision = "\(revert.keyspace)@\(unit.revision)  "
+    guard let stamp = unit.stamp else { return revision }
+    return revision + "\(stamp.timeText)  \(stamp.writerText)  "
+  }
+
+  private func text(of keys: [Key]) -> String {
+    let shown = keys.prefix(Self.keysShown).map { ByteText.oneLine($0.bytes) }.joined(separator: ", ")
+    return keys.count > Self.keysShown ? "\(shown) and \(keys.count - Self.keysShown) more" : shown
   }
 
   // MARK: JSON
@@ -117,11 +163,12 @@ struct RevertReport {
   private func json(_ revert: Revert, isDone: Bool) -> JSONValue {
     let plan = revert.plan
     let conflicts = plan.conflicts.map {
-      json($0.unit, reason: JSONMember("changed_since", json(keys: $0.keys)))
+      json($0.unit, in: revert, reason: JSONMember("changed_since", json(keys: $0.keys)))
     }
     let operations = plan.operations.map {
-      json($0, reason: JSONMember("operation", .string($0.operation ?? "")))
+      json($0, in: revert, reason: JSONMember("operation", .string($0.operation ?? "")))
     }
+    let putBack = plan.undone.filter { account(of: $0, in: revert) != nil }
     return [
       "keyspace": .string(revert.keyspace),
       "keys": .integer(revert.keyCount(isDone: isDone)),
@@ -130,14 +177,17 @@ struct RevertReport {
       "transactions": .integer(Set(plan.undone.map(\.revision)).count),
       "conflicts": .array(conflicts),
       "operations": .array(operations),
+      "operations_put_back": .array(putBack.map { json($0, in: revert, reason: nil) }),
       "warnings": .array(revert.warnings.map { .string($0) }),
     ]
   }
 
-  private func json(_ unit: RevertLedger.Unit, reason: JSONMember) -> JSONValue {
+  private func json(_ unit: RevertLedger.Unit, in revert: Revert, reason: JSONMember?) -> JSONValue {
     var members = [JSONMember("revision", json(revision: unit.revision))]
     members += Stamp.members(unit.stamp)
-    members += [JSONMember("keys", json(keys: unit.keys)), reason]
+    members.append(JSONMember("keys", json(keys: unit.keys)))
+    if let reason { members.append(reason) }
+    members.append(JSONMember("did", account(of: unit, in: revert)?.json ?? .null))
     return .object(members)
   }
 

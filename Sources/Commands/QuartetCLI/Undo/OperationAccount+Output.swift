@@ -1,0 +1,30 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+extension OperationAccount {
+  /// An import writes dozens of resources with one request.
+  private static let effectsShown: Int = 6
+
+  /// Returns what the operation did, on one line.
+  ///
+  /// - Parameter changedKeys: others have written these keys since.
+  func line(changedKeys: [Key] = []) -> String {
+    var parts = effects.prefix(Self.effectsShown).map { effect in
+      changedKeys.contains(effect.key) ? "\(effect.text), and written again since" : effect.text
+    }
+    if effects.count > parts.count { parts.append("\(effects.count - parts.count) more") }
+    parts.append("rows: \(putCount) put, \(deletionCount) deleted")
+    return "\(name): \(parts.joined(separator: "; "))"
+  }
+
+  var json: JSONValue {
+    [
+      "name": .string(name),
+      "effects": .array(effects.map { .string($0.text) }),
+      "remedies": .array(effects.compactMap(\.remedy).map { .string($0) }),
+      "puts": .integer(putCount),
+      "deletions": .integer(deletionCount),
+    ]
+  }
+}

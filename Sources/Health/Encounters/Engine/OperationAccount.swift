@@ -1,0 +1,108 @@
+package import QuartetBase
+import QuartetJSON
+package import QuartetModel
+
+/// Tells an administrator what one operation has done.
+///
+/// A stolen key can forge a request's record, so only the name comes from there, and all else from the rows. It holds
+/// ids, statuses and codes, but nobody's details and no free text.
+package struct OperationAccount: Sendable {
+  /// What has happened to one resource or unit.
+  package struct Effect: Sendable {
+    package let key: Key
+    package let text: String
+    /// Says what is missing if the effect was not wanted, and how to mend that.
+    package let remedy: String?
+  }
+
+  private static let bodyPrefix: String = "r/"
+  private static let oldBodyPrefix: String = "h/"
+  private static let unitPrefix: String = "u/"
+  private static let unreadable: String = "unreadable"
+
+  package let name: String
+  package let effects: [Effect]
+  package let putCount: Int
+  package let deletionCount: Int
+
+  /// Whether a transaction with these keys may be an operation.
+  package static func mayApply(to keys: [Key]) -> Bool { keys.contains { Keys.requests.contains($0) } }
+
+  /// Returns nil unless the rows of this one revision hold a request's new record.
+  package init?(_ rows: [StateRow]) {
+    guard case .request(let text)? = OperationTrace(rows), let id = Identifier(text) else { return nil }
+    let record = Self.json(of: rows.first { $0.key == Keys.request(id) })
+    name = Self.code(record?["operation"]?.string) ?? Self.unreadable
+    deletionCount = rows.count { $0.value == nil }
+    putCount = rows.count - deletionCount
+
+    let resources = rows.compactMap { Self.effect(onResource: $0, among: rows) }
+    effects = resources + rows.compactMap(Self.effect(onUnit:))
+  }
+
+  private static func effect(onResource row: StateRow, among rows: [StateRow]) -> Effect? {
+    guard let reference = text(of: row.key, after: bodyPrefix) else { return nil }
+    guard row.value != nil else { return Effect(key: row.key, text: "\(reference) deleted", remedy: nil) }
+
+    let body = json(of: row)
+    let after = state(of: body)
+    if row.version == 1 {
+      return Effect(key: row.key, text: "new \(reference)" + (after.isEmpty ? "" : " (\(after))"), remedy: nil)
+    }
+
+    // An operation keeps the version that it replaces.
+    let oldBodies = KeyRange(prefix: Key("\(oldBodyPrefix)\(reference)/"))
+    guard let oldBody = json(of: rows.first { oldBodies.contains($0.key) }) else {
+      let text = "\(reference) overwritten" + (after.isEmpty ? "" : " (\(after))")
+      return Effect(key: row.key, text: text, remedy: nil)
+    }
+    let before = state(of: oldBody)
+    let change = before == after ? "changed" : "(\(before) → \(after))"
+    return Effect(key: row.key, text: "\(reference) \(change)", remedy: remedy(before: oldBody, after: body))
+  }
+
+  private static func effect(onUnit row: StateRow) -> Effect? {
+    guard let unit = text(of: row.key, after: unitPrefix) else { return nil }
+    let change = row.value == nil ? "freed" : "sent"
+    return Effect(key: row.key, text: "unit \(unit) \(change)", remedy: nil)
+  }
+
+  /// Returns a resource's status. A task's state also has its priority and its service.
+  private static func state(of body: JSONValue?) -> String {
+    guard let body, body.resourceType != nil else { return unreadable }
+    let task = R4.Task(json: body)
+    let parts = [body["status"]?.string, task?.priorityCode, task?.service]
+    return parts.compactMap(code).joined(separator: " ")
+  }
+
+  /// Somebody waits in vain if an open task was ended, and no other took its place.
+  private static func remedy(before: JSONValue, after: JSONValue?) -> String? {
+    guard let open = R4.Task(json: before), open.status?.isOpen == true, let encounter = open.encounter else {
+      return nil
+    }
+    let task = after.flatMap { R4.Task(json: $0) }
+    guard task?.status?.isOpen != true, task?.successor == nil else { return nil }
+    switch open.kind {
+    case .dispatch?: return "No ambulance goes for this task. 'quartet encounter dispatch \(encounter)' asks for one."
+    case .callback?: return "Nobody calls back for this task. 'quartet callback request \(encounter)' asks for that."
+    case nil: return nil
+    }
+  }
+
+  private static func json(of row: StateRow?) -> JSONValue? {
+    guard let bytes = row?.value?.bytes else { return nil }
+    return try? JSONValue(parsing: bytes)
+  }
+
+  private static func text(of key: Key, after prefix: String) -> String? {
+    guard key.bytes.starts(with: prefix.utf8) else { return nil }
+    return String(decoding: key.bytes.dropFirst(prefix.utf8.count), as: UTF8.self)
+  }
+
+  /// Returns nil for a text that is no short code, because it may be a patient's data or pass for our own words.
+  private static func code(_ text: String?) -> String? {
+    guard let text, (1...32).contains(text.utf8.count) else { return nil }
+    let isCode = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+    return isCode ? text : nil
+  }
+}
