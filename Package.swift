@@ -160,6 +160,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
         "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Archive", "Restore", "Serve",
+        "CQuartetLinux",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     tests(
@@ -169,6 +170,12 @@ let layers: KeyValuePairs<String, [Target]> = [
         "Model", "Base", "TestSupport", "Administration", "Rights", "Gateway", "Raft", "Replica", "Rig", "Storage", "System", "Operating",
       ],
       exclude: ["Golden", "Released.txt"]),
+    tests(
+      "BadRowTests",
+      [
+        "QuartetCLI", "Serve", "Simulator", "QuartetTesting", "QuartetClient", "Import", "Encounters", "Identifiers", "Rights",
+        "HTTP", "JSON", "Wire", "Model", "Base", "System", "TestSupport", "CQuartetLinux",
+      ]),
   ],
   "Testing": [
     library("Rig", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite"]),

@@ -7,6 +7,7 @@ import QuartetSystem
 public enum CommandLineTool {
   /// Runs the command that `words` name (without the program's own) and returns its exit code.
   public static func run(_ words: [String], engine: Engine, console: Console = .standard) -> ExitCode {
+    CoreDumps.enforceLimit()
     let exit = carryOut(words, engine, console)
     let lost = console.lostOutput()
     guard lost != 0, exit == .ok || exit == .no else { return exit }

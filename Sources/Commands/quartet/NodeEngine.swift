@@ -6,7 +6,6 @@ import QuartetTopology
 enum NodeEngine {
   static func start(_ configuration: NodeConfiguration) throws -> RunningNode {
     Allocator.keepMemory()
-    CoreDumps.enforceLimit()
     let server = try NodeServer.start(configuration, storage: .disk)
     return RunningNode(stop: { server.stop() }, wait: { server.wait() }, noteHangUp: { server.noteHangUp() })
   }

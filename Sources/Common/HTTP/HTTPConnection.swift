@@ -5,8 +5,9 @@ import QuartetNetwork
 final class HeldBytes {
   /// Of answers that wait for an answer before them.
   fileprivate(set) var answers = 0
-  /// Of bodies that have not come to their end.
-  fileprivate(set) var bodies = 0
+  let bodies: UnfinishedBodies
+
+  init(limits: HTTPLimits) { bodies = UnfinishedBodies(limits: limits) }
 }
 
 /// What the server keeps of one connection: the parser, and the requests that wait for their answers, in their order.
@@ -37,8 +38,8 @@ final class HTTPConnection {
   var waitsSince: Moment
   /// When the first byte came of the request that is being read.
   private var begun = Moment.zero
-  /// Bytes of its body that are counted in `held`.
-  private var bodyBytes = 0
+  /// Its body, as it is counted in `held`.
+  private(set) var body: UnfinishedBodies.Body?
   /// Unsent output when its progress was last judged.
   var outputSeen = 0
   /// The entry in the queue of deadlines that counts.
@@ -56,15 +57,21 @@ final class HTTPConnection {
   deinit {
     dropPending()
     streaming?.stream.close()
-    held.bodies -= bodyBytes
+    if let body { held.bodies.remove(body) }
   }
 
   /// Bytes of it have been parsed.
   /// - Parameter before: where the parser stood then.
-  func noteParsed(since before: HTTPRequestParser.Phase, taken: Bool, at now: Moment) {
+  /// - Parameter sender: is asked once for each body that does not come whole.
+  func noteParsed(
+    since before: HTTPRequestParser.Phase, taken: Bool, at now: Moment, sender: (HTTPRequest) -> UnfinishedBodies.Sender
+  ) {
     if before == .idle || taken { begun = now }
-    held.bodies += parser.bodyBytes - bodyBytes
-    bodyBytes = parser.bodyBytes
+    if let body { held.bodies.remove(body) }
+    // The next request of a connection may show another token.
+    let known = taken ? nil : body?.sender
+    body = parser.pending.map { UnfinishedBodies.Body(sender: known ?? sender($0), bytes: $0.body.count) }
+    if let body { held.bodies.add(body) }
   }
 
   /// Adds a request; returns its sequence.

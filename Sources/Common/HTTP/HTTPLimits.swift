@@ -2,6 +2,17 @@ public import QuartetBase
 
 /// The bounds of an HTTP server; each has its own answer.
 public struct HTTPLimits: Hashable, Sendable {
+  /// A number of bodies, and their bytes together.
+  public struct Bodies: Hashable, Sendable {
+    public var count: Int
+    public var bytes: Int
+
+    public init(count: Int, bytes: Int) {
+      self.count = count
+      self.bytes = bytes
+    }
+  }
+
   /// Bytes of the request line; more is answered 414.
   public var requestLineBytesMax = 8 << 10
   /// Bytes of the request line and all header fields together, and of trailers; more is answered 431.
@@ -22,6 +33,11 @@ public struct HTTPLimits: Hashable, Sendable {
   /// Bytes of bodies of all connections together that have not come to their end: beyond it a request that has sent more
   /// than ``smallAnswerBytes`` is answered 503.
   public var unfinishedBytesMax = 256 << 20
+  /// The share of one proven caller in these. One body of the largest size always fits. The count is bounded too, because
+  /// each body holds a connection.
+  public var unfinishedOfCaller = Bodies(count: 512, bytes: 32 << 20)
+  /// What all unproven callers may hold together. It does not count towards ``unfinishedBytesMax``.
+  public var unfinishedOfUnproven = Bodies(count: 64, bytes: 1 << 20)
   /// Without a request, from the connection's beginning or its last answer; then it is closed.
   public var idleTimeout = Interval.seconds(60)
   /// Open connections; one more is answered 503.

@@ -33,7 +33,8 @@ public struct HTTPRequestParser: Sendable {
 
   private let limits: HTTPLimits
   private var state = State.header
-  private var pending: HTTPRequest?
+  /// The request whose body is being read.
+  private(set) var pending: HTTPRequest?
   /// Bytes of the input in which no end of a header was found: they are not looked at again when more arrive.
   private var scanned = 0
   /// Where the line begins in which `scanned` lies.
@@ -56,9 +57,6 @@ public struct HTTPRequestParser: Sendable {
     default: .body
     }
   }
-
-  /// Bytes of the body that is being read.
-  var bodyBytes: Int { pending?.body.count ?? 0 }
 
   /// Says that `100 Continue` was sent.
   public mutating func continueWasSent() { wantsContinue = false }

@@ -1,4 +1,4 @@
-import QuartetBase
+public import QuartetBase
 public import QuartetNetwork
 import Synchronization
 
@@ -25,25 +25,32 @@ public final class HTTPServer: Sendable {
     }
   }
 
+  /// Returns who sends a request whose body is still coming, or nil if its certificate and headers prove nobody.
+  public typealias Proof = @Sendable (HTTPRequest) -> Principal?
+
   private let address: Address
   private let limits: HTTPLimits
+  private let proving: Proof?
   private let refusing: @Sendable (HTTPRefusal) -> HTTPResponse
   private let handler: @Sendable (HTTPRequest, HTTPResponder) -> Void
   private let tls: TLS?
   private let state = Mutex(State.new)
 
   /// - Parameters:
+  ///   - proving: gives each caller a share of the unfinished bodies; called on the server's thread. Nil if no caller
+  ///     can be proven.
   ///   - refusing: words the server's own refusals in the form of the handler's; called on the server's thread.
   ///   - handler: called on the server's thread for every request, so it must not block; it answers there and then or
   ///     keeps the responder.
   public init(
-    address: Address, limits: HTTPLimits = HTTPLimits(), tls: TLS? = nil,
+    address: Address, limits: HTTPLimits = HTTPLimits(), tls: TLS? = nil, proving: Proof? = nil,
     refusing: @escaping @Sendable (HTTPRefusal) -> HTTPResponse = { $0.response },
     handler: @escaping @Sendable (HTTPRequest, HTTPResponder) -> Void
   ) {
     self.address = address
     self.limits = limits
     self.tls = tls
+    self.proving = proving
     self.refusing = refusing
     self.handler = handler
   }
@@ -62,7 +69,7 @@ public final class HTTPServer: Sendable {
         unacknowledgedMax: limits.idleTimeout)
       let (listener, actual) = try reactor.listen(on: address, options: options, tls: tls?.options, report: report)
       let control = ServerControl(waking: reactor.waker)
-      let loop = ServerLoop(reactor, listener, limits, tls, control, refusing, handler)
+      let loop = ServerLoop(reactor, listener, limits, tls, control, proving, refusing, handler)
       let thread = try WorkerThread(name: "http") { reactor.run(loop) }
       state = .running(thread, control)
       return actual

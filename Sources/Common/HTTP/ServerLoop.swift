@@ -30,11 +30,12 @@ final class ServerLoop: ReactorHandler {
   private let limits: HTTPLimits
   private let tls: HTTPServer.TLS?
   private let control: ServerControl
+  private let proving: HTTPServer.Proof?
   private let refusing: @Sendable (HTTPRefusal) -> HTTPResponse
   private let handler: @Sendable (HTTPRequest, HTTPResponder) -> Void
   private let listener: ListenerID
   private var connections: [ConnectionID: HTTPConnection] = [:]
-  private let held = HeldBytes()
+  private let held: HeldBytes
   private var deadlines = DeadlineQueue()
   private var batch: [Answer] = []
   private var stopsAt: Moment?
@@ -44,7 +45,6 @@ final class ServerLoop: ReactorHandler {
   private static let refusedMax = 256
 
   private static let unanswered = HTTPRefusal(.internalServerError, "the request was not answered")
-  private static let crowded = HTTPRefusal(.serviceUnavailable, "too many requests are being sent at once; try again later")
   private static let unaffordable = HTTPRefusal(
     .serviceUnavailable,
     "too many bytes of answers wait to be read; what was asked for has been done, and its answer is lost",
@@ -52,7 +52,7 @@ final class ServerLoop: ReactorHandler {
 
   init(
     _ reactor: Reactor, _ listener: ListenerID, _ limits: HTTPLimits, _ tls: HTTPServer.TLS?, _ control: ServerControl,
-    _ refusing: @escaping @Sendable (HTTPRefusal) -> HTTPResponse,
+    _ proving: HTTPServer.Proof?, _ refusing: @escaping @Sendable (HTTPRefusal) -> HTTPResponse,
     _ handler: @escaping @Sendable (HTTPRequest, HTTPResponder) -> Void
   ) {
     self.reactor = reactor
@@ -60,6 +60,8 @@ final class ServerLoop: ReactorHandler {
     self.limits = limits
     self.tls = tls
     self.control = control
+    self.proving = proving
+    held = HeldBytes(limits: limits)
     self.refusing = refusing
     self.handler = handler
   }
@@ -90,10 +92,8 @@ final class ServerLoop: ReactorHandler {
     let before = connection.parser.phase
     let taken = takeRequests(connection, &bytes)
     if bytes.isEnded && !connection.isPaused { connection.takesNoMore = true }
-    connection.noteParsed(since: before, taken: taken, at: reactor.now)
-    if held.bodies > limits.unfinishedBytesMax, connection.parser.bodyBytes > limits.smallAnswerBytes {
-      refuse(connection, Self.crowded)
-    }
+    connection.noteParsed(since: before, taken: taken, at: reactor.now) { sender(of: $0, on: connection) }
+    if let body = connection.body, let refusal = held.bodies.refusal(of: body) { refuse(connection, refusal) }
     if taken || connection.parser.phase != before || before != .header { connection.waitsSince = reactor.now }
     settle(connection)
   }
@@ -150,12 +150,9 @@ final class ServerLoop: ReactorHandler {
         return taken
       case .refused(let refusal):
         refuse(connection, refusal)
-      case .request(var request):
+      case .request(let parsed):
         taken = true
-        request.peer = connection.peer
-        request.local = connection.local
-        request.isEncrypted = tls != nil
-        request.identity = reactor.identity(of: connection.id)
+        let request = withOrigin(parsed, on: connection)
         connection.takesNoMore = !request.keepsAlive
         let sequence = connection.append(
           ResponseWriter.Context(
@@ -164,6 +161,21 @@ final class ServerLoop: ReactorHandler {
       }
     }
     return taken
+  }
+
+  private func withOrigin(_ parsed: HTTPRequest, on connection: HTTPConnection) -> HTTPRequest {
+    var request = parsed
+    request.peer = connection.peer
+    request.local = connection.local
+    request.isEncrypted = tls != nil
+    request.identity = reactor.identity(of: connection.id)
+    return request
+  }
+
+  private func sender(of request: HTTPRequest, on connection: HTTPConnection) -> UnfinishedBodies.Sender {
+    guard let proving else { return .anyone }
+    guard let name = proving(withOrigin(request, on: connection)) else { return .unproven }
+    return .proven(name)
   }
 
   private func mayTakeMore(_ connection: HTTPConnection) -> Bool {

@@ -132,10 +132,11 @@ package enum ChildProcess {
     throw FileProblem("start", executable)
   }
 
-  /// As this process was given it.
+  /// It is not read from /proc, which a process that forbids core dumps may not open.
   package static var ownEnvironment: [String] {
-    let bytes = (try? LocalFiles.contents(of: "/proc/self/environ")) ?? []
-    return bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+    var settings: [String] = []
+    while let setting = environ[settings.count] { settings.append(String(cString: setting)) }
+    return settings
   }
 
   private static func withStrings<Result>(

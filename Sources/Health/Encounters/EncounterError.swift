@@ -60,6 +60,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
   public var path: String?
   /// Whether a ``Code/conflict`` is about the version that the request expects.
   package var isWrongVersion = false
+  /// The row that a ``Code/damaged`` is about, where that is known.
+  var row: Key?
 
   public init(
     _ code: Code, _ message: String, about: [String] = [], rule: Int? = nil, path: String? = nil,
@@ -68,7 +70,7 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     self.code = code
     self.outcome = outcome
     self.message = message
-    self.about = about
+    self.about = about.map { $0.shortened(to: TextLimit.name) }
     self.rule = rule
     self.path = path
   }
@@ -111,6 +113,12 @@ extension EncounterError {
 
   static func broken(rule: Int, _ message: String, _ about: [String] = []) -> EncounterError {
     EncounterError(.invariant, message, about: about, rule: rule)
+  }
+
+  static func unreadable(_ type: String, _ id: ResourceID, row: Key) -> EncounterError {
+    var error = damaged("a stored resource cannot be read", ["\(type)/\(id)"])
+    error.row = row
+    return error
   }
 
   static func damaged(_ what: String, _ about: [String] = []) -> EncounterError {

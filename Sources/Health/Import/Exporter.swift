@@ -16,10 +16,10 @@ public struct Exporter<Store: KeyValueStore> {
 
     public init() {}
 
-    func holds(_ reference: String, in keyspace: String, _ resource: () -> JSONValue?) -> Bool {
+    func holds(_ reference: String, in keyspace: String, _ resource: JSONValue) -> Bool {
       if record?[keyspace]?.contains(reference) == true { return true }
       guard let encounter else { return record == nil }
-      return encounter == reference || resource().map { Self.refers($0, to: encounter) } ?? false
+      return encounter == reference || Self.refers(resource, to: encounter)
     }
 
     private static func refers(_ value: JSONValue, to wanted: String) -> Bool {
@@ -45,6 +45,8 @@ public struct Exporter<Store: KeyValueStore> {
   private let timeout: Interval
   private let write: ([UInt8]) throws -> Void
   private let onProgress: (Int) -> Void
+  /// Is told the key of each row that is left out, because it does not hold the resource that the key names.
+  package var onDamage: (Key) -> Void = { _ in }
 
   /// - Parameters:
   ///   - write: given each resource with the end of its line.
@@ -73,10 +75,7 @@ public struct Exporter<Store: KeyValueStore> {
       let keys = wanted.isEmpty ? [Key("r/")] : wanted.sorted().map { Key("r/\($0)") }
       let rows = try await store.get(keys, asOf: revision, options: ReadOptions(timeout: timeout))
       if revision == .zero { exported.revision = rows.revision }
-      for bytes in rows.value.compactMap({ $0?.value?.bytes }) {
-        try write(bytes + [0x0A])
-        exported.count += 1
-      }
+      for case let row? in rows.value { try export(row, counting: &exported) }
       return exported
     }
     let prefixes = selection.types.map { $0.sorted().map { "r/\($0)/" } } ?? ["r/"]
@@ -85,16 +84,22 @@ public struct Exporter<Store: KeyValueStore> {
       let query = RangeQuery(range: KeyRange(prefix: Key(prefix)), revision: exported.revision, limit: Self.pageKeys)
       for try await page in store.pages(query, size: Self.pageKeys, options: ReadOptions(timeout: timeout)) {
         if exported.revision == .zero { exported.revision = page.revision }
-        for row in page.value.items {
-          guard let bytes = row.value?.bytes else { continue }
-          let reference = String(decoding: row.key.bytes.dropFirst(2), as: UTF8.self)
-          guard selection.holds(reference, in: store.name, { try? JSONValue(parsing: bytes) }) else { continue }
-          try write(bytes + [0x0A])
-          exported.count += 1
-        }
+        for row in page.value.items { try export(row, counting: &exported) }
         onProgress(exported.count)
       }
     }
     return exported
+  }
+
+  private func export(_ row: KeyValue, counting exported: inout Exported) throws {
+    let reference = String(decoding: row.key.bytes.dropFirst(2), as: UTF8.self)
+    let bytes = row.value?.bytes ?? []
+    guard let resource = try? JSONValue(parsing: bytes), let type = resource["resourceType"]?.string,
+      let id = resource["id"]?.string, reference == "\(type)/\(id)"
+    else { return onDamage(row.key) }
+    guard selection.holds(reference, in: exported.keyspace, resource) else { return }
+    // Line ends within a row would pass for other resources when the file is imported.
+    try write((bytes.contains(0x0A) ? resource.serialized() : bytes) + [0x0A])
+    exported.count += 1
   }
 }

@@ -82,9 +82,13 @@ extension ImportTrail.Mark {
     return json.serialized()
   }
 
+  /// The import counts on from a mark, so its numbers must leave room for that.
+  private static let counts: Range<Int64> = 0..<1 << 48
+
   static func read(_ bytes: [UInt8]) -> (mark: ImportTrail.Mark, run: Identifier)? {
-    guard let json = try? JSONValue(parsing: bytes), let order = json["stored_up_to"]?.int64, order >= 0,
+    guard let json = try? JSONValue(parsing: bytes), let order = json["stored_up_to"]?.int64,
       let accepted = json["accepted"]?.int64, let refused = json["refused"]?.int64,
+      [order, accepted, refused].allSatisfy(counts.contains),
       let run = json["run"]?.string.flatMap({ Identifier($0) })
     else { return nil }
     var mark = ImportTrail.Mark(order: Int(order), accepted: Int(accepted), refused: Int(refused))

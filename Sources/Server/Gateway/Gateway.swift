@@ -80,6 +80,12 @@ public final class Gateway: Sendable {
   /// A refusal of the HTTP server's own, in the form of every other error.
   public static func response(to refusal: HTTPRefusal) -> HTTPResponse { GatewayError(refusal).response }
 
+  /// Tells the HTTP server who sends a request. It is nil without TLS, where nobody can be proven.
+  package var proof: HTTPServer.Proof? {
+    guard let tls else { return nil }
+    return { try? tls().caller(of: $0, at: Clock.wall()).principal }
+  }
+
   /// Answers a request now or later. Called on the HTTP server's thread; it does not block.
   public func handle(_ request: HTTPRequest, _ responder: HTTPResponder) { handle(request) { responder.respond($0) } }
 

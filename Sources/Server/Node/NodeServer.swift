@@ -282,7 +282,7 @@ public final class NodeServer: Sendable {
       }
       let address = try Address(parsing: text)
       let server = HTTPServer(
-        address: address, limits: limits, tls: tls, refusing: Gateway.response(to:)
+        address: address, limits: limits, tls: tls, proving: gateway.proof, refusing: Gateway.response(to:)
       ) { request, responder in
         gateway.handle(request, responder)
       }

@@ -31,6 +31,7 @@ package final class FHIRServer: Sendable {
 
   private static let requestsMax: Int = 512
   private static let bytesMax: Int = 16 << 20
+  private static let unfinishedBytesMax: Int = 128 << 20
 
   private let settings: Settings
   private let cluster: EncounterStore<Keyspace>
@@ -64,11 +65,12 @@ package final class FHIRServer: Sendable {
   package func start() throws(NetworkError) -> Address {
     var limits = HTTPLimits()
     limits.bodyBytesMax = Call.bodyLimits.bytesMax
-    limits.unfinishedBytesMax = Self.bytesMax
+    limits.unfinishedBytesMax = Self.unfinishedBytesMax
+    limits.unfinishedOfCaller.bytes = Self.unfinishedBytesMax / 16
     limits.stopTimeout = .seconds(2)
     let server = HTTPServer(
       address: settings.address, limits: limits, tls: settings.https.map { HTTPServer.TLS($0) { _, _ in } },
-      refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
+      proving: callers?.name(of:), refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
     let address = try server.start()
     let refreshing = callers.map { callers in Task { await keepRefreshing(callers) } }
     let watchingRoom = Task { await keepWatchingRoom() }

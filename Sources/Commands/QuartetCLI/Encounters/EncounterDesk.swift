@@ -25,6 +25,7 @@ struct EncounterDesk: Sendable {
     indexKeys = try IndexKeyFile(invocation)
     let warning = SealWarning(indexKeys, cluster: cluster, invocation)
     store = EncounterStore(secrets: indexKeys.keys) { AnyKeyspace(keyspace($0), warning: warning) }
+      .reportingDamage(to: invocation.damageWarning())
     self.invocation = invocation
     requestID = try invocation.text("--request-id").map { (text) throws(CommandFailure) in
       try invocation.requestID(text)
@@ -278,7 +279,7 @@ struct EncounterDesk: Sendable {
       if let time = performed.clusterTime, let stated = performed.statedTime, !invocation.has("--at") {
         let seconds = stated.seconds(since: time)
         console.say(
-          "this machine's clock is \(Quantities.text(.seconds(abs(seconds)))) \(seconds > 0 ? "fast" : "slow"): the cluster's time "
+          "this machine's clock is \(Quantities.text(seconds: abs(seconds))) \(seconds > 0 ? "fast" : "slow"): the cluster's time "
             + "counts, \(time); set the clock")
       }
     }

@@ -31,6 +31,8 @@ struct IndexKeyFile: Sendable {
       keys = .development
       return
     }
+    // The keys can never be changed, so no limit that somebody forgot to set may let them into a dump.
+    CoreDumps.forbid()
     let bytes: [UInt8]
     do {
       bytes = try LocalFiles.contents(of: path)

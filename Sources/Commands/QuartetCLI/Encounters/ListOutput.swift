@@ -15,12 +15,12 @@ extension EncounterDesk {
     var table = TextTable(
       ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY"] + (places == nil ? [] : ["PLACE"]))
     for item in items {
-      let left = item.secondsToBreach(at: now).map { Quantities.text(.seconds($0)) } ?? "-"
+      let left = item.secondsToBreach(at: now).map { Quantities.text(seconds: $0) } ?? "-"
       table.add(
         [
           item.task.text, item.priorityCode, item.isRankKnown ? "\(item.rank)" : Self.unknown,
           item.isStartKnown ? item.clockStart.shown : Self.unknown, left,
-          item.status.rawValue + (item.movedTo == nil ? "" : ", moved")
+          (item.isDamaged ? "damaged" : item.status.rawValue) + (item.movedTo == nil ? "" : ", moved")
             + (item.isBeingHandedOver ? ", being handed over" : ""),
           item.isFree(at: now) ? "-" : item.lease?.holder ?? "-",
         ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))
@@ -32,6 +32,7 @@ extension EncounterDesk {
     .array(
       items.map { item in
         var row = json(item, now)
+        if item.isDamaged { row.setMember("damaged", to: true) }
         if let places { row.setMember("place", to: places[item.task].map { .string($0) } ?? .null) }
         return row
       })
@@ -49,6 +50,30 @@ extension EncounterDesk {
       "moved_to": item.movedTo.map { .string("Location/\($0)") } ?? .null,
       "being_handed_over": .bool(item.isBeingHandedOver),
     ]
+  }
+}
+
+extension Invocation {
+  /// Returns what warns once of each damaged row.
+  func damageWarning() -> @Sendable (DamagedRow) -> Void {
+    let log = DamageLog()
+    return { [console, isJSON] row in
+      guard log.note(row) else { return }
+      if isJSON {
+        console.say(json: ["warning": "damaged-row", "message": .string(row.warning)])
+      } else {
+        console.clearProgress()
+        console.say("warning: \(row.warning)")
+      }
+    }
+  }
+}
+
+extension Quantities {
+  /// Two instants may lie 8,000 years apart, and an ``Interval`` holds 292.
+  static func text(seconds: Int64) -> String {
+    let day: Int64 = 86_400
+    return abs(seconds) < 2 * day ? text(.seconds(seconds)) : "\(seconds / day)d"
   }
 }
 

@@ -15,6 +15,8 @@ struct FHIRExport {
     var keyspace: String
     var revision: Revision
     var count: Int
+    /// It is false if a damaged row was left out.
+    var isWhole: Bool
     /// Nil unless one node's own state was taken.
     var stale: StaleReply<ReadResult.Value>?
   }
@@ -58,7 +60,7 @@ struct FHIRExport {
     }
     try file.finish()
     report(parts, gaps)
-    return gaps.silent.isEmpty ? .ok : .partly
+    return gaps.silent.isEmpty && parts.allSatisfy(\.isWhole) ? .ok : .partly
   }
 
   private func export(from client: QuartetClient, _ keys: IndexKeys, to file: OutputFile) async throws -> ([Part], Gaps)
@@ -111,11 +113,17 @@ struct FHIRExport {
     after parts: [Part]
   ) async throws -> Part {
     let before = parts.reduce(0) { $0 + $1.count }
-    let exporter = Exporter<Store>(
+    var exporter = Exporter<Store>(
       selection: selection, timeout: timeout, write: { try file.write($0) },
       onProgress: { invocation.console.progress("\(before + $0) resources", isMilestone: false) })
+    let warn = invocation.damageWarning()
+    var isWhole = true
+    exporter.onDamage = { key in
+      isWhole = false
+      if let nation = Nation(store.name) { warn(DamagedRow(key, of: nation)) }
+    }
     let exported = try await exporter.export(store, asOf: revision)
-    return Part(keyspace: exported.keyspace, revision: exported.revision, count: exported.count)
+    return Part(keyspace: exported.keyspace, revision: exported.revision, count: exported.count, isWhole: isWhole)
   }
 
   private func selection<Store>(

@@ -171,15 +171,24 @@ extension EncounterStore {
     limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [SlotFound] {
     guard let dosService = keyPart(dosService) else { throw .invalid("service", "it is an id of the directory") }
-    var found: [SlotFound] = []
-    try await scan(Keys.slots(dosService, from: from, before: before), of: nation, timeout) { row in
-      guard found.count < limit, let slot = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }),
-        let start = row.key.part(fromEnd: 1).flatMap({ Instant(sortText: $0) }), let json = row.json,
-        let state = json["status"]?.string.flatMap({ SlotStatus(rawValue: $0) }), status == nil || status == state
-      else { return }
-      let end = json["end"]?.int64.flatMap { Instant(milliseconds: $0) }
-      found.append(SlotFound(slot: slot, start: start, end: end, status: state))
-    }
-    return found
+    let slots = try await list(SlotFound.self, Keys.slots(dosService, from: from, before: before), of: nation, timeout)
+    return Array(slots.lazy.map(\.item).filter { status == nil || $0.status == status }.prefix(limit))
+  }
+}
+
+extension SlotFound: ListItem {
+  static var resourceType: String { R4.Slot.type }
+
+  init?(_ id: ResourceID, resource: JSONValue) {
+    guard let slot = R4.Slot(json: resource), let start = slot.start, let status = slot.status else { return nil }
+    self.init(slot: id, start: start, end: slot.end, status: status)
+  }
+
+  init?(told row: ListedRow) {
+    guard let start = Instant(sortText: row.place),
+      let status = row.json?["status"]?.string.flatMap({ SlotStatus(rawValue: $0) })
+    else { return nil }
+    let end = row.json?["end"]?.int64.flatMap { Instant(milliseconds: $0) }
+    self.init(slot: row.id, start: start, end: end, status: status)
   }
 }

@@ -74,5 +74,6 @@ extension BorderIntent {
   /// Who holds a task while it is handed over, for lists and for desks that would claim it.
   var holder: String { Self.prefix + (origin.home.map { "\($0)" } ?? "?") + " to \(nation)/\(target)" }
 
-  static func isHolder(_ text: String) -> Bool { text.hasPrefix(prefix) }
+  /// Any desk can claim under such a name. Only the intent in the task proves a hand-over.
+  static func mayBeHolder(_ text: String) -> Bool { text.hasPrefix(prefix) }
 }

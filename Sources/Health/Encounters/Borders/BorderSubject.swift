@@ -113,7 +113,7 @@ extension R4.Task: BorderSubject {
   mutating func begin(_ intent: BorderIntent, at: Instant) {
     let until = at.adding(seconds: BorderIntent.patience)
     setLease(
-      Lease(number: (lease?.number ?? 0) + 1, holder: intent.holder, until: until, isHeld: true, intent: intent))
+      Lease(number: Lease.number(after: lease), holder: intent.holder, until: until, isHeld: true, intent: intent))
     setStatus(.received, at: at)
   }
 

@@ -39,25 +39,23 @@ public struct EncounterFound: Hashable, Sendable {
   public var partialStart: String?
 }
 
-extension EncounterFound {
-  init?(_ id: ResourceID, _ json: JSONValue) {
-    guard let encounter = R4.Encounter(json: json), let status = encounter.status else { return nil }
+extension EncounterFound: ListItem {
+  static var resourceType: String { R4.Encounter.type }
+
+  init?(_ id: ResourceID, resource: JSONValue) {
+    guard let encounter = R4.Encounter(json: resource), let status = encounter.status else { return nil }
     let start = encounter.toldStart
     self.init(
       encounter: id, start: start.earliest ?? SharedRow.epoch, status: status, rank: encounter.rank,
-      isStartKnown: start.moment != nil, partialStart: start.moment == nil ? start.text : nil)
+      isStartKnown: start.moment != nil, partialStart: start.inexactText)
   }
 
-  /// - Parameter start: according to the row's key.
-  init?(_ row: ListedRow, start: Instant?) {
-    if let json = row.resource {
-      self.init(row.id, json)
-    } else {
-      guard let start, let status = row.json?["status"]?.string.flatMap({ EncounterStatus(rawValue: $0) }) else {
-        return nil
-      }
-      self.init(encounter: row.id, start: start, status: status, rank: row.json?["rank"]?.int64.map { Int($0) })
-    }
+  init?(told row: ListedRow) {
+    let isLatestFirst = row.key.bytes.starts(with: "ix/pat/".utf8)
+    guard let start = isLatestFirst ? Instant(reverseSortText: row.place) : Instant(sortText: row.place),
+      let status = row.json?["status"]?.string.flatMap({ EncounterStatus(rawValue: $0) })
+    else { return nil }
+    self.init(encounter: row.id, start: start, status: status, rank: row.json?["rank"]?.int64.map { Int($0) })
   }
 }
 
@@ -70,29 +68,27 @@ extension EncounterStore {
     at service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
     let range = Keys.openEncounters(service.code)
-    async let transferred = withTaskGroup(of: [ListedRow].self) { group in
+    async let transferred = withTaskGroup(of: [Listed<EncounterFound>].self) { group in
       for nation in Nation.allCases where nation != service.nation {
-        group.addTask { await staleRows(range, of: nation, limit: limit, timeout: timeout) }
+        group.addTask { await staleItems(range, of: nation, limit: limit, timeout: timeout) }
       }
       return await group.reduce(into: []) { $0 += $1 }
     }
-    let own = try await list(R4.Encounter.type, range, of: service.nation, timeout, limit: limit)
-    let rows = (own + (await transferred)).sorted(by: ListedRow.isBefore)
-    return Array(rows.compactMap { EncounterFound($0, start: Instant(sortText: $0.place)) }.prefix(limit))
+    let own = try await list(EncounterFound.self, range, of: service.nation, timeout, limit: limit)
+    let all = (own + (await transferred)).sorted { ($0.row.place, $0.row.id) < ($1.row.place, $1.row.id) }
+    return all.prefix(limit).map(\.item)
   }
 
   /// Encounters as some node of a keyspace knows them; none when no node answers.
-  private func staleRows(_ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval) async -> [ListedRow] {
+  private func staleItems(
+    _ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval
+  ) async -> [Listed<EncounterFound>] {
     let clock = Deadline(timeout)
-    let query = RangeQuery(range: range, limit: min(limit, Limits.rangeKeysMax))
     for age in [Interval.seconds(1), .seconds(7 * 24 * 3_600)] {
-      let options = ReadOptions(timeout: min(clock.rest, .seconds(1)))
-      let view = store(of: nation).stale(maxAge: age)
-      guard let reply = try? await view.range(query, options: options) else { continue }
-      let rows = try? await listed(reply.staleValue.items, R4.Encounter.type, of: nation) {
-        (keys) async throws(QuartetError) in try await view.get(keys, options: options).staleValue
-      }
-      if let rows { return rows }
+      let reader = ListReader(
+        keyspace: LastKnownKeyspace(store(of: nation), maxAge: age), nation: nation, longRows: longRows,
+        clock: Deadline(min(clock.rest, .seconds(1))))
+      if let items = try? await list(EncounterFound.self, range, by: reader, limit: limit) { return items }
     }
     return []
   }

@@ -18,9 +18,7 @@ extension EncounterStore {
     for nation in Nation.allCases {
       var samples: [String: Key] = [:]
       try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
-        guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), let type = row.key.part(fromEnd: 1)
-        else { return }
-        samples[type] = Keys.head(type, id)
+        if let name = row.key.resource(at: nation) { samples[name.type] = Keys.head(name.type, name.id) }
       }
       for (type, key) in samples {
         do throws(QuartetError) { _ = try await store(of: nation).get(key, options: clock.reading) } catch {
@@ -41,8 +39,9 @@ extension EncounterStore {
     if let patient = head.resource.patient {
       do {
         let located = try await locate(R4.Patient.type, patient, near: head.nation, timeout: clock.rest)
-        let read = try await read(R4.Patient.self, located, timeout: clock.rest)
-        found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
+        if let read = try await readIfSound(R4.Patient.self, located, clock) {
+          found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
+        }
       } catch  where error.code == .notFound || error.code == .conflict {
         // An imported encounter may name a patient who is not on record, or an id that several nations have.
       }
@@ -51,18 +50,16 @@ extension EncounterStore {
     for nation in Nation.allCases where !others.contains(nation) {
       var parts: [(String, ResourceID)] = []
       try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
-        guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), let type = row.key.part(fromEnd: 1)
-        else { return }
-        if !types.contains(type) { parts.append((type, id)) }
+        guard let name = row.key.resource(at: nation) else { return reportDamage(row.key, of: nation) }
+        if !types.contains(name.type) { parts.append((name.type, name.id)) }
       }
       guard !parts.isEmpty else { continue }
       let bodies = try await reading { () async throws(QuartetError) in
         try await store(of: nation).get(parts.map { Keys.body($0.0, $0.1) }, options: clock.reading)
       }
       for ((type, id), body) in zip(parts, bodies.value) {
-        guard let json = body?.json else {
-          throw .damaged("an index names a resource that is not there", ["\(type)/\(id)"])
-        }
+        if body == nil { reportDamage(Keys.ofEncounter(encounter, type, id), of: nation) }
+        guard let body, let json = resource(type, in: body, of: nation) else { continue }
         found.append(StoredJSON(type: type, id: id, nation: nation, json: json))
       }
     }
@@ -91,7 +88,9 @@ extension EncounterStore {
         guard let id = place.referenced(R4.Location.type), !places.contains(where: { $0.id == id }) else { continue }
         do {
           let located = try await locate(R4.Location.type, id, near: request.nation, timeout: clock.rest)
-          let found = try await read(R4.Location.self, located, includingHidden: true, timeout: clock.rest)
+          guard let found = try await readIfSound(R4.Location.self, located, includingHidden: true, clock) else {
+            continue
+          }
           places.append(
             StoredJSON(type: R4.Location.type, id: found.id, nation: found.nation, json: found.resource.json))
         } catch  where error.code == .notFound {

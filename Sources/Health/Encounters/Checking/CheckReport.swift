@@ -15,7 +15,7 @@ public struct CheckFault: Hashable, Sendable, CustomStringConvertible {
     self.rule = rule
     self.nation = nation
     self.message = message
-    self.about = about
+    self.about = about.map { $0.shortened(to: TextLimit.name) }
     self.isNote = isNote
   }
 

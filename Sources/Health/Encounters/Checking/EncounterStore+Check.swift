@@ -94,8 +94,10 @@ struct CheckRun<Store: KeyValueStore> {
     while true {
       let page = try await pages.next(walk.range, of: nation)
       take(page, of: nation)
-      // A key of somebody else's may tell something about a patient: no check goes on from there.
-      if let last = page.reply.value.items.last?.key, RowCheck.isOfOperations(last) {
+      // A key of somebody else's may tell something about a patient: no check goes on from there. A mark holds its key as text.
+      if let last = page.reply.value.items.last?.key, RowCheck.isOfOperations(last),
+        String(validating: last.bytes, as: UTF8.self) != nil
+      {
         reached.after = last
         mark = reached
       }

@@ -114,7 +114,7 @@ struct IndexRebuild<Store: KeyValueStore> {
       compares.append(
         Compare(key: source, relation: .equal, target: .modRevision(mend.sources[source] ?? .zero)))
     }
-    guard compares.count <= Limits.transactionOperationsMax else { return nil }
+    guard compares.count <= Limits.transactionOperationsMax, bytes.count <= Limits.valueBytesMax else { return nil }
     return Transaction(compares: compares, success: [.put(key: key, value: Value(bytes), wantsPrevious: false)])
   }
 

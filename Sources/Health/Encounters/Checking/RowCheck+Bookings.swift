@@ -44,9 +44,8 @@ extension RowCheck {
   /// Appointments that had the slot, by the requests that changed it.
   private mutating func holders(_ slot: ResourceName) -> [Hold] {
     var found: [Hold] = []
-    for version in 1...max(rows.head(slot, of: nation)?.head?.version ?? 1, 1) {
-      guard let request = versionHead(slot, version)?.request, let record = rows.record(request, of: nation)
-      else { continue }
+    for request in requests(thatWrote: slot) {
+      guard let record = rows.record(request, of: nation) else { continue }
       for write in record.writes where write.type == R4.Appointment.type {
         let name = ResourceName(type: write.type, id: write.id)
         guard versionFacts(name, write.version).flatMap({ Self.slot($0) }) == slot.id else { continue }
@@ -70,6 +69,20 @@ extension RowCheck {
   }
 
   // MARK: Any version
+
+  /// Returns the requests that wrote the versions of a resource, oldest first.
+  ///
+  /// A damaged head may claim billions of versions, so the walk ends after some that are missing or not read yet.
+  mutating func requests(thatWrote name: ResourceName) -> [Identifier] {
+    let missingMax = 64
+    var requests: [Identifier] = []
+    var missing = 0
+    for version in 1...(rows.head(name, of: nation)?.head?.version ?? 1) {
+      if let head = versionHead(name, version) { requests.append(head.request) } else { missing += 1 }
+      if missing == missingMax { break }
+    }
+    return requests
+  }
 
   mutating func versionHead(_ name: ResourceName, _ version: UInt64) -> ResourceHead? {
     if let head = rows.head(name, of: nation)?.head, head.version == version { return head }

@@ -62,8 +62,7 @@ extension RowCheck {
   private mutating func checkOnePharmacy(_ name: ResourceName, _ head: ResourceHead) {
     guard head.version > 2 else { return }
     var pharmacies: Set<String> = []
-    for version in 2...head.version {
-      guard let request = versionHead(name, version)?.request else { continue }
+    for request in requests(thatWrote: name).dropFirst() {
       let dispense = ResourceID(home: nation, request: request, role: "dispense")
       if let pharmacy = facts(R4.MedicationDispense.type, dispense)?.pharmacy { pharmacies.insert(pharmacy) }
     }

@@ -50,7 +50,7 @@ extension RowCheck {
       if !rows.isThere(Keys.body(name.type, name.id), of: nation) { report(5, "the head is missing", name) }
       return
     }
-    guard let head = row.head, version >= head.version || version == 0 else { return }
+    guard let head = row.head, version >= head.version else { return }
     report(5, "version \(version) is in the history, and the current one is \(head.version)", name)
   }
 

@@ -23,9 +23,8 @@ struct RowCheck {
 
   /// Whether an operation may have written it.
   static func isOfOperations(_ key: Key) -> Bool {
-    let text = String(decoding: key.bytes, as: UTF8.self)
-    guard let end = text.firstIndex(of: "/"), Array(text.utf8) == key.bytes else { return false }
-    return key.isFiling || words.contains(String(text[..<end]))
+    let parts = key.parts
+    return key.isFiling || parts.count > 1 && words.contains(parts[0])
   }
 
   /// - Returns: nil if it lacks rows.
@@ -34,8 +33,7 @@ struct RowCheck {
     found = Findings()
     rows.isComplete = true
     guard Self.isOfOperations(row.key) else { return found }
-    let parts = String(decoding: row.key.bytes, as: UTF8.self)
-      .split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
+    let parts = row.key.parts
     let bytes = row.value?.bytes ?? []
     switch parts[0] {
     case "r" where parts.count == 3: name(parts).map { checkResource($0) }
@@ -53,14 +51,18 @@ struct RowCheck {
   }
 
   private mutating func name(_ parts: [String]) -> ResourceName? {
-    if let id = ResourceID(parts[2], at: nation) { return ResourceName(type: parts[1], id: id) }
+    if let type = keyPart(parts[1]), let id = ResourceID(parts[2], at: nation) {
+      return ResourceName(type: type, id: id)
+    }
     report(5, "a row of a resource whose id is none", [])
     return nil
   }
 
   private mutating func version(_ parts: [String]) -> (ResourceName, UInt64)? {
-    guard let name = name(parts), let version = UInt64(parts[3]) else { return nil }
-    return (name, version)
+    guard let name = name(parts) else { return nil }
+    if let version = UInt64(parts[3]), ResourceHead.versions.contains(version) { return (name, version) }
+    report(5, "a row of its history has no version", name)
+    return nil
   }
 
   private mutating func checkUnique(_ kind: String, _ row: KeyValue) {

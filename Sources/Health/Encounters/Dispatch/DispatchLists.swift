@@ -1,4 +1,5 @@
 import QuartetClient
+import QuartetModel
 
 extension EncounterStore {
   /// Tasks that wait for a unit: most urgent first, then longest waiting. Those of unknown urgency come last.
@@ -22,9 +23,9 @@ extension EncounterStore {
     let reply = try await reading { () async throws(QuartetError) in
       try await store(of: unit.service.nation).get(keys, options: ReadOptions(timeout: timeout))
     }
-    guard let bytes = reply.value.compactMap({ $0?.value?.bytes }).first else { return nil }
-    return LocalReference(String(decoding: bytes, as: UTF8.self)).flatMap {
-      ResourceID($0.id.text, at: unit.service.nation)
-    }
+    guard let row = reply.value.compactMap(\.self).first else { return nil }
+    let task = row.holder(R4.Task.type, at: unit.service.nation)
+    if task == nil { reportDamage(row.key, of: unit.service.nation) }
+    return task
   }
 }

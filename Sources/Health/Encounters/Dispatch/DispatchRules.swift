@@ -91,7 +91,7 @@ extension DecisionView {
       keys += entries.flatMap { $0.read(by: "\(R4.Task.type)/\(id)", home: home) }
     }
     try need(keys)
-    let request = try require(R4.ServiceRequest.self, focus)
+    guard let request = try loadUnlessDamaged(R4.ServiceRequest.self, focus) else { return }
     var changed = request.resource
     changed.setStatus(status)
     try update(request, changed)

@@ -93,13 +93,14 @@ public struct RequestAmbulance: EncounterOperation {
 
   /// Keeps where the patient is now, if that is another place than was known. The request names all, the latest first.
   private func relocate(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) -> VersionedID? {
-    guard let focus = task.focus, (focus.home ?? view.home) == view.home else {
-      return try view.createInMinute(location, role: "location")
-    }
-    let request = try view.require(R4.ServiceRequest.self, focus)
+    guard let focus = task.focus, (focus.home ?? view.home) == view.home,
+      let request = try view.loadUnlessDamaged(R4.ServiceRequest.self, focus)
+    else { return try view.createInMinute(location, role: "location") }
     let places = request.resource.json["locationReference"]?.array ?? []
-    if let latest = places.first?.referenced(R4.Location.type) {
-      var known = try view.evidence(R4.Location.self, latest).json
+    // A place that is damaged, or at home in another nation, counts as another place.
+    if let latest = places.first?.referenced(R4.Location.type),
+      var known = try view.loadUnlessDamaged(R4.Location.self, latest)?.resource.json
+    {
       known.setMember("id", to: nil)
       if known == location.json { return nil }
     }

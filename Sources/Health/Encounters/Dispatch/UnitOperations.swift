@@ -85,7 +85,7 @@ public struct UpdateUnitStatus: EncounterOperation {
   private func attend(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) {
     guard let id = task.encounter, (id.home ?? view.home) == view.home else { return }
     // An imported one may be another nation's.
-    guard let encounter = try view.load(R4.Encounter.self, id) else { return }
+    guard let encounter = try view.loadUnlessDamaged(R4.Encounter.self, id) else { return }
     guard let status = encounter.resource.status, let next = LifeCycles.encounter.next(status, .attend) else { return }
     _ = try view.move(encounter, to: next)
   }

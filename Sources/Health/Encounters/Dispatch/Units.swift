@@ -1,4 +1,5 @@
 public import QuartetBase
+import QuartetClient
 import QuartetJSON
 import QuartetModel
 
@@ -63,20 +64,28 @@ extension EncounterStore {
   {
     let clock = Deadline(timeout)
     var rows: [(callsign: String, task: ResourceID)] = []
-    try await scan(Keys.units(of: service.code), of: service.nation, clock.rest) { row in
-      guard let callsign = row.key.lastPart, let bytes = row.value?.bytes,
-        let holder = LocalReference(String(decoding: bytes, as: UTF8.self)),
-        let task = ResourceID(holder.id.text, at: service.nation)
-      else { return }
-      rows.append((callsign, task))
+    try await reading { () async throws(QuartetError) in
+      try await listReader(of: service.nation, clock).scan(Keys.units(of: service.code)) { page in
+        for row in page {
+          if row.key.parts.count == 3, let callsign = keyPart(row.key.lastPart),
+            let task = row.holder(R4.Task.type, at: service.nation)
+          {
+            rows.append((callsign, task))
+          } else {
+            reportDamage(row.key, of: service.nation)
+          }
+        }
+        return true
+      }
     }
-    let tasks = try await bodies(R4.Task.type, rows.map(\.task), near: service.nation, clock)
+    let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, clock)
     return rows.map { callsign, id in
       let task = tasks[id].flatMap { R4.Task(json: $0) }
       let supporter = task?.supporters.first { $0.callsign == callsign }
       return BusyUnit(
         callsign: callsign, task: id, part: supporter == nil ? .lead : .support,
-        status: supporter == nil ? task?.unitStatus : supporter?.status, priorityCode: task?.priorityCode)
+        status: supporter == nil ? task?.unitStatus : supporter?.status,
+        priorityCode: task?.priorityCode?.shortened(to: TextLimit.code))
     }
   }
 }

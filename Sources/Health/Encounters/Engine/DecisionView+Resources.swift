@@ -33,6 +33,20 @@ extension DecisionView {
     return Loaded(id: id, version: version, resource: resource)
   }
 
+  /// The same for a resource that the operation can do without. If it is damaged, the operation goes on with a warning.
+  mutating func loadUnlessDamaged<Resource: R4Resource>(
+    _ type: Resource.Type, _ id: ResourceID
+  ) throws(DecisionStop) -> Loaded<Resource>? {
+    do {
+      return try load(type, id)
+    } catch {
+      guard case .refused(let refusal) = error, refusal.code == .damaged else { throw error }
+      warnings.append(
+        EncounterWarning(.damaged, "a damaged resource was left as it is: run 'quartet encounters check'", about: refusal.about))
+      return nil
+    }
+  }
+
   /// The resource, which must be there.
   mutating func require<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID
@@ -230,6 +244,9 @@ extension DecisionView {
           about: ["\(staged.type)/\(staged.id)"]))
     }
     let version = (staged.before?.head.version ?? 0) + 1
+    guard ResourceHead.versions.contains(version) else {
+      throw .refused(.damaged("a resource has the highest version that there is", ["\(staged.type)/\(staged.id)"]))
+    }
     if let before = staged.before {
       put(Keys.oldBody(staged.type, staged.id, before.head.version), before.bytes)
       put(Keys.oldHead(staged.type, staged.id, before.head.version), before.head.bytes)
@@ -251,8 +268,8 @@ extension DecisionView {
     for (entry, owner) in removed {
       switch entry.place {
       case .own: put(entry.key, nil)
-      case .shared(let shared, _):
-        var row = try sharedRow(entry.key)
+      case .shared(let shared, let kind):
+        var row = try sharedRow(entry.key, for: shared, kind)
         row.remove(shared.id)
         put(entry.key, row.bytes)
       case .exclusive:
@@ -264,7 +281,7 @@ extension DecisionView {
       switch entry.place {
       case .own(let value): put(entry.key, value.serialized())
       case .shared(let shared, let kind):
-        var row = try sharedRow(entry.key)
+        var row = try sharedRow(entry.key, for: shared, kind)
         row.set(shared, kind)
         put(entry.key, row.bytes)
       case .exclusive(let rule): try take(entry.key, owner, rule)
@@ -279,7 +296,16 @@ extension DecisionView {
     return row
   }
 
-  private mutating func sharedRow(_ key: Key) throws(DecisionStop) -> SharedRow { try sharedRow(from: try row(key)) }
+  /// A damaged row of calls begins anew, as one that has forgotten the calls before this one. A rebuild finds them again.
+  private mutating func sharedRow(
+    _ key: Key, for entry: SharedRow.Entry, _ kind: SharedRow.Kind
+  ) throws(DecisionStop) -> SharedRow {
+    guard kind == .calls, let bytes = try row(key) else { return try sharedRow(from: try row(key)) }
+    if let sound = SharedRow(bytes) { return sound }
+    var fresh = SharedRow()
+    fresh.horizon = entry.at.adding(milliseconds: -1)
+    return fresh
+  }
 
   private mutating func take(_ key: Key, _ owner: String, _ rule: Int) throws(DecisionStop) {
     if let holder = try row(key) {

@@ -17,6 +17,8 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   private(set) var times = ClusterTimes()
   private(set) var knownQueues = KnownQueues()
   private(set) var recent = RecentRows()
+  private(set) var longRows = LongRows()
+  var damageReport: (@Sendable (DamagedRow) -> Void)?
 
   /// - Parameters:
   ///   - secrets: the same for every process that works with the store, for ever.
@@ -33,13 +35,19 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 
   /// The same store over other keyspaces, which `wrap` makes of these.
   package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
-    EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, store(of: $0)) }
+    var other = EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, store(of: $0)) }
+    other.longRows = longRows
+    other.damageReport = damageReport
+    return other
   }
 
   /// The same, but it shares what this store remembers. So the other keyspaces must hold the same rows.
-  package func sharing<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
+  ///
+  /// - Parameter caller: decides only on rows that it has read or written itself.
+  package func sharing<Other: KeyValueStore>(as caller: Principal?, _ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
     var other = over(wrap)
-    (other.sealed, other.times, other.knownQueues, other.recent) = (sealed, times, knownQueues, recent)
+    (other.sealed, other.times, other.knownQueues) = (sealed, times, knownQueues)
+    other.recent = recent.of(caller)
     return other
   }
 

@@ -23,7 +23,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let deceased = Code("deceased")
     /// The patient's record is restricted.
     public static let restricted = Code("restricted")
-    /// The patient's nation was silent, so the record was not checked for a death or restriction.
+    /// The patient's nation was silent or the record is damaged, so it was not checked for a death or restriction.
     public static let unchecked = Code("unchecked")
     /// The facts of two records contradict each other, or their merge could not be made.
     public static let contradiction = Code("contradiction")
@@ -37,6 +37,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let olderVersion = Code("older-version")
     /// An import has recorded a dispense of the item.
     public static let givenOutBefore = Code("given-out-before")
+    /// A resource that the operation would have read or changed beside its own is damaged.
+    public static let damaged = Code("damaged")
 
     public var description: String { name }
   }

@@ -4,29 +4,50 @@ import Synchronization
 
 /// The rows that a desk has read or written lately. A first try decides on them without asking the cluster. They may be
 /// out of date, which the conditions of its transaction find out.
-package final class RecentRows: Sendable {
+package struct RecentRows: Sendable {
   /// When the younger generation is this large, it replaces the older one.
   private static let bytesMax = 4 << 20
   private static let entryBytes = 128
   /// Resources, their heads, units, and the work of an encounter. Other rows are seldom read twice.
   private static let prefixes: [[UInt8]] = ["r/", "v/", "u/", "ix/open/", "ix/need/"].map { Array($0.utf8) }
 
+  private struct Place: Hashable {
+    var caller: Principal?
+    var address: RowAddress
+  }
+
   private struct Generations {
-    var young: [RowAddress: PinnedRow] = [:]
-    var old: [RowAddress: PinnedRow] = [:]
+    var young: [Place: PinnedRow] = [:]
+    var old: [Place: PinnedRow] = [:]
     var youngBytes = 0
   }
 
-  private let generations = Mutex(Generations())
+  private final class Memory: Sendable {
+    let generations = Mutex(Generations())
+  }
+
+  private var memory = Memory()
+  private var caller: Principal?
 
   package init() {}
 
-  func row(_ address: RowAddress) -> PinnedRow? { generations.withLock { $0.young[address] ?? $0.old[address] } }
+  /// Returns one caller's part of the same memory. A remembered row passes no check of rights, so a decision on another
+  /// caller's rows could tell what they hold, or that they were read.
+  func of(_ caller: Principal?) -> RecentRows {
+    var own = self
+    own.caller = caller
+    return own
+  }
+
+  func row(_ address: RowAddress) -> PinnedRow? {
+    let place = Place(caller: caller, address: address)
+    return memory.generations.withLock { $0.young[place] ?? $0.old[place] }
+  }
 
   func remember(_ row: PinnedRow, at address: RowAddress) {
     guard Self.prefixes.contains(where: address.key.bytes.starts(with:)) else { return }
-    generations.withLock { rows in
-      rows.young[address] = row
+    memory.generations.withLock { rows in
+      rows.young[Place(caller: caller, address: address)] = row
       rows.youngBytes += Self.entryBytes + address.key.bytes.count + (row.bytes?.count ?? 0)
       if rows.youngBytes > Self.bytesMax { rows = Generations(old: rows.young) }
     }

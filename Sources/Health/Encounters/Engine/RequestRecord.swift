@@ -63,10 +63,8 @@ struct RequestRecord: Hashable {
     else { return nil }
     var writes: [VersionedID] = []
     for item in list {
-      guard let type = item[0]?.string, let id = item[1]?.string.flatMap({ ResourceID($0, at: home) }),
-        let version = item[2]?.uint64
-      else { return nil }
-      writes.append(VersionedID(type: type, id: id, version: version))
+      guard let write = VersionedID(recorded: item, home: home) else { return nil }
+      writes.append(write)
     }
     let agent = Agent(
       user: json["user"]?.string ?? "", role: json["role"]?.string ?? "",

@@ -17,6 +17,9 @@ struct ResourceHead: Hashable {
   /// When that happened, as its caller told.
   var at: Instant
 
+  /// Keys give a version ten digits. A row with another number is damaged, so sums of versions cannot overflow.
+  static let versions: ClosedRange<UInt64> = 1...9_999_999_999
+
   static func chain(after previous: Digest, version: UInt64, body: [UInt8]) -> Digest {
     chain(after: previous, version: version, digest: Digest(of: body))
   }
@@ -50,7 +53,7 @@ struct ResourceHead: Hashable {
 
   /// Nil when the bytes are no head.
   init?(_ bytes: [UInt8]) {
-    guard let json = try? JSONValue(parsing: bytes), let version = json["version"]?.uint64, version >= 1,
+    guard let json = try? JSONValue(parsing: bytes), let version = json["version"]?.version,
       let chain = json["chain"]?.string.flatMap({ Digest(hex: $0) }),
       let request = json["request"]?.string.flatMap({ Identifier($0) }),
       let at = json["at"]?.int64.flatMap({ Instant(milliseconds: $0) })
@@ -59,6 +62,11 @@ struct ResourceHead: Hashable {
       version: version, chain: chain, isHidden: json["hidden"]?.bool ?? false,
       isImported: json["imported"]?.bool ?? false, request: request, at: at)
   }
+}
+
+extension JSONValue {
+  /// Nil unless it is a number that a version of a resource can have.
+  var version: UInt64? { uint64.flatMap { ResourceHead.versions.contains($0) ? $0 : nil } }
 }
 
 extension Digest {

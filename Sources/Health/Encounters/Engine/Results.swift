@@ -5,8 +5,8 @@ extension VersionedID: RecordedResult {
   public var recorded: JSONValue { [.string(type), .string(id.text), .integer(version)] }
 
   public init?(recorded: JSONValue, home: Nation) {
-    guard let type = recorded[0]?.string, let id = recorded[1]?.string.flatMap({ ResourceID($0, at: home) }),
-      let version = recorded[2]?.uint64
+    guard let type = keyPart(recorded[0]?.string), let id = recorded[1]?.string.flatMap({ ResourceID($0, at: home) }),
+      let version = recorded[2]?.version
     else { return nil }
     self.init(type: type, id: id, version: version)
   }

@@ -18,7 +18,9 @@ extension Keys {
 
   /// Types of the resource whose id ends the key: the only one, or all that it may be.
   static func types(ofOwner key: Key) -> [String] {
-    if key.isFiling || key.bytes.starts(with: Array("ix/enc/".utf8)), let type = key.part(fromEnd: 1) { return [type] }
+    if key.isFiling || key.bytes.starts(with: Array("ix/enc/".utf8)), let type = keyPart(key.part(fromEnd: 1)) {
+      return [type]
+    }
     return owners.first { key.bytes.starts(with: $0.prefix) }.map { [$0.type] } ?? indexed
   }
 

@@ -3,15 +3,36 @@ import QuartetModel
 
 extension KeyValue {
   var json: JSONValue? { value.flatMap { try? JSONValue(parsing: $0.bytes) } }
+
+  /// Returns the resource that the row of a unit or a slot names, or nil if it names none of this type.
+  func holder(_ type: String, at nation: Nation) -> ResourceID? {
+    guard let holder = LocalReference(String(decoding: value?.bytes ?? [], as: UTF8.self)), holder.type == type else {
+      return nil
+    }
+    return ResourceID(holder.id.text, at: nation)
+  }
 }
 
 extension Key {
+  /// What stands between the slashes. Bytes are split, because a slash and an accent behind it are one character.
+  var parts: [String] {
+    bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
+      String(decoding: $0, as: UTF8.self)
+    }
+  }
+
   /// What stands behind the last slash.
   var lastPart: String? { part(fromEnd: 0) }
 
-  func part(fromEnd count: Int) -> String? {
-    let parts = String(decoding: bytes, as: UTF8.self).split(separator: "/", omittingEmptySubsequences: false)
-    return parts.count > count ? String(parts[parts.count - 1 - count]) : nil
+  func part(fromEnd count: Int) -> String? { parts.dropLast(count).last }
+
+  /// Returns the resource whose type and id end the key, or nil if the key ends otherwise.
+  func resource(at nation: Nation) -> ResourceName? {
+    let parts = parts
+    guard let id = parts.last.flatMap({ ResourceID($0, at: nation) }), let type = keyPart(parts.dropLast().last) else {
+      return nil
+    }
+    return ResourceName(type: type, id: id)
   }
 }
 
@@ -21,7 +42,7 @@ extension Instant {
     self.init(milliseconds: milliseconds)
   }
   init?(reverseSortText: String) {
-    guard let reversed = Int64(reverseSortText) else { return nil }
+    guard let reversed = Int64(reverseSortText), reversed >= 0 else { return nil }
     self.init(milliseconds: 999_999_999_999_999 - reversed)
   }
 }

@@ -37,13 +37,21 @@ extension EncounterStore {
     _ channel: OutboxChannel, of nation: Nation, before instant: Instant, limit: Int = 500,
     timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [MessageFound] {
-    var found: [MessageFound] = []
-    try await scan(Keys.outbox(channel, before: instant), of: nation, timeout, limit: limit) { row in
-      guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }),
-        let due = row.key.part(fromEnd: 1).flatMap({ Instant(sortText: $0) })
-      else { return }
-      found.append(MessageFound(message: id, due: due))
-    }
-    return found
+    try await list(MessageFound.self, Keys.outbox(channel, before: instant), of: nation, timeout, limit: limit).map(
+      \.item)
+  }
+}
+
+extension MessageFound: ListItem {
+  static var resourceType: String { R4.Communication.type }
+
+  init?(_ id: ResourceID, resource: JSONValue) {
+    guard let due = R4.Communication(json: resource)?.due else { return nil }
+    self.init(message: id, due: due)
+  }
+
+  init?(told row: ListedRow) {
+    guard let due = Instant(sortText: row.place) else { return nil }
+    self.init(message: row.id, due: due)
   }
 }

@@ -121,7 +121,13 @@ extension DecisionView {
       switch try elsewhere(home, Keys.body(R4.Patient.type, id), mustAnswer: false) {
       case .silent: isUnheard = true
       case .row(nil): break
-      case .row(let bytes?): return (try? JSONValue(parsing: bytes)).flatMap { R4.Patient(json: $0) }.map { ($0, home) }
+      case .row(let bytes?):
+        if let json = try? JSONValue(parsing: bytes), let patient = R4.Patient(json: json) { return (patient, home) }
+        warnings.append(
+          EncounterWarning(
+            .unchecked, "the patient's record is damaged, so it was not checked for a death or restriction",
+            about: ["\(R4.Patient.type)/\(id)"]))
+        return nil
       }
     }
     if isUnheard {

@@ -100,7 +100,7 @@ struct PatientSearch {
       guard let page = try await pages.next() else { return answer }
       answer.revision = page.revision
       for row in page.value.items {
-        guard let patient = row.key.lastPart else { continue }
+        guard let patient = keyPart(row.key.lastPart) else { continue }
         var agreed = likeness.agreed(CallerMarks.fields(row.json?["fields"] ?? row.json))
         for variant in row.json?["variants"]?.array ?? [] {
           agreed.formUnion(likeness.agreed(CallerMarks.fields(variant)))

@@ -43,15 +43,18 @@ extension EncounterStore {
     let answers = try await everywhere { (store: Store) async throws(QuartetError) in
       let rows = try await store.range(
         RangeQuery(range: Keys.patients(ofNumber: code), limit: 100), options: ReadOptions(timeout: patience))
-      let ids = rows.value.items.compactMap(\.key.lastPart)
-      return (rows.revision, ids, try await Self.patients(ids, in: store, Deadline(Self.patience(of: clock))))
+      let keys = rows.value.items.map(\.key)
+      return (rows.revision, keys, try await Self.patients(keys.compactMap(\.lastPart), in: store, Deadline(Self.patience(of: clock))))
     }
     var found = PatientsFound(patients: [], revisions: [], silent: answers.silent.map(\.nation))
-    for (nation, (revision, ids, records)) in answers.heard {
-      if seals.doubtful.contains(nation), ids.isEmpty { found.silent.append(nation) }
+    for (nation, (revision, keys, records)) in answers.heard {
+      if seals.doubtful.contains(nation), keys.isEmpty { found.silent.append(nation) }
       found.revisions.append(PatientsFound.KeyspaceRevision(nation: nation, revision: revision))
-      for id in ids {
-        guard let patient = ResourceID(id, at: nation), let record = records[id] else { continue }
+      for key in keys {
+        guard let patient = key.lastPart.flatMap({ ResourceID($0, at: nation) }), let record = records[patient.text] else {
+          reportDamage(key, of: nation)
+          continue
+        }
         let current = record.numbers(at: self.clock()).filter { $0.number == number }
         if current.isEmpty {
           found.formerHolders.append(patient)
@@ -129,6 +132,7 @@ extension EncounterStore {
     for (nation, answer) in answers.heard {
       for (id, agreement) in answer.agreements {
         guard let patient = ResourceID(id, at: nation) else { continue }
+        if answer.records[id] == nil { reportDamage(Keys.body(R4.Patient.type, patient), of: nation) }
         let alerts = answer.records[id]?.alerts ?? []
         matches.append(PatientsFound.Match(patient: patient, agreement: agreement, isVerified: false, alerts: alerts))
       }
@@ -163,8 +167,8 @@ extension EncounterStore {
         continue
       }
       for (key, row) in zip(keys, rows.value) {
-        guard let shared = row?.value.flatMap({ SharedRow($0.bytes) }) else { continue }
-        tally.count(shared, at: key, of: nation)
+        guard let bytes = row?.value?.bytes else { continue }
+        if let calls = SharedRow(bytes) { tally.count(calls, at: key, of: nation) } else { tally.missed(nation) }
       }
     }
     return tally.verdict

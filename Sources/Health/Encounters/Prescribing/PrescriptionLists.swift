@@ -57,20 +57,22 @@ public struct PrescriptionFound: Hashable, Sendable {
   public var partialIssue: String?
 }
 
-extension PrescriptionFound {
-  fileprivate init?(_ row: ListedRow) {
-    if let item = row.resource.flatMap({ R4.MedicationRequest(json: $0) }) {
-      guard let status = item.status else { return nil }
-      let issued = item.toldIssue
-      self.init(
-        item: row.id, issued: issued.earliest ?? SharedRow.epoch, status: status, isIssueKnown: issued.moment != nil,
-        partialIssue: issued.moment == nil ? issued.text : nil)
-    } else {
-      guard let issued = Instant(reverseSortText: row.place),
-        let status = row.json?["status"]?.string.flatMap({ PrescriptionStatus(rawValue: $0) })
-      else { return nil }
-      self.init(item: row.id, issued: issued, status: status)
-    }
+extension PrescriptionFound: ListItem {
+  static var resourceType: String { R4.MedicationRequest.type }
+
+  init?(_ id: ResourceID, resource: JSONValue) {
+    guard let item = R4.MedicationRequest(json: resource), let status = item.status else { return nil }
+    let issued = item.toldIssue
+    self.init(
+      item: id, issued: issued.earliest ?? SharedRow.epoch, status: status, isIssueKnown: issued.moment != nil,
+      partialIssue: issued.inexactText)
+  }
+
+  init?(told row: ListedRow) {
+    guard let issued = Instant(reverseSortText: row.place),
+      let status = row.json?["status"]?.string.flatMap({ PrescriptionStatus(rawValue: $0) })
+    else { return nil }
+    self.init(item: row.id, issued: issued, status: status)
   }
 }
 
@@ -82,8 +84,8 @@ extension EncounterStore {
     let ods = codeText(ods)
     guard Service.isCode(ods) else { throw .invalid("pharmacy", "it is an ODS code") }
     return try await list(
-      R4.MedicationRequest.type, Keys.items(forPharmacy: ods), of: nation, timeout, limit: limit
-    ).compactMap { PrescriptionFound($0) }
+      PrescriptionFound.self, Keys.items(forPharmacy: ods), of: nation, timeout, limit: limit
+    ).map(\.item)
   }
 
   /// Items for a pharmacy from all nations that answer, latest first. Those without a time come last.
@@ -115,12 +117,22 @@ extension EncounterStore {
       let reply = try await reading { () async throws(QuartetError) in
         try await store(of: nation).get(key, options: clock.reading)
       }
-      let row = reply.value?.value.flatMap { SharedRow($0.bytes) }
-      ids += (row?.entries ?? []).compactMap { ResourceID($0.id, at: nation) }
+      guard let stored = reply.value?.value else { continue }
+      let entries = SharedRow(stored.bytes)?.entries ?? []
+      let named = entries.compactMap { ResourceID($0.id, at: nation) }
+      // To find nothing would say that the number was never used.
+      guard !named.isEmpty else { throw .damaged("the row \(DamagedRow(key, of: nation)) cannot be read") }
+      if named.count < entries.count { reportDamage(key, of: nation) }
+      ids += named
     }
     var items: [Found<R4.MedicationRequest>] = []
     for id in ids {
-      items.append(try await read(R4.MedicationRequest.self, id, includingHidden: true, timeout: clock.rest))
+      if let item = try await readIfSound(R4.MedicationRequest.self, id, includingHidden: true, clock) {
+        items.append(item)
+      }
+    }
+    if items.isEmpty, let id = ids.first {
+      throw .damaged("a stored resource cannot be read", ["\(R4.MedicationRequest.type)/\(id)"])
     }
     return items
   }

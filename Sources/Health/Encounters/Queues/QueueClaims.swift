@@ -68,7 +68,7 @@ extension DecisionView {
       throw .refused(
         EncounterError(.conflict, "another has claimed it until \(lease.until): take the next", about: [about]))
     }
-    return Lease(number: (lease?.number ?? 0) + 1, holder: holder, until: now.adding(seconds: seconds), isHeld: true)
+    return Lease(number: Lease.number(after: lease), holder: holder, until: now.adding(seconds: seconds), isHeld: true)
   }
 
   /// Refuses a caller whose claim is not the running one.

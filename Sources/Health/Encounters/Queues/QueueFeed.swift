@@ -86,18 +86,19 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
       if let newest = next.origin?.revision, newest.rawValue > next.through.rawValue + QueueFeed.revisionsBehindMax {
         return try await readAnew()
       }
-      for change in next.changes { rows[change.item.key] = change.isDeletion ? nil : change.item }
+      for change in next.changes { rows[change.item.key] = change.isDeletion ? nil : shortened(change.item) }
       if next.origin == nil, let last { return update(last.items, last.revision, nil, isBehind: next.isBehind) }
       return update(try await items(), next.through, next.origin, isBehind: next.isBehind)
     }
 
     private mutating func readAnew() async throws(QuartetError) -> QueueUpdate? {
       (watch, rows) = (nil, [:])
-      var pages = keyspace.pages(RangeQuery(range: feed.range), size: 500, options: reading).makeAsyncIterator()
+      let options = ReadOptions(timeout: patience)
+      var pages = keyspace.pages(RangeQuery(range: feed.range), size: 500, options: options).makeAsyncIterator()
       var origin: Origin?
       while let page = try await pages.next() {
         origin = origin ?? page.origin
-        for row in page.value.items { rows[row.key] = row }
+        for row in page.value.items { rows[row.key] = shortened(row) }
       }
       guard let origin else { return nil }
       watch = keyspace.watch(feed.range, after: origin.revision).makeAsyncIterator()
@@ -105,18 +106,15 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
     }
 
     /// A desk that has a queue on its screen must soon learn that it is behind.
-    private var reading: ReadOptions {
-      ReadOptions(timeout: last == nil ? feed.timeout : Swift.min(feed.timeout, .seconds(2)))
-    }
+    private var patience: Interval { last == nil ? feed.timeout : Swift.min(feed.timeout, .seconds(2)) }
+
+    private func shortened(_ row: KeyValue) -> KeyValue { feed.store.longRows.shortened(row, of: feed.nation) }
 
     /// Rows that leave their content to the task are read for each update, because 0.1.0 changes a task without its row.
     private func items() async throws(QuartetError) -> [QueueItem] {
       let ordered = rows.values.sorted { $0.key < $1.key }
-      let listed = try await feed.store.listed(ordered, R4.Task.type, of: feed.nation) {
-        (keys) async throws(QuartetError) in
-        try await keyspace.get(keys, options: reading).value
-      }
-      return listed.compactMap { QueueItem(listed: $0, at: feed.nation) }
+      let reader = feed.store.listReader(of: feed.nation, Deadline(patience))
+      return try await feed.store.listed(QueueItem.self, ordered, by: reader).withoutDoubles().map(\.item)
     }
 
     /// Items are compared by their task, because a new priority gives a task another key.

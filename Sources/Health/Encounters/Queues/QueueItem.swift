@@ -21,6 +21,21 @@ public struct QueueItem: Hashable, Sendable {
   public var isRankKnown = true
   /// Whether ``clockStart`` is the exact time.
   public var isStartKnown = true
+  /// Whether the task cannot be read. The item then has only what the key of its row tells. Somebody may still wait.
+  public var isDamaged = false
+
+  /// Stands in for a task that cannot be read.
+  init(damaged id: ResourceID, rank: Int?, clockStart: Instant?, deadline: Instant?) {
+    task = id
+    status = .requested
+    priorityCode = ""
+    self.rank = rank ?? 9
+    self.clockStart = clockStart ?? SharedRow.epoch
+    self.deadline = deadline
+    isRankKnown = rank != nil
+    isStartKnown = clockStart != nil
+    isDamaged = true
+  }
 
   init(_ task: R4.Task, _ id: ResourceID) {
     self.task = id
@@ -72,7 +87,7 @@ public struct QueueItem: Hashable, Sendable {
   /// Whether a desk may claim it at `at`.
   public func isFree(at: Instant) -> Bool { !(lease?.isRunning(at: at) ?? false) }
   /// Whether it goes over a border: until that has ended, or for a minute, no desk may claim it.
-  public var isBeingHandedOver: Bool { lease.map { $0.isHeld && BorderIntent.isHolder($0.holder) } ?? false }
+  public var isBeingHandedOver: Bool { lease?.isHeld == true && lease?.intent != nil }
   /// Seconds until it should have been answered; negative when it is late.
   public func secondsToBreach(at: Instant) -> Int64? { deadline.map { $0.seconds(since: at) } }
 }

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetJSON
 
 extension IndexEntries {
   func task(_ task: R4.Task, _ id: ResourceID) -> [IndexEntry] {
@@ -48,19 +49,85 @@ extension EncounterStore {
   func queue(
     _ range: KeyRange, of nation: Nation, _ limit: Int, _ timeout: Interval
   ) async throws(EncounterError) -> [QueueItem] {
-    try await list(R4.Task.type, range, of: nation, timeout, limit: limit).compactMap {
-      QueueItem(listed: $0, at: nation)
+    try await list(QueueItem.self, range, of: nation, timeout, limit: limit).map(\.item)
+  }
+}
+
+/// The parts of the key of a row in a queue.
+struct QueueKey {
+  enum Order: String {
+    case dispatch = "disp"
+    case deadline = "due"
+    case callback = "cas"
+  }
+
+  let order: Order
+  let service: String
+  let rank: Int?
+  /// The start of the clock in the order of dispatch, and otherwise when the task is due.
+  let time: Instant?
+
+  init?(_ row: ListedRow) {
+    let parts = row.key.parts
+    guard parts.count > 3, let order = Order(rawValue: parts[1]), let service = keyPart(parts[3]),
+      parts.count == (order == .deadline ? 6 : 7)
+    else { return nil }
+    self.order = order
+    self.service = service
+    rank = order == .deadline ? nil : Int(parts[4]).flatMap { (0...9).contains($0) ? $0 : nil }
+    time = Instant(sortText: row.place)
+  }
+
+  var kind: R4.Task.Kind { order == .callback ? .callback : .dispatch }
+
+  /// Whether an item belongs in this place.
+  func fits(_ item: QueueItem) -> Bool {
+    switch order {
+    case .dispatch: rank == item.rank && time == item.clockStart
+    case .deadline: (0...9).contains(item.rank) && time != nil && time == item.deadline
+    case .callback: rank == item.rank && time == item.deadline ?? item.clockStart
     }
   }
 }
 
-extension QueueItem {
-  init?(listed row: ListedRow, at nation: Nation) {
-    if let task = row.resource.flatMap({ R4.Task(json: $0) }) {
-      self.init(task, row.id)
-    } else {
-      guard let json = row.json else { return nil }
-      self.init(json, home: nation)
+extension QueueItem: ListItem {
+  static var resourceType: String { R4.Task.type }
+
+  init?(told row: ListedRow) {
+    guard let item = row.json.flatMap({ QueueItem($0, home: row.nation) }), item.task == row.id, item.status.isQueued,
+      QueueKey(row)?.fits(item) == true
+    else { return nil }
+    self = item.shortened
+  }
+
+  init?(_ id: ResourceID, resource: JSONValue) {
+    guard let task = R4.Task(json: resource), task.kind != nil, task.status != nil, keyPart(task.service) != nil else {
+      return nil
     }
+    self = QueueItem(task, id).shortened
+  }
+
+  /// A row does not hold the intent of a hand-over.
+  var needsResource: Bool {
+    guard let lease, lease.isHeld else { return false }
+    return BorderIntent.mayBeHolder(lease.holder)
+  }
+
+  /// A task stays in the list unless it says that it waits there no longer.
+  static func stray(_ row: ListedRow, resource: JSONValue) -> QueueItem? {
+    guard let key = QueueKey(row) else { return nil }
+    guard let item = QueueItem(row.id, resource: resource), let task = R4.Task(json: resource) else {
+      let isStart = key.order == .dispatch
+      return QueueItem(
+        damaged: row.id, rank: key.rank, clockStart: isStart ? key.time : nil, deadline: isStart ? nil : key.time)
+    }
+    return item.status.isQueued && task.kind == key.kind && task.service == key.service ? item : nil
+  }
+
+  private var shortened: QueueItem {
+    var item = self
+    item.priorityCode = priorityCode.shortened(to: TextLimit.code)
+    if let holder = lease?.holder { item.lease?.holder = holder.shortened(to: TextLimit.name) }
+    return item
   }
 }

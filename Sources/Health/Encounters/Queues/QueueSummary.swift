@@ -21,11 +21,10 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     var queues: [QueueSummary] = []
     for kind in R4.Task.Kind.allCases {
-      for row in try await list(R4.Task.type, Keys.queues(kind, nation), of: nation, clock.rest) {
-        guard let service = row.key.part(fromEnd: 3) else { continue }
-        if queues.last?.service != service || queues.last?.kind != kind {
-          let rank = row.key.part(fromEnd: 2).flatMap { Int($0) }
-          queues.append(QueueSummary(nation: nation, service: service, kind: kind, waiting: 0, rank: rank))
+      for listed in try await list(QueueItem.self, Keys.queues(kind, nation), of: nation, clock.rest) {
+        guard let key = QueueKey(listed.row) else { continue }
+        if queues.last?.service != key.service || queues.last?.kind != kind {
+          queues.append(QueueSummary(nation: nation, service: key.service, kind: kind, waiting: 0, rank: key.rank))
         }
         queues[queues.count - 1].waiting += 1
       }
@@ -35,24 +34,46 @@ extension EncounterStore {
 
   /// Returns where the patients of dispatch tasks are now, by task, in the caller's words.
   ///
-  /// A task is missing if it names no place, or if its place is in a nation that does not answer within a second.
+  /// A long text is cut short. A task is missing if it names no place, or if its place could not be read in time.
+  /// Another nation has a second at most.
   public func places(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID: String] {
     let clock = Deadline(timeout)
-    let read = try await bodies(R4.Task.type, tasks, near: nation, clock).compactMapValues { R4.Task(json: $0) }
-    let requests = try await bodies(
+    let read = try await details(R4.Task.type, tasks, near: nation, clock).compactMapValues { R4.Task(json: $0) }
+    let requests = try await details(
       R4.ServiceRequest.type, read.values.filter { $0.movedTo == nil }.compactMap(\.focus), near: nation, clock)
     let ids = read.compactMapValues { task in
       task.movedTo ?? task.focus.flatMap { requests[$0]?["locationReference"]?[0]?.referenced(R4.Location.type) }
     }
-    let places = try await bodies(R4.Location.type, Array(ids.values), near: nation, clock)
+    let places = try await details(R4.Location.type, Array(ids.values), near: nation, clock)
     return ids.compactMapValues { id in
       guard let place = places[id] else { return nil }
-      let parts = [place["description"] ?? place["name"] ?? place["address"]?["text"], place["address"]?["postalCode"]]
-        .compactMap { $0?.string }
+      let words = (place["description"] ?? place["name"] ?? place["address"]?["text"])?.string
+      let postcode = place["address"]?["postalCode"]?.string
+      let parts = [words?.shortened(to: TextLimit.place), postcode?.shortened(to: TextLimit.code)].compactMap(\.self)
       return parts.isEmpty ? nil : parts.joined(separator: ", ")
     }
+  }
+
+  /// Reads resources that only add details to a list, so the list goes on without those that do not come in time.
+  /// Ids that name no nation are looked for in `nation`.
+  func details(
+    _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline
+  ) async throws(EncounterError) -> [ResourceID: JSONValue] {
+    var found: [ResourceID: JSONValue] = [:]
+    let groups = Dictionary(grouping: Set(ids)) { $0.home ?? nation }
+    // The own nation comes first, so that a silent one cannot use up its time.
+    for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
+      guard let ids = groups[home] else { continue }
+      let reader = listReader(of: home, home == nation ? clock : Deadline(min(clock.rest / 2, .seconds(1))))
+      var rows: [Key: KeyValue] = [:]
+      do throws(QuartetError) { try await reader.read(ids.map { Keys.body(type, $0) }, into: &rows) } catch {
+        if home == nation, error.code != .deadlineExceeded { throw EncounterError(reading: error) }
+      }
+      for id in ids { found[id] = rows[Keys.body(type, id)].flatMap { resource(type, in: $0, of: home) } }
+    }
+    return found
   }
 
   /// Reads many resources at once. Ids that name no nation are looked for in `nation`, which alone must answer.

@@ -223,6 +223,13 @@ public struct Lease: Hashable, Sendable {
 
   static let url = Vocabulary.extensionBase + "lease"
 
+  /// Only a damaged row reaches the end of FHIR's positive integers. The count then begins again, so that the task can
+  /// still be claimed.
+  static func number(after lease: Lease?) -> UInt64 {
+    guard let lease, lease.number < Int32.max else { return 1 }
+    return lease.number + 1
+  }
+
   /// Reads it from a resource.
   init?(_ resource: JSONValue) {
     guard let parts = resource.extension(Self.url),

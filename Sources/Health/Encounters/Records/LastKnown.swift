@@ -72,6 +72,9 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
 }
 
 extension LastKnownKeyspace {
+  /// All reads go to the node that answers the first.
+  init(_ store: Store, maxAge: Interval) { self.init(store: store, maxAge: maxAge, node: nil, ledger: AgeLedger()) }
+
   /// For a caller that chooses the node and reports the age itself, as an export does.
   package init(_ store: Store, maxAge: Interval, node: String?) {
     self.init(store: store, maxAge: maxAge, node: node, ledger: nil)

@@ -4,64 +4,117 @@ import QuartetJSON
 import QuartetModel
 
 /// A row of a list. What it shows stands in the row itself, or in the resource if the row leaves it to that.
-struct ListedRow {
+struct ListedRow: Sendable {
   let key: Key
+  let nation: Nation
   let id: ResourceID
   /// By which the list is ordered, before the id.
   let place: String
   /// What the row says.
   let json: JSONValue?
-  /// The resource, if the row says nothing.
-  fileprivate(set) var resource: JSONValue?
 
   fileprivate init?(_ row: KeyValue, at nation: Nation) {
-    guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), let place = row.key.part(fromEnd: 1) else {
+    let parts = row.key.parts
+    guard let id = parts.last.flatMap({ ResourceID($0, at: nation) }), let place = parts.dropLast().last else {
       return nil
     }
-    (key, self.id, self.place, json) = (row.key, id, place, row.json)
+    key = row.key
+    self.nation = nation
+    self.id = id
+    self.place = place
+    json = row.json
   }
+}
 
-  static func isBefore(_ one: ListedRow, _ other: ListedRow) -> Bool { (one.place, one.id) < (other.place, other.id) }
+/// What a list shows of one resource.
+protocol ListItem: Sendable {
+  static var resourceType: String { get }
+  /// Returns nil unless the row alone gives a sound item.
+  init?(told row: ListedRow)
+  /// Returns nil if the resource is damaged.
+  init?(_ id: ResourceID, resource: JSONValue)
+  /// Whether an item that its row gave lacks something that only the resource tells.
+  var needsResource: Bool { get }
+  /// Returns what is shown for a row that gives no item, and whose resource has no such row.
+  static func stray(_ row: ListedRow, resource: JSONValue) -> Self?
+}
+
+extension ListItem {
+  var needsResource: Bool { false }
+  static func stray(_ row: ListedRow, resource: JSONValue) -> Self? { nil }
+}
+
+/// An item in its place in a list.
+struct Listed<Item: ListItem>: Sendable {
+  let row: ListedRow
+  let item: Item
+  var isStray = false
+}
+
+extension Array {
+  /// Leaves out a stray item whose resource has its own row in the list too, or has had a stray row before.
+  func withoutDoubles<Item>() -> [Element] where Element == Listed<Item> {
+    guard contains(where: \.isStray) else { return self }
+    var shown = Set(filter { !$0.isStray }.map(\.row.id))
+    return filter { !$0.isStray || shown.insert($0.row.id).inserted }
+  }
 }
 
 extension EncounterStore {
-  /// The rows of a list in order, each with what it shows.
-  func list(
-    _ type: String, _ range: KeyRange, of nation: Nation, _ timeout: Interval, limit: Int = .max
-  ) async throws(EncounterError) -> [ListedRow] {
-    let clock = Deadline(timeout)
-    var wanted = limit
-    while true {
-      var rows: [KeyValue] = []
-      try await scan(range, of: nation, clock.rest, limit: wanted) { rows.append($0) }
-      let found = rows
-      let shown = try await reading { () async throws(QuartetError) in
-        try await listed(found, type, of: nation) { (keys) async throws(QuartetError) in
-          try await store(of: nation).get(keys, options: clock.reading).value
-        }
-      }
-      // Rows that were left out must not make the list look shorter than it is.
-      guard shown.count < limit, found.count == wanted else { return Array(shown.prefix(limit)) }
-      wanted *= 2
+  /// The items of a list in order. Rows that are left out do not count towards `limit`.
+  func list<Item: ListItem>(
+    _ type: Item.Type, _ range: KeyRange, of nation: Nation, _ timeout: Interval, limit: Int = .max
+  ) async throws(EncounterError) -> [Listed<Item>] {
+    try await reading { () async throws(QuartetError) in
+      try await list(type, range, by: listReader(of: nation, Deadline(timeout)), limit: limit)
     }
   }
 
-  /// Reads the resources of rows that leave it to them what a list shows. Rows whose resource no longer belongs there are
-  /// left out: an older program has changed it.
-  func listed(
-    _ rows: [KeyValue], _ type: String, of nation: Nation,
-    reading read: ([Key]) async throws(QuartetError) -> [KeyValue?]
-  ) async throws(QuartetError) -> [ListedRow] {
-    var listed = rows.compactMap { ListedRow($0, at: nation) }
-    let untold = listed.indices.filter { listed[$0].json == IndexEntry.untold }
-    guard !untold.isEmpty else { return listed }
-    let bodies = try await read(untold.map { Keys.body(type, listed[$0].id) })
-    let index = IndexEntries(home: nation, secrets: secrets)
-    for (place, body) in zip(untold, bodies) {
-      let row = listed[place]
-      guard let json = body?.json, index.of(type, row.id, json).contains(where: { $0.key == row.key }) else { continue }
-      listed[place].resource = json
+  func list<Item: ListItem>(
+    _ type: Item.Type, _ range: KeyRange, by reader: ListReader<some KeyValueStore>, limit: Int
+  ) async throws(QuartetError) -> [Listed<Item>] {
+    var items: [Listed<Item>] = []
+    try await reader.scan(range, expected: limit) { (rows) async throws(QuartetError) in
+      items += try await listed(type, rows, by: reader)
+      items = items.withoutDoubles()
+      return items.count < limit
     }
-    return listed.filter { $0.json != IndexEntry.untold || $0.resource != nil }
+    return Array(items.prefix(limit))
+  }
+
+  /// Makes items of rows. Where a row does not say enough, or is damaged, its resource is read.
+  func listed<Item: ListItem>(
+    _ type: Item.Type, _ rows: [KeyValue], by reader: ListReader<some KeyValueStore>
+  ) async throws(QuartetError) -> [Listed<Item>] {
+    var entries: [(row: ListedRow, told: Item?)] = []
+    for row in rows {
+      if let listed = ListedRow(row, at: reader.nation) {
+        entries.append((listed, Item(told: listed)))
+      } else {
+        reportDamage(row.key, of: reader.nation)
+      }
+    }
+    let unclear = entries.filter { $0.told?.needsResource ?? true }.map { Keys.body(Item.resourceType, $0.row.id) }
+    var bodies: [Key: KeyValue] = [:]
+    try await reader.read(unclear, into: &bodies)
+    return entries.compactMap { row, told in
+      if let told, !told.needsResource { return Listed(row: row, item: told) }
+      return judge(row, told: told, body: bodies[Keys.body(Item.resourceType, row.id)])
+    }
+  }
+
+  private func judge<Item: ListItem>(_ row: ListedRow, told: Item?, body: KeyValue?) -> Listed<Item>? {
+    let isRowDamaged = told == nil && row.json != IndexEntry.untold
+    if isRowDamaged || body == nil { reportDamage(row.key, of: row.nation) }
+    let resource = body?.json ?? .null
+    let item = Item(row.id, resource: resource)
+    if item == nil, let body { reportDamage(body.key, of: row.nation) }
+
+    let entries = IndexEntries(home: row.nation, secrets: secrets).of(Item.resourceType, row.id, resource)
+    if let item, entries.contains(where: { $0.key == row.key }) { return Listed(row: row, item: item) }
+    if let told { return Listed(row: row, item: told) }
+    // An older program changes a resource without its row, so a row that no longer fits need not be damaged.
+    guard body != nil, let stray = Item.stray(row, resource: resource) else { return nil }
+    return Listed(row: row, item: stray, isStray: true)
   }
 }

@@ -48,6 +48,20 @@ extension EncounterStore {
     return found
   }
 
+  /// The same for a list, which goes on without a resource that is missing or damaged. The id must tell its home.
+  func readIfSound<Resource: R4Resource>(
+    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false, _ clock: Deadline
+  ) async throws(EncounterError) -> Found<Resource>? {
+    do {
+      return try await read(type, id, includingHidden: includingHidden, timeout: clock.rest)
+    } catch where error.code == .damaged {
+      if let nation = id.home { reportDamage(error.row ?? Keys.body(Resource.type, id), of: nation) }
+      return nil
+    } catch where error.code == .notFound {
+      return nil
+    }
+  }
+
   /// A version that was.
   public func read<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID, version: UInt64, timeout: Interval = .seconds(5)
@@ -74,10 +88,12 @@ extension EncounterStore {
     let head = try await reading { () async throws(QuartetError) in
       try await store.get(Keys.head(type, id), options: clock.reading)
     }
-    guard let row = head.value?.value, let current = ResourceHead(row.bytes) else { throw .notFound(type, id) }
+    guard let row = head.value?.value else { throw .notFound(type, id) }
+    guard let current = ResourceHead(row.bytes) else { throw .unreadable(type, id, row: Keys.head(type, id)) }
     var heads: [ResourceHead] = []
     try await scan(Keys.oldHeads(type, id), of: nation, asOf: head.revision, clock.rest) { item in
-      if let head = item.value.flatMap({ ResourceHead($0.bytes) }) { heads.append(head) }
+      guard let head = item.value.flatMap({ ResourceHead($0.bytes) }) else { return reportDamage(item.key, of: nation) }
+      heads.append(head)
     }
     return (heads + [current]).reversed().map {
       VersionNote(version: $0.version, at: $0.at, request: $0.request, chain: $0.chain)
@@ -112,9 +128,10 @@ extension EncounterStore {
   static func found<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID, _ head: [UInt8], _ body: [UInt8]?, _ nation: Nation, _ revision: Revision
   ) throws(EncounterError) -> Found<Resource> {
-    guard let head = ResourceHead(head), let body, let json = try? JSONValue(parsing: body),
-      let resource = Resource(json: json)
-    else { throw .damaged("a stored resource cannot be read", ["\(Resource.type)/\(id)"]) }
+    guard let head = ResourceHead(head) else { throw .unreadable(Resource.type, id, row: Keys.head(Resource.type, id)) }
+    guard let body, let json = try? JSONValue(parsing: body), let resource = Resource(json: json) else {
+      throw .unreadable(Resource.type, id, row: Keys.body(Resource.type, id))
+    }
     return Found(
       id: id, resource: resource, version: head.version, isHidden: head.isHidden, at: head.at, request: head.request,
       nation: nation, revision: revision)
@@ -128,9 +145,16 @@ extension EncounterStore {
   func everywhere<Value: Sendable>(
     _ question: @escaping @Sendable (Store) async throws(QuartetError) -> Value
   ) async throws(EncounterError) -> Answers<Value> {
+    try await inEachNation { (nation) async throws(QuartetError) in try await question(store(of: nation)) }
+  }
+
+  /// The same for a question that needs to know its nation.
+  func inEachNation<Value: Sendable>(
+    _ question: @escaping @Sendable (Nation) async throws(QuartetError) -> Value
+  ) async throws(EncounterError) -> Answers<Value> {
     let results = await withTaskGroup(of: Heard<Value>.self) { group in
       for nation in Nation.allCases {
-        group.addTask { await Heard(nation: nation, result: Self.result(of: question, store(of: nation))) }
+        group.addTask { await Heard(nation: nation, result: Self.result(of: question, nation)) }
       }
       var results: [Heard<Value>] = []
       for await result in group { results.append(result) }
@@ -151,10 +175,10 @@ extension EncounterStore {
   }
 
   private static func result<Value: Sendable>(
-    of question: @Sendable (Store) async throws(QuartetError) -> Value, _ store: Store
+    of question: @Sendable (Nation) async throws(QuartetError) -> Value, _ nation: Nation
   ) async -> Swift.Result<Value, QuartetError> {
     do {
-      return .success(try await question(store))
+      return .success(try await question(nation))
     } catch {
       return .failure(error)
     }

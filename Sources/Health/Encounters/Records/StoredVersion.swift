@@ -12,51 +12,103 @@ package struct StoredVersion: Sendable {
   package let isHidden: Bool
 }
 
+/// The two rows of a version, before and after they are read.
+private struct VersionRows {
+  let type: String
+  let id: ResourceID
+  /// Nil for the current version.
+  let number: UInt64?
+  var head: KeyValue?
+  var body: KeyValue?
+
+  init(_ type: String, _ id: ResourceID, version: UInt64? = nil) {
+    self.type = type
+    self.id = id
+    number = version
+  }
+
+  var headKey: Key { if let number { Keys.oldHead(type, id, number) } else { Keys.head(type, id) } }
+  var bodyKey: Key { if let number { Keys.oldBody(type, id, number) } else { Keys.body(type, id) } }
+
+  /// Returns nil if the version is not there.
+  func single() throws(EncounterError) -> StoredVersion? { head == nil ? nil : try version() }
+
+  func version() throws(EncounterError) -> StoredVersion {
+    guard let head = ResourceHead(head?.value?.bytes ?? []), number == nil || number == head.version else {
+      throw .unreadable(type, id, row: headKey)
+    }
+    guard let json = body?.json, json.resourceType == type, json["id"]?.string == id.text else {
+      throw .unreadable(type, id, row: bodyKey)
+    }
+    let name = VersionedID(type: type, id: id, version: head.version)
+    return StoredVersion(name: name, json: json, at: head.at, isHidden: head.isHidden)
+  }
+}
+
 extension EncounterStore {
-  /// Reads resources as they stand, in their order. Their ids must tell their homes. One that is not there is left out.
+  /// Reads a resource as it stands, or returns nil if it is not there. Its id must tell its home.
+  package func current(_ type: String, _ id: ResourceID, timeout: Interval) async throws(EncounterError)
+    -> StoredVersion?
+  {
+    try await read([VersionRows(type, id)], timeout).first?.single()
+  }
+
+  /// Reads a version up to `current`, or returns nil if there is no such version.
+  package func version(_ number: UInt64, upTo current: StoredVersion, timeout: Interval) async throws(EncounterError)
+    -> StoredVersion?
+  {
+    guard number != current.name.version else { return current }
+    guard (1..<current.name.version).contains(number) else { return nil }
+    let rows = VersionRows(current.name.type, current.name.id, version: number)
+    guard let found = try await read([rows], timeout).first?.single() else {
+      throw .damaged("a version is missing", [current.name.reference])
+    }
+    return found
+  }
+
+  /// Reads the resources of a list as they stand, in their order. Their ids must tell their homes.
+  /// Those that are missing or damaged are reported and left out.
   package func current(_ names: [(type: String, id: ResourceID)], timeout: Interval) async throws(EncounterError)
     -> [StoredVersion]
   {
-    try await versions(names.map { ($0.type, $0.id, Keys.head($0.type, $0.id), Keys.body($0.type, $0.id)) }, timeout)
+    sound(try await read(names.map { VersionRows($0.type, $0.id) }, timeout))
   }
 
-  /// Reads versions up to `current`, in the order of `numbers`.
+  /// The same for versions up to `current`, in the order of `numbers`.
   package func versions(_ numbers: [UInt64], upTo current: StoredVersion, timeout: Interval)
-    async throws(EncounterError)
-    -> [StoredVersion]
-  {
-    let (type, id) = (current.name.type, current.name.id)
-    let older = numbers.filter { $0 < current.name.version }
-    let found = try await versions(
-      older.map { (type, id, Keys.oldHead(type, id, $0), Keys.oldBody(type, id, $0)) }, timeout)
-    guard found.count == older.count else { throw .damaged("a version is missing", [current.name.reference]) }
-    return numbers.compactMap { number in (found + [current]).first { $0.name.version == number } }
-  }
-
-  private func versions(_ wanted: [(type: String, id: ResourceID, head: Key, body: Key)], _ timeout: Interval)
     async throws(EncounterError) -> [StoredVersion]
   {
+    let older = numbers.filter { $0 < current.name.version }
+    let wanted = older.map { VersionRows(current.name.type, current.name.id, version: $0) }
+    let found = sound(try await read(wanted, timeout)) + [current]
+    return numbers.compactMap { number in found.first { $0.name.version == number } }
+  }
+
+  private func sound(_ read: [VersionRows]) -> [StoredVersion] {
+    read.compactMap { rows in
+      do throws(EncounterError) { return try rows.version() } catch {
+        if let key = error.row, let nation = rows.id.home { reportDamage(key, of: nation) }
+        return nil
+      }
+    }
+  }
+
+  private func read(_ wanted: [VersionRows], _ timeout: Interval) async throws(EncounterError) -> [VersionRows] {
     let clock = Deadline(timeout)
-    var found = [StoredVersion?](repeating: nil, count: wanted.count)
+    var found = wanted
     for nation in Nation.allCases {
       let places = wanted.indices.filter { wanted[$0].id.home == nation }
       guard !places.isEmpty else { continue }
+      let keys = places.flatMap { [wanted[$0].headKey, wanted[$0].bodyKey] }
       let rows = try await reading { () async throws(QuartetError) in
-        try await store(of: nation).get(places.flatMap { [wanted[$0].head, wanted[$0].body] }, options: clock.reading)
-          .value
+        try await store(of: nation).get(keys, options: clock.reading).value
       }
       for (number, place) in places.enumerated() {
-        let (type, id, _, _) = wanted[place]
-        guard let bytes = rows[2 * number]?.value?.bytes else { continue }
-        guard let head = ResourceHead(bytes), let json = rows[2 * number + 1]?.json else {
-          throw .damaged("a stored resource cannot be read", ["\(type)/\(id)"])
-        }
-        found[place] = StoredVersion(
-          name: VersionedID(type: type, id: id, version: head.version), json: json, at: head.at, isHidden: head.isHidden
-        )
+        found[place].head = rows[2 * number]
+        found[place].body = rows[2 * number + 1]
       }
     }
-    return found.compactMap(\.self)
+    return found
   }
 
   /// Returns the resources of one type that name the encounter, by nation and id.
@@ -68,7 +120,8 @@ extension EncounterStore {
     var ids: [ResourceID] = []
     for nation in Nation.allCases where !others.contains(nation) {
       try await scan(KeyRange(prefix: Keys.ofEncounter(encounter, type)), of: nation, clock.rest) { row in
-        if let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }) { ids.append(id) }
+        guard let name = row.key.resource(at: nation) else { return reportDamage(row.key, of: nation) }
+        ids.append(name.id)
       }
     }
     return ids
@@ -80,7 +133,9 @@ extension EncounterStore {
     let row = try await reading { () async throws(QuartetError) in
       try await store(of: nation).get(Keys.holder(ofSlot: slot), options: ReadOptions(timeout: timeout)).value
     }
-    return (row?.value?.bytes).flatMap { LocalReference(String(decoding: $0, as: UTF8.self)) }
-      .flatMap { ResourceID($0.id.text, at: nation) }
+    guard let row else { return nil }
+    let appointment = row.holder(R4.Appointment.type, at: nation)
+    if appointment == nil { reportDamage(row.key, of: nation) }
+    return appointment
   }
 }

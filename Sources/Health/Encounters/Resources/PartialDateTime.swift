@@ -15,6 +15,9 @@ struct PartialDateTime: Hashable {
     span = moment.map { $0...$0 } ?? text.flatMap { Self.span(of: $0) }
   }
 
+  /// What a list shows in the place of an exact time.
+  var inexactText: String? { moment == nil ? text?.shortened(to: TextLimit.code) : nil }
+
   /// Where a list that begins with the latest has it: behind the exact times of the same day, month or year.
   var earliest: Instant? { span?.lowerBound }
   /// Where a list that begins with the oldest has it: behind them as well.

@@ -127,7 +127,7 @@ struct LocalReference: Hashable {
   init?(_ text: String) {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
     guard parts.count == 2 || (parts.count == 4 && parts[2] == "_history"), let first = parts[0].utf8.first,
-      (0x41...0x5A).contains(first), let id = ResourceID(parts[1])
+      (0x41...0x5A).contains(first), keyPart(parts[0]) != nil, let id = ResourceID(parts[1])
     else { return nil }
     type = parts[0]
     self.id = id

@@ -69,6 +69,7 @@ struct BoardView: Sendable {
       "callbacks": .array(callbacks.prefix(rowsMax).map { row($0, at: nil) }),
       "more_callbacks": .bool(callbacks.count > rowsMax), "units": .array(units.map { row($0, at: places[$0.task]) }),
     ]
+    json.setMember("damaged", to: .list(ledger.damage.rows.map { .string("\($0)") }))
     let facts = ledger.facts.withLock { $0 }
     json.setMember("now", to: .integer((facts.clusterTime ?? Clock.wall()).milliseconds))
     return BoardView(json: json, reads: facts.reads, readAt: Clock.now())
@@ -85,7 +86,7 @@ struct BoardView: Sendable {
       "task": .string(item.task.text), "priority": .string(item.priorityCode), "rank": .integer(item.rank),
       "start": item.isStartKnown ? .integer(item.clockStart.milliseconds) : nil,
       "deadline": item.deadline.map { .integer($0.milliseconds) }, "place": place.map { .string($0) }, "claim": claim,
-      "handed_over": .bool(item.isBeingHandedOver),
+      "handed_over": .bool(item.isBeingHandedOver), "damaged": item.isDamaged ? true : nil,
     ])
   }
 

@@ -75,6 +75,9 @@ final class Callers: Sendable {
     }
   }
 
+  /// Returns nil if the caller would not be admitted.
+  func name(of request: HTTPRequest) -> Principal? { try? admit(request).caller.principal }
+
   /// A token counts before a certificate, which may be that of a proxy.
   func admit(_ request: HTTPRequest) throws(Problem) -> Pass {
     func refusal(_ message: String) -> Problem { Problem(.unauthorized, "unauthenticated", message) }

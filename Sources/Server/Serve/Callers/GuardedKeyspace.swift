@@ -24,6 +24,7 @@ final class Ledger: Sendable {
   /// A write must see the newest rows at each try.
   let isPinning: Bool
   let facts: Mutex<Facts>
+  let damage = DamageLog()
 
   init(_ pass: Pass?, pins: [String: Revision]?) {
     self.pass = pass
@@ -32,7 +33,8 @@ final class Ledger: Sendable {
   }
 
   func guarding<Store: KeyValueStore>(_ store: EncounterStore<Store>) -> GuardedStore {
-    store.sharing { GuardedKeyspace(store: $1, ledger: self) }
+    store.sharing(as: pass?.caller.principal) { GuardedKeyspace(store: $1, ledger: self) }
+      .reportingDamage { [damage] in damage.note($0) }
   }
 
   /// Runs a read. If any part of it failed, the whole fails, so that no answer is given in part.

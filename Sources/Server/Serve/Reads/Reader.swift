@@ -42,7 +42,8 @@ struct Reader: Sendable {
   func history(_ type: String, _ id: ResourceID, _ page: Page) async throws -> Answer {
     let current = try await store.newest(type, id, timeout: timeout)
     let numbers = Array(page.cut((1..<current.name.version + 1).reversed()))
-    let entries = try await store.versions(numbers, upTo: current, timeout: timeout).map { version -> JSONValue in
+    let versions = try await store.versions(numbers, upTo: current, timeout: timeout)
+    let entries = versions.map { version -> JSONValue in
       let isFirst = version.name.version == 1
       return [
         "fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served,
@@ -50,7 +51,12 @@ struct Reader: Sendable {
         "response": ["status": isFirst ? "201" : "200", "etag": .string(version.name.entityTag)],
       ]
     }
-    return page.bundle("history", entries, found: Int(current.name.version), isWhole: true, by: self)
+    var answer = page.bundle("history", entries, found: Int(current.name.version), isWhole: true, by: self)
+    // Only a search may have an entry with warnings.
+    if let row = ledger.damage.rows.first {
+      answer.json.tag("damaged", "Versions are left out, because \(row.warning)")
+    }
+    return answer
   }
 
   func everything(ofEncounter id: ResourceID, _ page: Page) async throws -> Answer {
@@ -91,22 +97,32 @@ struct Reader: Sendable {
     }
     return Answer(
       json: .object(present: [
-        "resourceType": "Bundle", "type": "searchset", "total": .integer(entries.count), "entry": .list(entries),
+        "resourceType": "Bundle", "type": "searchset", "total": .integer(entries.count),
+        "entry": .list(entries + damageEntries),
       ]))
   }
 
   /// Makes one page of a list. `names` is the whole list, or its first ``Page/rowsNeeded``.
   func bundle(of names: [Name], _ page: Page, isWhole: Bool = true) async throws -> Answer {
     guard names.count <= Page.rowsMax else { throw Problem.tooMuch("the list has more than \(Page.rowsMax) entries") }
-    let wanted = Array(page.cut(names))
-    let found = try await store.current(wanted, timeout: timeout)
-    guard found.count == wanted.count else {
-      throw EncounterError(.damaged, "an index names a resource that is not there: run `encounters check`")
-    }
-    return page.bundle("searchset", found.map(entry), found: names.count, isWhole: isWhole, by: self)
+    let found = try await store.current(Array(page.cut(names)), timeout: timeout)
+    return page.bundle("searchset", found.map(entry) + damageEntries, found: names.count, isWhole: isWhole, by: self)
   }
 
-  /// Leaves out what is not there and what was entered in error.
+  /// An entry that names the damaged rows which this request has met, or no entry.
+  var damageEntries: [JSONValue] {
+    let issues = ledger.damage.rows.map { row -> JSONValue in
+      let details: JSONValue = ["coding": [.coding("warning", "damaged")], "text": .string(row.warning)]
+      return ["severity": "warning", "code": "incomplete", "details": details]
+    }
+    guard !issues.isEmpty else { return [] }
+    let outcome: JSONValue = ["resourceType": "OperationOutcome", "issue": .array(issues)]
+    return [
+      ["fullUrl": .string("urn:uuid:\(Identifier.random())"), "resource": outcome, "search": ["mode": "outcome"]]
+    ]
+  }
+
+  /// Leaves out what is damaged and what was entered in error.
   func visible(_ type: String, _ ids: [ResourceID]) async throws -> [ResourceID] {
     guard ids.count <= Page.rowsMax else { return ids }
     var visible: [ResourceID] = []
@@ -129,14 +145,13 @@ struct Reader: Sendable {
 extension EncounterStore {
   func newest(_ type: String, _ id: ResourceID, timeout: Interval) async throws -> StoredVersion {
     let located = try await locate(type, id, timeout: timeout)
-    guard let found = try await current([(type, located)], timeout: timeout).first else {
+    guard let found = try await current(type, located, timeout: timeout) else {
       throw Problem.notFound("there is no such \(type)")
     }
     return found
   }
 
   func version(_ number: UInt64, _ type: String, _ id: ResourceID, timeout: Interval) async throws -> StoredVersion? {
-    let current = try await newest(type, id, timeout: timeout)
-    return number == 0 ? nil : try await versions([number], upTo: current, timeout: timeout).first
+    try await version(number, upTo: try await newest(type, id, timeout: timeout), timeout: timeout)
   }
 }

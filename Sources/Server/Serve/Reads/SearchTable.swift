@@ -6,7 +6,9 @@ import QuartetIdentifiers
 extension Search {
   static func all(of type: String) -> [Search] {
     let byID = Search(type, Parameter(name: "_id", kind: "token", form: "ID")) {
-      try await $0.reader.visible(type, [try await $0.reference(to: type)])
+      let found = try await $0.store.current(type, try await $0.reference(to: type), timeout: $0.timeout)
+      guard let found, !found.isHidden else { return [] }
+      return [found.name.id]
     }
     return [byID] + table.filter { $0.type == type }
   }

@@ -65,12 +65,16 @@ struct Writer: Sendable {
   }
 
   private func holder(of number: PatientNumber, like person: PersonIdentity) async throws -> HTTPResponse? {
+    let damage = DamageLog()
+    let store = store.reportingDamage { damage.note($0) }
     let found = try await store.findPatients(number, timeout: call.timeout)
     if let nation = found.silent.first {
       throw Problem.unavailable("'\(nation)' does not answer, and may know the patient")
     }
     let records = try await store.current(found.patients.map { (R4.Patient.type, $0.patient) }, timeout: call.timeout)
       .filter { PersonIdentity(patient: $0.json).isActive }
+    // The patient may be the one whose record cannot be read, and must not be registered a second time.
+    if records.isEmpty, let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
     guard let record = records.first else { return nil }
     guard records.count == 1 else {
       throw Problem(.preconditionFailed, "duplicate", "several patients have this number")

@@ -121,11 +121,13 @@ extension EncounterDesk {
     ]
     for (name, value) in rows {
       guard let value else { continue }
-      console.line(name + String(repeating: " ", count: 15 - name.utf8.count) + value)
+      console.line(name + String(repeating: " ", count: 15 - name.utf8.count) + value.shortened(to: TextLimit.name))
     }
     guard parts.count > 1 else { return }
     var table = TextTable(["TYPE", "ID", "STATUS"])
-    for part in parts.dropFirst() { table.add([part.type, part.id.text, part.json["status"]?.string ?? "-"]) }
+    for part in parts.dropFirst() {
+      table.add([part.type, part.id.text, part.json["status"]?.string?.shortened(to: TextLimit.code) ?? "-"])
+    }
     console.write("\n" + table.text)
   }
 }

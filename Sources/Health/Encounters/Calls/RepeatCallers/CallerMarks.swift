@@ -71,7 +71,8 @@ struct CallerMarks: Hashable {
       number: json["number"]?.string, fields: fields(json["fields"]), blocks: blocks.compactMap(\.string))
     marks.registry = json["registry"]?.string
     marks.patient = json["patient"]?.string
-    return marks.fields.count == 5 ? (marks, at) : nil
+    let hasUsableKeys = marks.ownRows.allSatisfy { $0.bytes.count <= Limits.keyBytesMax }
+    return marks.fields.count == 5 && hasUsableKeys ? (marks, at) : nil
   }
 
   private init(number: String?, fields: [String?], blocks: [String]) {

@@ -30,8 +30,10 @@ extension DecisionView {
     for row in rows {
       switch try elsewhere(row.nation, row.key, mustAnswer: false) {
       case .silent: tally.missed(row.nation)
-      case .row(let bytes):
-        tally.count(try sharedRow(from: bytes), at: row.key, of: row.nation)
+      case .row(nil): break
+      case .row(let bytes?):
+        // Many callers share a row, so a damaged one must not hold up their calls.
+        if let calls = SharedRow(bytes) { tally.count(calls, at: row.key, of: row.nation) } else { tally.missed(row.nation) }
       }
     }
     try countCall(marks, by: encounter, since: since)

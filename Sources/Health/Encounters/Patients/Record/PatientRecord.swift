@@ -136,7 +136,7 @@ private struct RecordSearch<Store: KeyValueStore> {
     var seen: Set<RowAddress> = []
     try await judge(names, &found, &seen)
     let calls = found.resources.filter { $0.type == R4.Encounter.type }.map { Keys.ofEncounter($0.id) }
-    try await judge(Self.names(in: try await rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
+    try await judge(self.names(in: try await rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
     found.resources.sort { ($0.nation.rawValue, $0.type, $0.id) < ($1.nation.rawValue, $1.type, $1.id) }
     found.doubtful.sort()
     return found
@@ -164,26 +164,24 @@ private struct RecordSearch<Store: KeyValueStore> {
     var found: [EncounterFound] = []
     for id in ids {
       let (store, timeout) = (store, reader.timeout())
-      let answers = try await store.everywhere { (keyspace: Store) async throws(QuartetError) in
-        try await keyspace.range(
-          RangeQuery(range: Keys.ofPatient(id), limit: limit), options: ReadOptions(timeout: timeout))
+      let clock = Deadline(timeout)
+      let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
+        try await store.list(
+          EncounterFound.self, Keys.ofPatient(id), by: store.listReader(of: nation, clock), limit: limit)
       }
-      for (nation, reply) in try answers.all() where !reply.value.items.isEmpty {
+      for (nation, listed) in try answers.all() where !listed.isEmpty {
         // An imported id may mean somebody else in this nation.
         guard let meant = ResourceID(id.text), try await reader.person(meant, near: nation) == person else { continue }
-        found += try await store.reading { () async throws(QuartetError) in
-          try await store.listed(reply.value.items, R4.Encounter.type, of: nation) {
-            (keys) async throws(QuartetError) in
-            try await store.store(of: nation).get(keys, options: ReadOptions(timeout: timeout)).value
-          }
-        }.compactMap { EncounterFound($0, start: Instant(reverseSortText: $0.place)) }
+        found += listed.map(\.item)
       }
     }
     var others = PatientRecord(patient: person.id, resources: [], doubtful: [])
     var seen: Set<RowAddress> = []
     let byNumber = prefixes.dropFirst(ids.count).map { $0 + "\(R4.Encounter.type)/" }
     try await judge(try await filed(under: byNumber), &others, &seen)
-    found += others.resources.compactMap { EncounterFound($0.id, $0.json) }.filter { $0.status != .enteredInError }
+    found += others.resources.compactMap { EncounterFound($0.id, resource: $0.json) }.filter {
+      $0.status != .enteredInError
+    }
     func place(_ one: EncounterFound) -> Int64 {
       one.isStartKnown || one.partialStart != nil ? -one.start.milliseconds : 1
     }
@@ -193,15 +191,15 @@ private struct RecordSearch<Store: KeyValueStore> {
   // MARK: Rows
 
   private func filed(under prefixes: [String]) async throws(EncounterError) -> [ResourceName] {
-    Self.names(in: try await rows(prefixes.map { KeyRange(prefix: Key($0)) }))
+    names(in: try await rows(prefixes.map { KeyRange(prefix: Key($0)) }))
   }
 
   /// The keys end with a type and an id.
-  private static func names(in rows: [(nation: Nation, row: KeyValue)]) -> [ResourceName] {
+  private func names(in rows: [(nation: Nation, row: KeyValue)]) -> [ResourceName] {
     rows.compactMap { nation, row in
-      guard let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }), let type = row.key.part(fromEnd: 1)
-      else { return nil }
-      return ResourceName(type: type, id: id)
+      let name = row.key.resource(at: nation)
+      if name == nil { store.reportDamage(row.key, of: nation) }
+      return name
     }
   }
 
@@ -227,7 +225,7 @@ private struct RecordSearch<Store: KeyValueStore> {
       .makeAsyncIterator()
     while let page = try await store.reading({ () async throws(QuartetError) in try await pages.next() }) {
       for row in page.value.items {
-        if let name = Self.names(in: [(nation, row)]).first, let json = row.json { body(name, json) }
+        if let name = row.key.resource(at: nation), let json = row.json { body(name, json) }
       }
     }
   }

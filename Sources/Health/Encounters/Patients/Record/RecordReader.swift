@@ -48,7 +48,13 @@ struct RecordReader<Store: KeyValueStore> {
       guard let reference, reference.record != nil || reference != PatientReference(in: encounter.json) else {
         return call
       }
-      if try await wasLinked(encounter, awayFrom: reference) { return call }
+      do {
+        if try await wasLinked(encounter, awayFrom: reference) { return call }
+      } catch  where error.code == .damaged || error.code == .notFound {
+        // Without the encounter's history nobody can tell whose the resource is.
+        store.reportDamage(Keys.head(encounter.type, encounter.id), of: encounter.nation)
+        return nil
+      }
     }
     guard let reference else { return nil }
     if let record = reference.record { return try await person(record, near: resource.nation) }
@@ -163,9 +169,9 @@ struct RecordReader<Store: KeyValueStore> {
   /// Returns those of the resources that exist.
   mutating func load(_ names: [ResourceName], of nation: Nation) async throws(EncounterError) -> [StoredJSON] {
     let keys = names.map { Keys.body($0.type, $0.id) }
-    let missing = keys.filter { bodies[RowAddress(nation, $0)] == nil }
-    for (key, row) in zip(missing, try await rows(missing, of: nation)) {
-      bodies.updateValue(row?.json, forKey: RowAddress(nation, key))
+    let missing = zip(names, keys).filter { bodies[RowAddress(nation, $1)] == nil }
+    for ((name, key), row) in zip(missing, try await rows(missing.map(\.1), of: nation)) {
+      bodies.updateValue(row.flatMap { store.resource(name.type, in: $0, of: nation) }, forKey: RowAddress(nation, key))
     }
     return zip(names, keys).compactMap { name, key in
       guard let json = bodies[RowAddress(nation, key)] ?? nil, let id = ResourceID(name.id.text, at: nation) else {

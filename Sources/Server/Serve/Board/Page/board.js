@@ -112,6 +112,7 @@ function deskCell(task, row) {
   const claim = runningClaim(task);
   const call = `${task.priority} at ${task.place ?? "an unknown place"}`;
   row.className = claim?.holder === holder ? "mine" : "";
+  if (task.damaged) return { state: `⚠ Damaged record ${task.task}`, className: "wraps bad" };
   if (task.handed_over) return { state: "Being handed over" };
   if (claim && claim.holder !== holder) return { state: `With ${claim.holder}`, className: "wraps" };
   if (!claim) {
@@ -179,6 +180,7 @@ function draw() {
   note("tasks", tasks, view?.more_tasks, "Nobody waits.");
   note("units", units, false, "No unit is on a task.");
   note("callbacks", callbacks, view?.more_callbacks, "Nobody waits.");
+  setText(byID("damage"), view?.damaged ? `⚠ Tell an administrator that these rows are damaged: ${view.damaged.join("; ")}` : "");
   const stale = stream !== null && isStale();
   const trouble = view?.trouble ? `⚠ New calls may be missing, and units may not be sent. ${view.trouble}` : "";
   byID("banner").hidden = !stale && !trouble;

@@ -1,0 +1,65 @@
+import QuartetBase
+
+/// Counts the bodies that have not come to their end, by who sends them. Only the server's thread uses it.
+final class UnfinishedBodies {
+  enum Sender: Hashable {
+    /// The server cannot tell its callers apart, so only the bound on all of them together holds.
+    case anyone
+    case unproven
+    case proven(Principal)
+  }
+
+  /// What one connection holds.
+  struct Body {
+    let sender: Sender
+    var bytes: Int
+  }
+
+  private static let crowded = HTTPRefusal(
+    .serviceUnavailable, "too many requests are being sent at once; try again later")
+  private static let overShare = HTTPRefusal(
+    .serviceUnavailable, "this caller is sending too many requests at once; finish those first, and try again")
+  private static let overAllowance = HTTPRefusal(
+    .serviceUnavailable, "callers without a valid certificate or token are sending too much; show one, and try again")
+
+  private let limits: HTTPLimits
+  private var held: [Sender: HTTPLimits.Bodies] = [:]
+  private var bytes: Int = 0
+
+  init(limits: HTTPLimits) { self.limits = limits }
+
+  func add(_ body: Body) {
+    var own = held[body.sender] ?? HTTPLimits.Bodies(count: 0, bytes: 0)
+    own.count += 1
+    own.bytes += body.bytes
+    held[body.sender] = own
+    bytes += body.bytes
+  }
+
+  func remove(_ body: Body) {
+    guard var own = held[body.sender] else { preconditionFailure("a body was removed that was never added") }
+    own.count -= 1
+    own.bytes -= body.bytes
+    held[body.sender] = own.count == 0 ? nil : own
+    bytes -= body.bytes
+  }
+
+  /// Returns why a body that was added may not stay, or nil if it may.
+  func refusal(of body: Body) -> HTTPRefusal? {
+    guard let own = held[body.sender] else { return nil }
+    let isSmall = body.bytes <= limits.smallAnswerBytes
+    func exceeds(count: Int, bytes: Int) -> Bool { own.count > count || own.bytes > bytes && !isSmall }
+
+    switch body.sender {
+    case .anyone: break
+    case .unproven:
+      let allowance = limits.unfinishedOfUnproven
+      return exceeds(count: allowance.count, bytes: allowance.bytes) ? Self.overAllowance : nil
+    case .proven:
+      let share = limits.unfinishedOfCaller
+      if exceeds(count: share.count, bytes: max(share.bytes, limits.bodyBytesMax)) { return Self.overShare }
+    }
+    let admitted = bytes - (held[.unproven]?.bytes ?? 0)
+    return admitted > limits.unfinishedBytesMax && !isSmall ? Self.crowded : nil
+  }
+}

@@ -1,0 +1,67 @@
+public import QuartetBase
+import QuartetJSON
+import QuartetModel
+import Synchronization
+
+/// A row that a list could not read. The list shows the other rows.
+public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
+  public var nation: Nation
+  public var key: Key
+
+  package init(_ key: Key, of nation: Nation) {
+    self.nation = nation
+    self.key = key
+  }
+
+  /// The key and its nation. A byte that is not printable ASCII is written as `\xNN`.
+  public var description: String {
+    let characters = key.bytes.map { byte in
+      if (0x20..<0x7F).contains(byte), byte != UInt8(ascii: "\\") { return String(Unicode.Scalar(byte)) }
+      return (byte < 0x10 ? "\\x0" : "\\x") + String(byte, radix: 16)
+    }
+    return "\(characters.joined().shortened(to: TextLimit.name)) in \(nation)"
+  }
+
+  /// Says what is wrong and what to do.
+  package var warning: String { "the row \(self) is damaged: run 'quartet encounters check'" }
+}
+
+/// Collects the first damaged rows that one command or answer meets, each once.
+package final class DamageLog: Sendable {
+  private static let rowsMax: Int = 20
+  private let noted = Mutex<[DamagedRow]>([])
+
+  package init() {}
+
+  package var rows: [DamagedRow] { noted.withLock { $0 } }
+
+  /// Returns whether the row was added.
+  @discardableResult
+  package func note(_ row: DamagedRow) -> Bool {
+    noted.withLock { rows in
+      guard rows.count < Self.rowsMax, !rows.contains(row) else { return false }
+      rows.append(row)
+      return true
+    }
+  }
+}
+
+extension EncounterStore {
+  /// Returns the same store, whose lists and feeds tell `report` of each damaged row that they meet.
+  ///
+  /// `report` may be called from several tasks at once, and more than once for a row.
+  public func reportingDamage(to report: @escaping @Sendable (DamagedRow) -> Void) -> EncounterStore {
+    var store = self
+    store.damageReport = report
+    return store
+  }
+
+  func reportDamage(_ key: Key, of nation: Nation) { damageReport?(DamagedRow(key, of: nation)) }
+
+  /// Returns the resource in a row. If the row holds none of this type, it is reported.
+  func resource(_ type: String, in row: KeyValue, of nation: Nation) -> JSONValue? {
+    if let json = row.json, json.resourceType == type { return json }
+    reportDamage(row.key, of: nation)
+    return nil
+  }
+}
