@@ -23,6 +23,29 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("A node on a disk of an earlier cluster is stopped and named, and the cluster goes on", .timeLimit(.minutes(2)))
+    func earlierCluster() async throws {
+      try await LabCluster.with { earlier in
+        try await earlier.kill(earlier.nodes.map(\.name))
+        try await LabCluster.with { lab in
+          try await lab.stop(Self.victim)
+          try LabFiles.remove(lab.data(Self.victim))
+          try LabFiles.copy(earlier.data(Self.victim), to: lab.data(Self.victim))
+          try lab.start(Self.victim)
+          _ = try await eventually("the old disk knows that it is superseded") {
+            await lab.status(Self.victim)?.notServing.contains("a cluster that was founded later") == true ? true : nil
+          }
+          for node in lab.nodes where node.name != Self.victim {
+            _ = try await eventually("\(node.name) is refused") { lab.log(node.name).contains("not believed") ? true : nil }
+          }
+          try await write(lab, 20)
+          let status = try await lab.quartet("cluster", "status")
+          #expect(status.code == 0 && status.text.contains("\(Self.victim) is of another cluster"), "\(status.text)")
+          #expect(!status.text.contains("empty"), "\(status.text)")
+        }
+      }
+    }
+
     @Test("A node restored from an earlier copy of its directory is told so, is caught up, and serves again", .timeLimit(.minutes(2)))
     func restored() async throws {
       try await LabCluster.with { lab in

@@ -60,6 +60,18 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("Status waits for an election, and says of a dead node that nothing listens", .timeLimit(.minutes(2)))
+    func election() async throws {
+      try await LabCluster.with { lab in
+        try await lab.untilCaughtUp()
+        let leader = try await lab.someLeader(of: "england").node
+        try await lab.kill(leader)
+        let status = try await lab.quartet("cluster", "status")
+        #expect(status.code == 0, "\(status.text)")
+        #expect(status.text.contains("nothing listens at its address") && !status.text.contains("no answer within"))
+      }
+    }
+
     private static func ask(_ address: String, _ path: String) async throws -> RawHTTP.Answer {
       try await onThread { try RawHTTP(address).get(path) }
     }

@@ -107,6 +107,8 @@ public struct CallFailure: Error, Hashable, Sendable {
   public var node: String
   /// A restore has undone the request.
   package var isUndone = false
+  /// Why the one node that the call was for took no connection. It is nil if that node may only be slow.
+  package var turnedAway: String?
   public init(code: FailureCode, outcome: Outcome, message: String, node: String = "") {
     self.code = code
     self.outcome = outcome

@@ -105,7 +105,7 @@ extension ClientMachine {
     nodes[node].holdsTooLong = false
     // A number that is not outstanding was answered before.
     guard let request = outstanding[reply.number], request.link == link else { return }
-    noteCluster(reply.header, node)
+    noteCluster(reply, to: request, node)
     if nodes[node].isForeign, case .call(let id) = request.purpose, calls[id]?.slot != nil {
       // It belonged to none when it greeted. Its keyspaces have the same names as ours, and other rows in them.
       return drop(node, "it belongs to another cluster now", at: now, into: &effects)
@@ -132,10 +132,26 @@ extension ClientMachine {
     nodes[node].sent = nodes[node].sent.filter { outstanding[$0] != nil }
   }
 
-  private mutating func noteCluster(_ header: ReplyHeader, _ node: Int) {
-    guard !header.cluster.isZero else { return }
-    if cluster.isZero { cluster = header.cluster }
-    nodes[node].isForeign = header.cluster != cluster
+  /// The client belongs to the first cluster that shows a leader. The first node to answer may run from a disk of an earlier
+  /// cluster.
+  private mutating func noteCluster(_ reply: ClientReply, to request: Outstanding, _ node: Int) {
+    guard !reply.header.cluster.isZero else { return }
+    nodes[node].cluster = reply.header.cluster
+    guard cluster.isZero else {
+      nodes[node].isForeign = reply.header.cluster != cluster
+      return
+    }
+    guard showsLeader(reply, to: request) else { return }
+    cluster = reply.header.cluster
+    for place in nodes.indices { nodes[place].isForeign = ![cluster, .zero].contains(nodes[place].cluster) }
+  }
+
+  private func showsLeader(_ reply: ClientReply, to request: Outstanding) -> Bool {
+    switch (reply.body, request.purpose) {
+    case (.cluster(let map), _): map.keyspaces.contains { !$0.leader.isEmpty }
+    case (.failed, _), (_, .hello), (_, .map): false
+    case (_, .call(let id)): calls[id]?.isWrite ?? false
+    }
   }
 
   private mutating func greeted(
@@ -176,7 +192,9 @@ extension ClientMachine {
     nodes[node].isRetired = false
     for other in nodes.indices where other != node && nodes[other].name == name && !nodes[other].isRetired {
       // Two clusters may use the same names; then they are two nodes.
-      guard nodes[other].isForeign == nodes[node].isForeign else { continue }
+      guard nodes[other].isForeign == nodes[node].isForeign,
+        Set([nodes[other].cluster, nodes[node].cluster]).subtracting([.zero]).count < 2
+      else { continue }
       let leaving = nodes[other].state == .ready ? node : other
       nodes[leaving].isRetired = true
       if nodes[leaving].state != .down, !nodes[leaving].wantsConnection {

@@ -42,7 +42,7 @@ extension ClientMachine {
     case .named(let name):
       node = self.node(named: name)
       let mayBeTold = nodes.contains { ($0.name.isEmpty || $0.isAskedForMap) && !$0.isRetired }
-      if node == nil, !cluster.isZero, !mayBeTold {
+      if node == nil, nodes.contains(where: { !$0.cluster.isZero }), !mayBeTold {
         let known = nodes.filter { !$0.isRetired && !$0.isForeign }.map(\.name).joined(separator: ", ")
         return end(id, .invalidArgument, "no node '\(name)'; there are \(known)", at: now, into: &effects)
       }

@@ -123,7 +123,10 @@ public struct ClientMachine: Sendable {
       guard let call = calls[id] else { return }
       noteLate(call, at: now)
       let last = call.lastRefusal.map { "; last heard from '\($0.node)': \($0.message)" } ?? "; \(whyNobody(for: call))"
-      end(id, .deadlineExceeded, "no answer within \(call.timeout)\(last)", at: now, into: &effects)
+      var failure = CallFailure(
+        code: .deadlineExceeded, outcome: call.outcome, message: "no answer within \(call.timeout)\(last)")
+      if let node = wantedNode(of: call), nodes[node].isTurningAway { failure.turnedAway = nodes[node].problem }
+      finish(id, failure, at: now, into: &effects)
     case .retry(let id):
       guard case .backingOff? = calls[id]?.place else { return }
       calls[id]!.place = .out
@@ -146,15 +149,19 @@ public struct ClientMachine: Sendable {
     routes[slot].writeTook = max(routes[slot].writeTook, now - request.sentAt)
   }
 
+  private func wantedNode(of call: PendingCall) -> Int? {
+    switch call.body {
+    case .read(_, _, let name?), .ask(_, .named(let name)): node(named: name)
+    case .ask(_, .address(let address)): nodes.firstIndex { $0.address == address }
+    default: nil
+    }
+  }
+
   /// For a deadline that was met with nobody to send to.
   private func whyNobody(for call: PendingCall) -> String {
-    var wanted: Int?
-    switch call.body {
-    case .read(_, _, let name?), .ask(_, .named(let name)): wanted = node(named: name)
-    case .ask(_, .address(let address)): wanted = nodes.firstIndex { $0.address == address }
-    default: break
+    if let wanted = wantedNode(of: call), nodes[wanted].state != .ready {
+      return "it cannot be reached: \(nodes[wanted].problem)"
     }
-    if let wanted, nodes[wanted].state != .ready { return "it cannot be reached: \(nodes[wanted].problem)" }
     guard !nodes.contains(where: \.isUsable) else {
       guard let slot = call.slot, let teller = routes[slot].leaderlessAt else { return "no node answered" }
       return "\(teller) knows no leader of '\(routes[slot].keyspace)': it may be cut off from the majority"

@@ -50,6 +50,8 @@ struct KnownNode: Sendable {
   var wasUnreachable = false
   /// The keyspaces of which its last map names no leader, by position.
   var leaderless: [Int] = []
+  /// The cluster that it named last; zero until it names one.
+  var cluster = Identifier.zero
   /// It belongs to another cluster: it gets nothing but questions about itself.
   var isForeign = false
   /// Another entry has its name, and gets what is meant for that name.
@@ -92,5 +94,7 @@ struct KnownNode: Sendable {
   /// Two machines may have one name, so an entry that is asked by its address stays connected even if it is retired.
   var wantsConnection: Bool { !isRetired || isAskedByAddress }
   var isSilent: Bool { state == .ready ? isSuspect : wasUnreachable }
+  /// Its machine has refused or ended the last attempt, so waiting longer would not help.
+  var isTurningAway: Bool { state != .ready && failures > 0 && !wasUnreachable }
   var isUsable: Bool { state == .ready && !isForeign && !isRetired }
 }

@@ -87,6 +87,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
   public var node: String?
   /// Where the write was applied, if that is all that is left of its answer.
   public var revision: Revision?
+  /// Why the one node that the call was for took no connection. It is nil if that node may only be slow.
+  package var turnedAway: String?
 
   public init(code: Code, outcome: Outcome, message: String, node: String? = nil, revision: Revision? = nil) {
     self.code = code
@@ -104,6 +106,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     self.init(
       code: failure.isUndone ? .undone : Code(failure.code), outcome: failure.outcome, message: failure.message,
       node: failure.node.isEmpty ? nil : failure.node)
+    turnedAway = failure.turnedAway
   }
 
   init(_ invalid: CommandInvalid) {

@@ -55,6 +55,7 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     // TCP_USER_TIMEOUT also ends the link to a live peer whose window stays closed (tcp(7)).
     case .broken(ETIMEDOUT): "timed out: the peer's machine does not answer, or the peer runs and does not read"
     case .broken(let code): "broken: \(errnoText(code))"
+    case .connectFailed(ECONNREFUSED): "could not connect: nothing listens at its address"
     case .connectFailed(let code): "could not connect: \(errnoText(code))"
     case .outputOverflow: "the peer reads too slowly"
     case .inputOverflow: "too much input is unread"

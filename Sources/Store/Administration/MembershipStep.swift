@@ -63,7 +63,8 @@ public enum MembershipWait: Hashable, Sendable, CustomStringConvertible {
       "\(present) must stop voting before its successor can learn, but without it \(shortfall)"
     case .losses(let losses):
       "after this step the group could no longer lose \(losses.map(\.description).joined(separator: " or ")): "
-        + "accept the loss by name to go on"
+        + "bring back the node that failed, or repeat the last 'quartet cluster add', 'replace', 'remove' or 'apply' "
+        + "with --accept-loss-of '\(losses.map(\.description).joined(separator: ", "))'"
     case .moved(let replica): "the rows want replica \(replica) on another node or store; it needs a new replica id"
     case .room: "the group has \(Limits.membersMax) members, no more fit"
     }

@@ -36,6 +36,9 @@ public struct ReplicaPulse: Hashable, Sendable {
 }
 
 extension Replicas {
+  /// Whether a peer's word keeps this node from voting.
+  public var isDisowned: Bool { !disowning.isEmpty || isSuperseded }
+
   /// The pulses of all replicas, ascending by group, into an array that is kept by the caller.
   /// - Returns: which of them differ from what the array held: a bit for each, the first the lowest.
   public func takePulses(into pulses: inout [ReplicaPulse]) -> UInt64 {

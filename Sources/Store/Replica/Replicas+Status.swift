@@ -164,7 +164,7 @@ extension Replicas {
   private func roleName(_ slot: Int) -> String {
     let group = groups[slot]
     if group.quarantine != nil { return "quarantined" }
-    if group.raft.isCatchingUp || !disowning.isEmpty { return "suspended" }
+    if group.raft.isCatchingUp || isDisowned { return "suspended" }
     if group.raft.configuration.member(group.replica)?.role == .learner { return "learner" }
     return group.raft.role.rawValue
   }

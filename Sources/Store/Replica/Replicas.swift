@@ -32,8 +32,11 @@ public struct Replicas: Sendable {
   /// Peers that know of this store what it has forgotten: it was wiped, restored from a copy, or runs twice. Until they
   /// take it back its promises are worth nothing, so it neither votes nor campaigns, with whomever it still talks.
   var disowning: [(node: NodeID, why: FailedHandshake)] = []
-  /// Members that refuse this node as revoked or removed, until they accept it.
+  /// Members that refuse this node as revoked, removed or superseded, until they accept it.
   var rejections: [NodeID: Rejection] = [:]
+  var successor: Successor?
+  /// Two members belong to a later cluster, so this node neither votes nor campaigns.
+  var isSuperseded = false
   /// From when to when peers have said that another process of this store is there.
   var doubled: (since: Moment, last: Moment)?
   /// A peer has told what cannot be mended while this process lives: the store is not what it was, or is not alone. It
@@ -148,8 +151,8 @@ public struct Replicas: Sendable {
     case .greeted(let link, let hello): greeted(link, hello, at: now, into: &effects)
     case .welcomed(let link, let hello, let clock): welcomed(link, hello, clock, at: now, into: &effects)
     case .refused(let node, let refusal): refused(by: node, refusal, at: now, into: &effects)
-    case .refusedAsRevoked(let node): noteRejection(.revoked, by: node)
-    case .peerIsRevoked(let node): noteRejection(nil, by: node)
+    case .refusedAsRevoked(let node): noteRejection(.revoked, by: node, at: now, into: &effects)
+    case .peerIsRevoked(let node): noteRejection(nil, by: node, at: now, into: &effects)
     case .admitted(let genesis, let copy): admitted(genesis, copy, at: now, into: &effects)
     case .reached(let link, let address): if let node = links.node(of: link) { control.reached[node] = address }
     case .linkClosed(let link): links.close(link)
@@ -399,7 +402,7 @@ public struct Replicas: Sendable {
   /// Whether the replica may campaign and lead, and whether it may vote: any one reason against it is enough, and the end of
   /// one leaves the others.
   mutating func updateSuspension(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    let isSilent = disk.isFull || groups[slot].isInstalling || !disowning.isEmpty
+    let isSilent = disk.isFull || groups[slot].isInstalling || isDisowned
     let quarantine = groups[slot].quarantine
     let votes = !isSilent && quarantine?.isLogWhole ?? true
     step(slot, .suspend(isSilent || quarantine != nil, votes: votes), at: now, into: &effects)

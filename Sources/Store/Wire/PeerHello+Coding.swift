@@ -120,6 +120,9 @@ extension PeerRefusal: CustomStringConvertible {
     case .version(let versions):
       "no protocol version in common: \(refuser) speaks \(versions.lowerBound) through \(versions.upperBound); "
         + "upgrade the older of the two programs"
+    case .otherCluster(.zero):
+      "\(refuser) does not know the store of \(refused), and shows no record of this cluster or a later one, so it is "
+        + "not believed: see 'A disk of another cluster' in RECOVERY.md"
     case .otherCluster(let cluster):
       "\(refuser) belongs to cluster \(cluster), \(refused) to another: correct the peer's address, or the data directory in use"
     case .otherEpoch(let epoch):

@@ -32,6 +32,8 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   case restoredMachine
   /// Several nodes were restored together, from copies of one age; such copies were a majority of earlier voters.
   case restoredTogether, restoredRivals
+  /// A machine answered from a disk of an earlier cluster.
+  case earlierDiskStarted
   /// A snapshot on its way of which one end went; a log that was cut while somebody needed it.
   case snapshotInterrupted, logCutWhileRestoring
   case transfer, membershipChange, quietTime
@@ -58,6 +60,8 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   case memberReplaced, memberRemoved, changeChanged, oldDiskStarted
   /// A supplier is isolated while its nodes run on; its blank nodes learn, and then vote.
   case supplierIsolated, supplierReadmitted
+  /// Copies were made while a change of members waited, and they changed their voters by themselves.
+  case copiesChangedVoters
 
   /// Whether worlds of a profile have such a fault.
   public func occurs(in profile: SimulationProfile) -> Bool {
@@ -68,8 +72,9 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
     // There a row rots with its page.
     case .rottenRow, .divergedReplica: profile != .disk && profile != .members
     case .restoredMachine: profile != .disk
-    case .restoredRivals: profile == .core || profile == .members
-    case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted, .supplierIsolated, .supplierReadmitted:
+    case .restoredRivals, .earlierDiskStarted: profile == .core || profile == .members
+    case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted, .supplierIsolated, .supplierReadmitted,
+      .copiesChangedVoters:
       profile == .members
     case .wipedNode, .doubledNode, .rivalChanges, .changeAtElection: profile != .members
     default: true

@@ -30,6 +30,8 @@ struct FaultPlan {
   let faultEvery: Interval
   /// When a ``Relapse`` may begin; nil if the world has none.
   let relapseAfter: Interval?
+  /// It is nil if the world has no ``EarlierCluster``.
+  let earlierClusterRunsOlderProgram: Bool?
 
   init(_ random: inout SplitMix64, everybodyVotes: Bool = false) {
     topology = SimulatedTopology(&random, everybodyVotes: everybodyVotes)
@@ -62,6 +64,7 @@ struct FaultPlan {
     timing.trustsClock = aside.oneIn(2)
     haltEvery = timing.trustsClock ? nil : aside.interval(.seconds(2), .seconds(20))
     relapseAfter = aside.oneIn(2) ? aside.interval(.zero, .seconds(aside.oneIn(2) ? 1 : 20)) : nil
+    earlierClusterRunsOlderProgram = aside.oneIn(4) ? aside.oneIn(2) : nil
     if !hasUnevenTimers { timing.slowDownWhenQuiet() }
     self.timing = timing
   }

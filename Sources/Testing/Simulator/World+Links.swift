@@ -55,6 +55,7 @@ extension World {
         continue
       }
       let to = whoAnswers(for: place)
+      if !nodes[to].isUp { dialEarlierDisk(on: place, from: from) }
       guard nodes[to].isUp, let hello = nodes[from].hello(to: nodes[to].id) else { continue }
       let link = LinkID(nextLink)
       let peerLink = LinkID(nextLink + 1)

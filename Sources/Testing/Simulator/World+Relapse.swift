@@ -14,6 +14,8 @@ struct Relapse {
     case shrinks
     /// Every node becomes a voter again.
     case grows
+    /// Of a relapse with a ``Shrinking``: it is under way.
+    case waits(Shrinking)
     /// The change is on every disk soon.
     case settles
     /// The copies run behind a cut.
@@ -25,6 +27,10 @@ struct Relapse {
   /// The nodes that are restored, and the voters at the time of their backups.
   let restored: [Int]
   let oldVoters: [Int]
+  /// The voters after the cluster has grown.
+  let grown: [Int]
+  /// Whether the backups are made later, in a ``Shrinking`` from the grown voters back to the old ones.
+  let isOfWaitingChange: Bool
   var stage = Stage.shrinks
   var stageEnds: Moment
   var oldDisks: [any NodeDisk] = []
@@ -32,6 +38,8 @@ struct Relapse {
   var putAway: [World.Backup] = []
   /// How many more of the other nodes may crash.
   var crashesLeft: Int
+  /// By node and group: the most bytes of a snapshot that the copy has received.
+  var received: [Int: [GroupID: UInt64]] = [:]
 }
 
 extension World {
@@ -45,10 +53,18 @@ extension World {
     let count = 2 + random.below((everyone.count - 1) / 2 - 1)
     hasRelapsed = true
     calmDown()
-    relapse = Relapse(
-      restored: Array(order.prefix(count)), oldVoters: Array(order.prefix(count * 2 - 1)),
-      stageEnds: now + .seconds(10), crashesLeft: random.below(5))
-    note("\(names(Array(order.prefix(count)))) are to be restored from before the cluster grows")
+    let (ends, crashes) = (now + .seconds(10), random.below(5))
+    if administrator != nil, everyone.count >= 7, random.oneIn(2) || plan.retainedEntries <= 64 {
+      relapse = Relapse(
+        restored: Array(order[2..<6]), oldVoters: Array(order.prefix(3)), grown: Array(order.prefix(7)),
+        isOfWaitingChange: true, stageEnds: ends, crashesLeft: crashes)
+      note("\(names(Array(order[2..<6]))) are to be restored from a time at which a change of members waits")
+    } else {
+      relapse = Relapse(
+        restored: Array(order.prefix(count)), oldVoters: Array(order.prefix(count * 2 - 1)), grown: Array(everyone),
+        isOfWaitingChange: false, stageEnds: ends, crashesLeft: crashes)
+      note("\(names(Array(order.prefix(count)))) are to be restored from before the cluster grows")
+    }
     queue.schedule(.relapseGoesOn, at: now)
     return true
   }
@@ -61,24 +77,50 @@ extension World {
     case .shrinks where steer(to: known.oldVoters):
       relapse?.oldDisks = known.restored.map { nodes[$0].disk.copy() }
       enter(.grows, for: .seconds(15))
-    case .grows where steer(to: Array(everyone)): enter(.settles, for: .milliseconds(500))
+    case .grows where steer(to: known.grown):
+      if known.isOfWaitingChange { return beginShrinking(known) }
+      enter(.settles, for: .milliseconds(500))
     case .shrinks, .grows: if isOver { relapse = nil }
+    case .waits(let step): continueShrinking(known, step, isOver: isOver)
     case .settles: if isOver { startOldDisks(known) }
     case .rivals(let cut):
-      stirRivals(known.restored)
+      // Only a copy of a present member is let in by the other nodes, so that one is to lead.
+      stirRivals(known.restored, towards: known.isOfWaitingChange ? nodes[known.restored[0]].id.name : "")
       guard isOver else { return }
       note("the copies meet the other nodes")
       network.mend(cut)
-      // In the smallest pieces, the snapshots of all groups take longer than the faults of a world last.
-      enter(.meets, for: plan.knobs.snapshotChunkBytes < 1_000 ? options.faultyTime : .seconds(30))
+      if known.isOfWaitingChange { countChangeAmongCopies(known) }
+      enter(.meets, for: known.isOfWaitingChange ? .seconds(4) : timeToYield)
+    // Both sides have changed their voters, so the copies need not yield.
+    case .meets where known.isOfWaitingChange: if isOver { endRelapse() } else { harmBesideRivals(known) }
     case .meets:
       harmBesideRivals(known)
       guard let straggler = known.restored.first(where: { !hasYielded($0) }) else { return endRelapse() }
-      if isOver { violation = violation ?? "rivals: \(nodes[straggler].id) does not give up its old history" }
+      guard !gainsGround(known), isOver else { return }
+      violation = violation ?? "rivals: \(nodes[straggler].id) does not give up its old history"
     }
   }
 
-  private func enter(_ stage: Relapse.Stage, for length: Interval) {
+  /// In the smallest pieces, the snapshots of all groups take longer than the faults of a world last.
+  private var timeToYield: Interval { plan.knobs.snapshotChunkBytes < 1_000 ? options.faultyTime : .seconds(30) }
+
+  /// Gives the copies their time anew when a snapshot has come further than any before. A network that reorders pieces,
+  /// which TCP does not, lets only one piece through for each repeated offer.
+  private func gainsGround(_ known: Relapse) -> Bool {
+    var received = known.received
+    for node in known.restored {
+      for group in nodes[node].replicas?.groupStatus(at: reading(node)) ?? []
+      where group.received > received[node]?[group.group] ?? 0 {
+        received[node, default: [:]][group.group] = group.received
+      }
+    }
+    guard received != known.received else { return false }
+    relapse?.received = received
+    enter(.meets, for: timeToYield)
+    return true
+  }
+
+  func enter(_ stage: Relapse.Stage, for length: Interval) {
     relapse?.stage = stage
     relapse?.stageEnds = now + length
   }
@@ -86,7 +128,7 @@ extension World {
   // MARK: Changing the voters
 
   /// Takes the next step towards these voters in all groups. Returns whether they are there, and know it.
-  private func steer(to voters: [Int]) -> Bool {
+  func steer(to voters: [Int]) -> Bool {
     if administrator != nil {
       want(voters)
       guard unfinishedChange.isEmpty, survival.lost.isEmpty else { return false }
@@ -138,15 +180,19 @@ extension World {
       queue.schedule(.restart(node: node), at: now + random.interval(.milliseconds(1), .milliseconds(300)))
     }
     let cut = network.cut(World.between(known.restored, others(than: known.restored)), .partition)
-    enter(.rivals(cut: cut), for: plan.timing.patience + random.interval(.zero, plan.timing.electionMax * 8))
+    let timeToChange: Interval = known.isOfWaitingChange ? plan.timing.electionMax * 5 : .zero
+    enter(
+      .rivals(cut: cut), for: plan.timing.patience + timeToChange + random.interval(.zero, plan.timing.electionMax * 8))
   }
 
   /// The rivals take writes and move their leadership, so that their logs and terms may pass those of the others.
-  private func stirRivals(_ rivals: [Int]) {
+  private func stirRivals(_ rivals: [Int], towards successor: String) {
     for node in rivals {
       for (group, pulse) in zip(genesis.groups, nodes[node].pulses) where pulse.role == .leader {
         let token = ClientToken(connection: World.noConnection, number: eventCount)
-        if random.oneIn(4) { return handle(node, .client(token, .transfer(keyspace: group.keyspace, to: ""))) }
+        if random.oneIn(4) {
+          return handle(node, .client(token, .transfer(keyspace: group.keyspace, to: successor)))
+        }
         let events = (0..<random.below(12)).map { _ in
           ReplicaEvent.client(token, .propose(keyspace: group.keyspace, command: Relapse.write))
         }

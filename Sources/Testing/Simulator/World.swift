@@ -118,6 +118,7 @@ public final class World {
   var backups: [Backup] = []
   var relapse: Relapse?
   var hasRelapsed = false
+  var earlierCluster: EarlierCluster?
   var impostures: [Imposture] = []
   /// Nodes that were put back to older copies and have not caught up.
   var returning: Set<Int> = []
@@ -191,6 +192,9 @@ public final class World {
       try start(position)
     }
     if options.profile == .members { appointAdministrator() }
+    if let isOlder = plan.earlierClusterRunsOlderProgram, FaultKind.earlierDiskStarted.occurs(in: options.profile) {
+      earlierCluster = EarlierCluster(before: genesis, plan.topology, runsOlderProgram: isOlder)
+    }
     for client in 0..<plan.clients {
       let group = clientGroups[client % clientGroups.count]
       clients.append(

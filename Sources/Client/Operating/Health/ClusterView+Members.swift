@@ -1,13 +1,43 @@
 import QuartetAdministration
-import QuartetBase
+package import QuartetBase
 package import QuartetClient
+import QuartetNetwork
 package import QuartetWire
 
 /// Asking the members, also those that have come since the cluster file was written.
 extension ClusterView {
+  /// The time that a node has at first, and when its silence would decide something.
+  package static let quickTimeout = Interval.seconds(1)
+  static let patientTimeout = Interval.seconds(4)
+  private static let electionWait = Interval.seconds(3)
+
+  /// Asks again while an election or a slow node could pass for an outage.
+  package static func askUntilSure(_ client: QuartetClient, _ cluster: ClusterFile) async -> ClusterView {
+    var view = await ask(client, cluster)
+    let timeout = view.missesSlowNode ? patientTimeout : quickTimeout
+    if view.missesSlowNode { view = await ask(client, cluster, timeout: timeout) }
+    let deadline = Clock.now() + electionWait
+    while view.isElecting, Clock.now() < deadline, (try? await Task.sleep(nanoseconds: 200_000_000)) != nil {
+      view = await ask(client, cluster, timeout: timeout)
+    }
+    return view
+  }
+
+  /// Whether a node that may only be slow decides about writes, or is heard by a leader.
+  var missesSlowNode: Bool {
+    nodes.contains { node in
+      let heard = keyspaces.compactMap { $0.leader?.group.followers.first { $0.node == node.name }?.lastContact }
+      return node.mayBeSlow && (!writesPossible || heard.contains { $0 <= KeyspaceHealth.doubleSilenceMax })
+    }
+  }
+
+  private var isElecting: Bool { keyspaces.contains { $0.problem == .noLeader } }
+
   /// Asks the nodes of the file, and then the members that these know besides.
-  package static func ask(_ client: QuartetClient, _ cluster: ClusterFile) async -> ClusterView {
-    let first = ClusterView(nodes: await answers(client, cluster.nodes))
+  package static func ask(
+    _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
+  ) async -> ClusterView {
+    let first = ClusterView(nodes: await answers(client, cluster.nodes, timeout: timeout))
     guard let members = first.bestInformed?.detail?.members else { return first }
     let kept = first.nodes.compactMap { node -> NodeAnswer? in
       // The file may reach a member by another address than the one on record. But the machine that a member has
@@ -20,22 +50,26 @@ extension ClusterView {
       return node
     }
     let others = members.filter { member in !kept.contains { $0.name == member.name } }
-    var view = ClusterView(nodes: kept + (await answers(client, others.map { ClusterFile.Node($0) })))
+    let more = await answers(client, others.map { ClusterFile.Node($0) }, timeout: timeout)
+    var view = ClusterView(nodes: kept + more)
     // The side that is shown may not count them as members.
     if !first.dissenters.isEmpty { view.dissenters = first.dissenters }
     return view
   }
 
-  /// Asks every node at once; each has a second.
-  package static func answers(_ client: QuartetClient, _ nodes: [ClusterFile.Node]) async -> [NodeAnswer] {
+  /// Asks every node at once.
+  package static func answers(
+    _ client: QuartetClient, _ nodes: [ClusterFile.Node], timeout: Interval = quickTimeout
+  ) async -> [NodeAnswer] {
     await withTaskGroup(of: (Int, NodeAnswer).self) { group in
       for (position, file) in nodes.enumerated() {
         group.addTask {
           do throws(QuartetError) {
-            let status = try await client.status(at: file.client, timeout: .seconds(1))
+            let status = try await client.status(at: file.client, timeout: timeout)
             return (position, NodeAnswer(file: file, status: status))
           } catch {
-            var answer = NodeAnswer(file: file, status: nil, failure: "\(error.message)")
+            var answer = NodeAnswer(file: file, status: nil, failure: error.turnedAway ?? error.message)
+            answer.mayBeSlow = error.code == .deadlineExceeded && error.turnedAway == nil
             answer.isUnauthorised = error.code == .unauthorised
             return (position, answer)
           }

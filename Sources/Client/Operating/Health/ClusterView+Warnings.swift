@@ -56,6 +56,9 @@ extension ClusterView {
   }
 
   private func troubles(of node: NodeAnswer) -> [String] {
+    if node.isOfOtherCluster {
+      return ["\(node.name) is of another cluster: \(node.failure). See 'A disk of another cluster' in RECOVERY.md"]
+    }
     guard let status = node.status else {
       let silence = silence(of: node.name).map { " for \(Quantities.text($0))" } ?? ""
       return ["\(node.name) is unreachable\(silence): \(node.failure)"]
@@ -87,7 +90,7 @@ extension ClusterView {
     guard let status = node.status, revoked[node.name] == nil else { return [] }
     var lines: [String] = []
     var unlinked: [String] = []
-    for peer in status.peers where revoked[peer.node] == nil {
+    for peer in status.peers where revoked[peer.node] == nil && self.node(peer.node)?.isOfOtherCluster != true {
       let other = self.node(peer.node)?.status
       // A node that does not serve tells of refusals in its own line, but not of failures of TLS.
       let isTold = !status.notServing.isEmpty || other?.notServing.isEmpty == false

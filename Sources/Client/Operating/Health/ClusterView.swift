@@ -11,6 +11,10 @@ package struct NodeAnswer: Sendable {
   package var status: NodeStatus?
   /// Why it did not.
   package var failure = ""
+  /// Its time ran out, and nothing showed that it is down.
+  var mayBeSlow = false
+  /// It answered as a node of another cluster. Then it has no status here.
+  package var isOfOtherCluster = false
   /// What the cluster has on record under its name.
   package var row: NodeRow?
   /// It refused the caller's certificate or its roles.
@@ -38,7 +42,8 @@ package struct ClusterView: Sendable {
   /// The nodes that follow a leader and have a change of members that these rows lack.
   var dissenters: [String]
 
-  package init(nodes answers: [NodeAnswer]) {
+  package init(nodes all: [NodeAnswer]) {
+    let answers = NodeAnswer.ofOneCluster(all)
     let revoked = Self.revocations(answers)
     let informed = answers.filter { revoked[$0.name] == nil }.compactMap(\.status).filter {
       $0.detail.map { $0.controlRevision > .zero && !$0.members.isEmpty } ?? false
@@ -61,16 +66,17 @@ package struct ClusterView: Sendable {
       node.row = NodeID(node.name).flatMap { rows.nodes[$0] }
       return node
     }
-    keyspaces = Self.keyspaces(of: nodes)
+    keyspaces = Self.keyspaces(of: nodes, rows)
     self.rows = rows
     self.revoked = revoked
   }
 
-  private static func keyspaces(of nodes: [NodeAnswer]) -> [KeyspaceHealth] {
+  private static func keyspaces(of nodes: [NodeAnswer], _ rows: ControlRows = ControlRows()) -> [KeyspaceHealth] {
     let names = Set(nodes.compactMap(\.status).flatMap(\.groups).map(\.keyspace))
     let standard = ClusterDescription.standardKeyspaces
+    let wanted = Set(rows.nodes.values.filter { $0.state == .member }.map(\.node.id.name))
     return (standard.filter(names.contains) + names.subtracting(standard).sorted()).map {
-      KeyspaceHealth($0, of: nodes)
+      KeyspaceHealth($0, of: nodes, wanted: wanted)
     }
   }
 

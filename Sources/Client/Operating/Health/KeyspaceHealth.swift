@@ -19,7 +19,7 @@ package struct KeyspaceHealth {
   /// For so long a leader may not have heard a follower, or a write to disk may take, before callers notice.
   static let delayMax = Interval.seconds(2)
   /// A follower that does not answer the command either is taken for gone after some heartbeats.
-  private static let doubleSilenceMax = Interval.milliseconds(500)
+  static let doubleSilenceMax = Interval.milliseconds(500)
   /// Entries that a replica may be behind and still count as caught up: what a busy leader has on its way.
   private static let lagMax: UInt64 = 4_096
 
@@ -41,7 +41,8 @@ package struct KeyspaceHealth {
   /// Those of them that could carry the keyspace on after a loss. Empty while there is a problem.
   private(set) var dependable: Set<String> = []
 
-  package init(_ name: String, of nodes: [NodeAnswer]) {
+  /// - Parameter wanted: the members by the control rows. It is empty if there are no rows.
+  package init(_ name: String, of nodes: [NodeAnswer], wanted: Set<String> = []) {
     self.name = name
     self.nodes = nodes
     replicas = nodes.compactMap { node in
@@ -51,7 +52,7 @@ package struct KeyspaceHealth {
       else { return nil }
       return Replica(node: node.name, status: status, group: group, facts: facts)
     }
-    findLeader()
+    findLeader(wanted: wanted)
     problem = findProblem()
     guard let leader, hasMajority(leader) else { return }
     working = Set(replicas.filter { works($0, under: leader) }.map(\.node))
@@ -117,7 +118,7 @@ package struct KeyspaceHealth {
 
   // MARK: Who leads
 
-  private mutating func findLeader() {
+  private mutating func findLeader(wanted: Set<String>) {
     // Terms cannot tell the present voters: old copies of disks can elect each other in any term. A later
     // configuration has a higher index. Where a node tells no index, the voters nearest to the members count.
     let knowsIndexes = replicas.allSatisfy { $0.facts.configurationIndex > 0 }
@@ -128,7 +129,11 @@ package struct KeyspaceHealth {
         ? (replica.facts.configurationIndex, 0, group.term, group.lastIndex)
         : (0, -members.symmetricDifference(group.voters).count, group.term, group.lastIndex)
     }
-    guard let newest = replicas.max(by: { rank($0) < rank($1) })?.group else { return }
+    // Old copies can also change their voters, at any index. So a leader of the very members on record comes first.
+    let onRecord = replicas.filter {
+      !$0.group.leader.isEmpty && Set($0.group.voters) == wanted && $0.group.outgoing.isEmpty
+    }
+    guard let newest = (onRecord.isEmpty ? replicas : onRecord).max(by: { rank($0) < rank($1) })?.group else { return }
     halves = [newest.voters, newest.outgoing].filter { !$0.isEmpty }
     let claimants = replicas.filter { $0.group.role == "leader" }.sorted { $0.group.term > $1.group.term }
     leader = claimants.first(where: hasMajority) ?? claimants.first { $0.group.voters == newest.voters }

@@ -13,12 +13,32 @@ struct ChangeWatch {
   let revision: Revision
 
   func run(_ client: QuartetClient, _ first: ClusterView, say: (String) -> Void) async throws {
+    _ = try await watch(client, first, say: say) { _ in false }
+  }
+
+  /// Waits only until these nodes have lost their votes, because an earlier change may wait for ever.
+  /// - Returns: what the leaders still wait for.
+  func run(
+    _ client: QuartetClient, _ first: ClusterView, untilGone leaving: Set<String>, say: (String) -> Void
+  ) async throws -> [String] {
+    try await watch(client, first, say: say) { waitsOnlyForOthers(than: leaving, in: $0) }.changes
+  }
+
+  func waitsOnlyForOthers(than leaving: Set<String>, in view: ClusterView) -> Bool {
+    let wanted = Set(voters.map(\.node.id.name))
+    return view.keyspaces.contains { $0.voters != wanted }
+      && view.keyspaces.allSatisfy { $0.leader != nil && $0.voters.isDisjoint(with: leaving) }
+  }
+
+  private func watch(
+    _ client: QuartetClient, _ first: ClusterView, say: (String) -> Void, until isEnough: (ClusterView) -> Bool
+  ) async throws -> ClusterView {
     var view = first
     var pace = ReportPace(at: Clock.now())
     while true {
       view = await ClusterView.ask(client, ClusterFile(nodes: view.nodes.map(\.file)))
       let lines = waits(view)
-      if lines.isEmpty { return }
+      if lines.isEmpty || isEnough(view) { return view }
       for line in pace.report(waits: lines, causes: view.revocationWarnings, at: Clock.now()) { say(line) }
       if view.changes.isEmpty, view.writesPossible { try await checkStillWanted(client, view) }
       try await Task.sleep(nanoseconds: 200_000_000)

@@ -27,7 +27,7 @@ package struct ClusterRecord {
     for node in try await client.cluster().nodes where file.node(node.name) == nil {
       file.nodes.append(ClusterFile.Node(node))
     }
-    var view = await ClusterView.ask(client, file)
+    var view = await ClusterView.askUntilSure(client, file)
     // An election, a transfer or a restart is no reason to refuse a command.
     for _ in 0..<5 where Self.isUnsettled(view) {
       try await Task.sleep(nanoseconds: 400_000_000)

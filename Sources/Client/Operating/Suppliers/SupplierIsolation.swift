@@ -17,6 +17,8 @@ package struct SupplierIsolation {
     package let unaware: [String]
     /// The keyspaces that took no write at the end.
     package let stuck: [String]
+    /// What an earlier change of members still waits for.
+    package let waiting: [String]
   }
 
   package let supplier: Supplier
@@ -37,8 +39,11 @@ package struct SupplierIsolation {
       throw OperatingError(
         .notApplied, "ownCertificate", "this would lock you out: your certificate is of that supplier. Use another's")
     }
-    let members: [ClusterFile.Node]
-    (view, members) = await Self.askOthers(than: label, client, file)
+    var (view, members) = await Self.askOthers(than: label, client, file, timeout: ClusterView.quickTimeout)
+    if view.nodes.contains(where: \.mayBeSlow), Self.lostMajority(in: view) != nil {
+      (view, members) = await Self.askOthers(than: label, client, file, timeout: ClusterView.patientTimeout)
+    }
+    self.view = view
     guard let answering = view.nodes.first(where: { $0.status?.cluster.isZero == false }) else {
       let reason = view.nodes.first?.failure ?? "the cluster file names none"
       throw OperatingError(.unavailable, "unavailable", "no node of another supplier answers: \(reason)")
@@ -56,24 +61,34 @@ package struct SupplierIsolation {
         "the program of \(WriteProblem.list(older)) is too old for this. Run 'quartet cert revoke' with the supplier's "
           + "authority, and then 'quartet cluster remove' for each of its nodes")
     }
-    if let loss = RevocationCheck.lostMajority(among: view.nodes.compactMap(\.status)) {
+    if let loss = Self.lostMajority(in: view) {
       throw OperatingError(
         .notApplied, "noMajority",
         "nothing was changed: without supplier \(supplier), \(loss). First bring back the nodes that are down")
     }
   }
 
+  /// A replica that is suspended counts if it has lost no entries, and no other node that stays refuses it. Then it waits
+  /// after a start, or for the supplier's word alone, which the isolation ends.
+  static func lostMajority(in view: ClusterView) -> String? {
+    RevocationCheck.lostMajority(among: view.nodes.compactMap(\.status)) { node, group in
+      let facts = node.facts.replicas.first { $0.group == group.group }
+      return facts?.hasLostEntries == false
+        && node.peers.allSatisfy { $0.refusal.isEmpty || view.node($0.node)?.status == nil }
+    }
+  }
+
   /// Returns the view of the other suppliers' members, and all members.
   private static func askOthers(
-    than label: String, _ client: QuartetClient, _ file: ClusterFile
+    than label: String, _ client: QuartetClient, _ file: ClusterFile, timeout: Interval
   ) async -> (ClusterView, [ClusterFile.Node]) {
     func isOther(_ node: ClusterFile.Node) -> Bool { Principal.label(ofSupplier: node.supplier) != label }
-    let first = await ClusterView.answers(client, file.nodes.filter(isOther))
+    let first = NodeAnswer.ofOneCluster(await ClusterView.answers(client, file.nodes.filter(isOther), timeout: timeout))
     let status = ClusterView(nodes: first).bestInformed ?? first.compactMap(\.status).first
     let members = status?.detail.map { $0.members.map { ClusterFile.Node($0) } } ?? file.nodes
     let kept = first.filter { node in members.contains { $0.name == node.name && isOther($0) } }
     let more = members.filter { member in isOther(member) && !kept.contains { $0.name == member.name } }
-    return (ClusterView(nodes: kept + (await ClusterView.answers(client, more))), members)
+    return (ClusterView(nodes: kept + (await ClusterView.answers(client, more, timeout: timeout))), members)
   }
 
   // MARK: The plan
@@ -120,13 +135,15 @@ package struct SupplierIsolation {
       let (change, revision) = try await record(reason, keys)
       say("the isolation is recorded; the nodes finish it also if this command ends")
       // A repeat finds no node that leaves, but their votes may not be dropped yet.
-      try await change.watch(revision, say: say)
+      let gone = change.roster.nodes.values.filter { $0.node.supplier.label == supplier.label }.map(\.node.id.name)
+      let watch = ChangeWatch(members: change.roster.members, voters: change.roster.voters, revision: revision)
+      let waiting = try await watch.run(client, view, untilGone: Set(gone), say: say)
       let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
       let pause = meter.longest
       let unaware = try await ClusterView.stragglers(among: view.nodes.map(\.file), client) {
         $0.controlRows.suppliers[supplier.label]?.state == .isolated
       }
-      return Outcome(pause: pause, unaware: unaware, stuck: stuck)
+      return Outcome(pause: pause, unaware: unaware, stuck: stuck, waiting: waiting)
     }
   }
 
@@ -198,7 +215,8 @@ extension SupplierCut {
       for node in nodes where node.status != nil {
         group.addTask {
           do throws(QuartetError) {
-            return (node.name, .success(try await client.send(self, to: node.file.client, timeout: .seconds(1))))
+            let keys = try await client.send(self, to: node.file.client, timeout: ClusterView.patientTimeout)
+            return (node.name, .success(keys))
           } catch { return (node.name, .failure(error)) }
         }
       }

@@ -34,8 +34,9 @@ extension ClusterView {
     for node in nodes {
       guard let status = node.status else {
         let silence = silence(of: node.file.name).map { " \(Quantities.text($0))" } ?? ""
+        let state = node.isOfOtherCluster ? "other cluster" : "unreachable\(silence)"
         table.add(
-          [node.file.name, node.file.nation, node.file.supplier, "unreachable\(silence)"]
+          [node.file.name, node.file.nation, node.file.supplier, state]
             + Array(repeating: "-", count: 8))
         continue
       }

@@ -29,7 +29,7 @@ enum StatusCommand {
     while true {
       // Read again each time: a node that was started again may have another address.
       let cluster = try invocation.findCluster().cluster
-      let view = await ClusterView.ask(client, cluster)
+      let view = await ClusterView.askUntilSure(client, cluster)
       if !invocation.has("--watch") {
         if invocation.isJSON { console.json(view.json) } else { console.write(view.text) }
         return view.exit

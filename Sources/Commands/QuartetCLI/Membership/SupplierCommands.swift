@@ -106,6 +106,8 @@ enum SupplierCommands {
       for keyspace in outcome.stuck {
         console.say("warning: \(keyspace) takes no writes: see 'quartet cluster status'")
       }
+      json.setMember("changes_waiting", to: .array(outcome.waiting.map { .string($0) }))
+      for line in outcome.waiting { console.say("warning: an earlier change of members has not ended: \(line)") }
       let left =
         credentials == nil || !outcome.unaware.isEmpty ? "no vote" : "no vote, no connection and no valid certificate"
       return finish(

@@ -78,23 +78,33 @@ struct Lineage: Sendable {
   ///
   /// - Parameters:
   ///   - isBeginning: whether this replica's log has the last entry of the peer's.
-  ///   - stays: whether the control rows still want a voter.
-  func kinship(of standing: Standing, in term: Term, isBeginning: Bool, stays: (Member) -> Bool) -> Kinship {
+  ///   - departed: the stores that the control rows call removed or replaced.
+  ///   - wanted: the members that the control rows want.
+  func kinship(
+    of standing: Standing, in term: Term, isBeginning: Bool, departed: Set<Identifier>, wanted: [Member]
+  ) -> Kinship {
     guard let change, !standing.configurations.contains(change) else { return .holds(term) }
     if let theirs = standing.configurations.first, theirs.index > change.index {
-      return mayFollow(theirs.configuration, stays: stays) ? .holds(term) : .strange
+      return mayFollow(theirs.configuration, departed: departed, wanted: wanted) ? .holds(term) : .strange
     }
     return isBeginning && standing.last.index < change.index ? .lags : .parted
   }
 
   /// A higher index proves nothing, so the members are compared.
-  private func mayFollow(_ later: Configuration, stays: (Member) -> Bool) -> Bool {
+  private func mayFollow(_ later: Configuration, departed: Set<Identifier>, wanted: [Member]) -> Bool {
+    func stays(_ voter: Member) -> Bool {
+      wanted.contains { $0.replica == voter.replica && $0.votes } && !departed.contains(voter.store)
+    }
     let own = committed.configuration
     let keepsVoters = own.members.allSatisfy { member in
       guard let theirs = later.member(member.replica) else { return !member.votes || !stays(member) }
       return theirs.store == member.store && (theirs.votes || !member.votes || !stays(member))
     }
-    return keepsVoters && !(later.incoming + later.outgoing).contains(where: removed.contains)
+    // A cut log and a restart forget who was removed, but the control rows do not.
+    let revivesVoter = (later.incoming + later.outgoing).compactMap(later.member).contains { voter in
+      removed.contains(voter.replica) || (own.member(voter.replica) == nil && departed.contains(voter.store))
+    }
+    return keepsVoters && !revivesVoter
   }
 
   /// Whether the voters that are not known as rivals could elect a leader. If they cannot, this history is not in force.

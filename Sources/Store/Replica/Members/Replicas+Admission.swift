@@ -23,6 +23,7 @@ extension Replicas {
       else { return }
       return effects.append(.join(offered, copy))
     }
+    noteSuccessor(in: offered, copy)
     guard offered == genesis, control.isOutdated(by: copy) else { return }
     try? adoptControl(copy, at: now, into: &effects)
   }

@@ -106,7 +106,9 @@ extension Replicas {
       links.close(link.link)
       effects.append(.closeLink(link.link))
     }
-    followRejections()
+    followRejections(at: now, into: &effects)
+    let isolated = control.rows.nodes.filter { $0.value.state == .isolated }.keys.sorted()
+    forgetRefusals(ofIsolated: isolated, at: now, into: &effects)
     cuts.follow(control.rows.suppliers)
     control.contradictions = []
     let level = control.rows.level ?? 1

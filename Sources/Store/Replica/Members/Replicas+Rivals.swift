@@ -137,11 +137,9 @@ extension Replicas {
   }
 
   private func kinship(_ slot: Int, _ standing: Standing, _ term: Term) -> Lineage.Kinship {
-    let wanted = groups[slot].goal?.members ?? []
-    return groups[slot].lineage.kinship(of: standing, in: term, isBeginning: isBeginning(slot, standing.last)) {
-      voter in
-      wanted.contains { $0.replica == voter.replica && $0.votes } && !control.departed.contains(voter.store)
-    }
+    groups[slot].lineage.kinship(
+      of: standing, in: term, isBeginning: isBeginning(slot, standing.last), departed: control.departed,
+      wanted: groups[slot].goal?.members ?? [])
   }
 
   /// A deposed leader's log also parts from this one. But it has no newer entries, and no majority confirms it.

@@ -45,6 +45,7 @@ extension Replicas {
       cuts.cuts.append(
         SupplierCuts.Cut(
           order: order, nodes: nodes.sorted(), begun: now, isolatedBefore: control.rows.suppliers[order.supplier]?.at))
+      if order.purpose == .isolation { forgetRefusals(ofIsolated: nodes.sorted(), at: now, into: &effects) }
     }
     cuts.follow(control.rows.suppliers)
     effects.append(.note(.supplierCut(order)))

@@ -19,6 +19,8 @@ extension Replicas {
       if let rows = removalNotice(for: hello) {
         noteRemovedRival(hello, at: now)
         effects.append(.answer(link, rows))
+      } else if let proof = proof(of: refusal, for: hello) {
+        effects.append(.answer(link, proof))
       }
       effects.append(.answer(link, .refused(refusal)))
       effects.append(.closeLink(link))
@@ -51,7 +53,7 @@ extension Replicas {
     }
     if hello.logs.contains(where: isForgotten) { return putBack(at: now, into: &effects) }
     admit(link, hello, isOutbound: true, at: now, into: &effects)
-    noteRejection(nil, by: hello.node)
+    noteRejection(nil, by: hello.node, at: now, into: &effects)
     takenBack(by: hello.node, at: now, into: &effects)
   }
 
@@ -62,14 +64,17 @@ extension Replicas {
   }
 
   mutating func refused(
-    by node: NodeID, _ refusal: PeerRefusal, at now: Moment, into effects: inout [ReplicaEffect]
+    by node: NodeID, _ said: PeerRefusal, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
+    guard !cuts.silences(node) else { return }
+    let isPeerOutdated = isOutdated(said, of: node)
+    let refusal = isPeerOutdated ? said : believed(said)
     let why = FailedHandshake(refusedBy: node, refusal: refusal)
     links.refuse(node, why, at: now)
     effects.append(.note(.refusedBy(node, refusal)))
-    if confirmsRemoval(refusal) { noteRejection(.removed, by: node) }
+    if let rejection = rejection(by: refusal) { noteRejection(rejection, by: node, at: now, into: &effects) }
     if isShutOut(refusal, by: node) { disown(node, why, at: now, into: &effects) }
-    if isOutdated(refusal, of: node) { return }
+    if isPeerOutdated { return }
     // Only leaders know what a store acknowledged, so one peer's word is enough: the others would count the votes of a
     // replica that has forgotten entries, and could elect a leader without them.
     guard refusal.disownsStore else { return }
@@ -131,7 +136,7 @@ extension Replicas {
     outbox.removeAll()
     // A member that still refuses this node says so at the next greeting.
     rejections = [:]
-    followRejections()
+    followRejections(at: now, into: &effects)
     for slot in groups.indices {
       groups[slot].held.removeAll()
       groups[slot].lineage.peers = []
@@ -157,6 +162,21 @@ extension Replicas {
     let isMember = isRecordedMember(node)
     disowning.removeAll { $0.node == node || (isMember && $0.why.refusal == .notAMember) }
     guard disowning.isEmpty else { return }
+    for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
+  }
+
+  /// What the nodes of an isolated supplier said against this node counts no more. But entries that they showed to be
+  /// missing are still awaited, because they may be acknowledged writes.
+  mutating func forgetRefusals(ofIsolated nodes: [NodeID], at now: Moment, into effects: inout [ReplicaEffect]) {
+    for node in nodes { noteRejection(nil, by: node, at: now, into: &effects) }
+    guard disowning.contains(where: { nodes.contains($0.node) }) else { return }
+    disowning.removeAll { nodes.contains($0.node) }
+    guard disowning.isEmpty else { return }
+    if isForsworn {
+      // This is as safe as a restart. If the other process still runs, the remaining peers say so.
+      (isForsworn, doubled) = (false, nil)
+      beginAgain(after: bootCount, .startedAgain, at: now, into: &effects)
+    }
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
   }
 

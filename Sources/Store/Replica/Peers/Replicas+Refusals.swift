@@ -7,22 +7,35 @@ import QuartetWire
 enum Rejection: Sendable {
   case revoked
   case removed
+  /// The member belongs to a cluster that was founded later, as by a restore.
+  case superseded
 }
 
 /// A member that refuses this node is not silent. If replicas did without it after a start, restored copies would
 /// elect each other.
 extension Replicas {
   /// - Parameter why: nil if the member has accepted this node, or this node does not accept the member.
-  mutating func noteRejection(_ why: Rejection?, by node: NodeID) {
-    guard rejections[node] != why else { return }
+  mutating func noteRejection(_ why: Rejection?, by node: NodeID, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard rejections[node] != why, why == nil || !cuts.silences(node) else { return }
     rejections[node] = why
-    followRejections()
+    followRejections(at: now, into: &effects)
   }
 
   /// Tells the replicas whether they may do without silent voters. The control rows decide whose word counts.
-  mutating func followRejections() {
-    let isRefused = !rejectingMembers.isEmpty
-    for slot in groups.indices { groups[slot].raft.isRefused = isRefused }
+  mutating func followRejections(at now: Moment, into effects: inout [ReplicaEffect]) {
+    let (members, wasSuperseded) = (rejectingMembers, isSuperseded)
+    // One disk of a later cluster may be left from a trial of a restore, and must not stop the cluster that is in use.
+    isSuperseded = members.count { rejections[$0] == .superseded } >= 2
+    for slot in groups.indices {
+      groups[slot].raft.isRefused = !members.isEmpty
+      if isSuperseded != wasSuperseded { updateSuspension(slot, at: now, into: &effects) }
+    }
+  }
+
+  /// - Parameter refusal: as far as it is ``believed(_:)``.
+  func rejection(by refusal: PeerRefusal) -> Rejection? {
+    if case .otherCluster(let cluster) = refusal, cluster == successor?.cluster { return .superseded }
+    return confirmsRemoval(refusal) ? .removed : nil
   }
 
   /// Whether a refusal says what the control rows say: that this store was removed or replaced.
@@ -40,12 +53,18 @@ extension Replicas {
   /// Names the members that keep this node from taking part, and the way out. It is empty if there are none.
   var rejectionText: String {
     let members = rejectingMembers
-    guard !members.isEmpty, groups.contains(where: \.raft.isAsking) else { return "" }
+    guard !members.isEmpty, isSuperseded || groups.contains(where: \.raft.isAsking) else { return "" }
     let names = members.map(\.name).joined(separator: ", ")
+    let reasons = members.compactMap { rejections[$0] }
     let advice =
-      members.contains { rejections[$0] == .removed }
-      ? "it was removed from the cluster. Stop it, and add it again with an empty data directory"
-      : "its certificate is revoked. Give it a new key and certificate, or undo the revocation"
+      if reasons.contains(.removed) {
+        "it was removed from the cluster. Stop it, and add it again with an empty data directory"
+      } else if reasons.contains(.superseded) {
+        "a cluster that was founded later has taken the place of its cluster. Stop it, and see 'A disk of another "
+          + "cluster' in RECOVERY.md"
+      } else {
+        "its certificate is revoked. Give it a new key and certificate, or undo the revocation"
+      }
     return "takes no part while it is refused by \(names): \(advice). If the refusal is wrong, stop \(names) and "
       + "restart this node"
   }

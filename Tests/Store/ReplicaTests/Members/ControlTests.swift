@@ -127,11 +127,28 @@ struct ControlTests {
     #expect(bench.hasCampaigned)
   }
 
+  /// Shows rows in which this node is replaced. The node does not take them, because they lack a change that it knows.
+  private func showUntakenReplacement() throws {
+    bench.feed(.admitted(bench.genesis, try rows { try $0.remove(third) }))
+    bench.feed(.admitted(bench.genesis, try replacing(own)))
+    try #require(!bench.replicas.controlView.isReplaced)
+  }
+
+  @Test("One peer's word that another store has this node's name counts if it shows rows", arguments: [true, false])
+  func replacedHears(showsRows: Bool) throws {
+    if showsRows { try showUntakenReplacement() }
+    bench.feed(.refused(node: second, .otherStore(bound: newStore)))
+    bench.wait(.seconds(5))
+    #expect(bench.hasCampaigned == !showsRows)
+    bench.receive(from: 2, term: 2, .heartbeat(Heartbeat(commit: .zero, round: Round(1), quorumAge: .zero)))
+    #expect(bench.replicas.groups[0].raft.leader == ReplicaID(2))
+  }
+
   @Test("What a node said against this store counts no more when that node is gone")
   func goneAccuser() throws {
+    try showUntakenReplacement()
     bench.feed(.refused(node: try #require(NodeID("gone-1")), .otherStore(bound: newStore)))
     #expect(!bench.replicas.disowning.isEmpty)
-    bench.feed(.admitted(bench.genesis, try rows()))
     bench.wait(.milliseconds(100))
     #expect(bench.replicas.disowning.isEmpty)
   }

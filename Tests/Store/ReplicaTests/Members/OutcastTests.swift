@@ -166,16 +166,6 @@ struct OutcastTests {
     #expect(bench.notes.last == .peerRefused(Bench.nodes[1], loss))
   }
 
-  @Test("Another store under a member's name may be one that replaced it: it hears, and does not campaign")
-  func replacedHears() throws {
-    let bench = try Bench()
-    bench.feed(.refused(node: Bench.nodes[1], .otherStore(bound: Bench.storeID(7))))
-    bench.wait(.seconds(5))
-    #expect(!bench.hasCampaigned)
-    bench.receive(from: 2, term: 2, beat)
-    #expect(answers(bench, to: Bench.nodes[1]) == 1)
-  }
-
   @Test("A leader that is removed tells the callers of writes that were not safe yet that it will never know")
   func removedTells() throws {
     let bench = try Bench()

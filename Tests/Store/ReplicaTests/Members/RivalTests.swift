@@ -55,8 +55,8 @@ struct RivalTests {
   }
 
   /// Gives the node control rows with these members, and with the other founders removed.
-  private func tellRows(_ bench: Bench, _ members: [Member], revision: UInt64) throws {
-    let all = members + founders(bench).members.filter { !members.contains($0) }
+  private func tellRows(_ bench: Bench, _ members: [Member], removed: [Member] = [], revision: UInt64) throws {
+    let all = members + removed + founders(bench).members.filter { !members.contains($0) }
     var roster = try Roster(ControlRows(), founded: ["england": Configuration(members: all)]) { _ in
       ("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3")
     }
@@ -180,6 +180,16 @@ struct RivalTests {
     bench.receive(from: 2, term: 9, beat)
     answer(bench, from: 2, term: 9, [(30, Configuration(members: remaining))])
     #expect(raft(bench).leader == ReplicaID(2))
+  }
+
+  @Test("A later configuration with one more voter counts unless that voter has departed", arguments: [true, false])
+  func departedVoter(hasDeparted: Bool) throws {
+    let bench = try grown()
+    let (present, other) = (raft(bench).configuration.members, try member(6))
+    try tellRows(bench, present, removed: hasDeparted ? [other] : [], revision: 5)
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, [(30, Configuration(members: present + [other]))])
+    #expect(raft(bench).leader == ReplicaID(hasDeparted ? 3 : 2))
   }
 
   @Test("Control rows that lack a change of members are not taken, whatever their revision")

@@ -1,0 +1,24 @@
+import QuartetBase
+import QuartetWire
+
+extension NodeAnswer {
+  /// Takes the status away from nodes of other clusters, whose terms, members and advice would mislead.
+  ///
+  /// The cluster in use is the one with a leader, then the one with most nodes, then the one with the highest revision.
+  /// A restored cluster starts far above the revisions of the cluster before.
+  static func ofOneCluster(_ answers: [NodeAnswer]) -> [NodeAnswer] {
+    let clusters = Dictionary(grouping: answers.compactMap(\.status).filter { !$0.cluster.isZero }, by: \.cluster)
+    func rank(_ cluster: Identifier) -> (Int, Int, UInt64, Identifier) {
+      let statuses = clusters[cluster] ?? []
+      let groups = statuses.flatMap(\.groups)
+      let hasLeader = groups.contains { !$0.leader.isEmpty }
+      return (hasLeader ? 1 : 0, statuses.count, groups.map(\.base).max() ?? 0, cluster)
+    }
+    guard clusters.count > 1, let inUse = clusters.keys.max(by: { rank($0) < rank($1) }) else { return answers }
+    return answers.map { answer in
+      guard let cluster = answer.status?.cluster, !cluster.isZero, cluster != inUse else { return answer }
+      let failure = "it runs from a disk of cluster \(cluster), and this status shows cluster \(inUse)"
+      return NodeAnswer(file: answer.file, status: nil, failure: failure, isOfOtherCluster: true)
+    }
+  }
+}

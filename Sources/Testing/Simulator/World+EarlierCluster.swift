@@ -1,0 +1,69 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetReplica
+import QuartetWire
+
+/// The cluster that ran on the same machines before a restore. While a node is down, its machine runs from the disk of
+/// that time, and answers whoever greets it.
+struct EarlierCluster {
+  let genesis: Genesis
+  /// Its nodes run 0.3.0, which refuses a peer without showing which cluster it belongs to.
+  let runsOlderProgram: Bool
+  var processes: [Int: Replicas] = [:]
+
+  init(before today: Genesis, _ topology: SimulatedTopology, runsOlderProgram: Bool) {
+    let stores = topology.places.indices.map { Identifier(high: 1, low: UInt64($0)) }
+    var genesis = topology.genesis(cluster: Identifier(high: 2, low: 0), stores: stores)
+    genesis.createdAt = WallTime(milliseconds: today.createdAt.milliseconds - 1)
+    self.genesis = genesis
+    self.runsOlderProgram = runsOlderProgram
+  }
+
+  mutating func answers(to hello: PeerHello, on node: SimulatedNode, at now: Moment) -> [PeerFrame] {
+    var process = processes.removeValue(forKey: node.position) ?? start(on: node, at: now)
+    var effects: [ReplicaEffect] = []
+    process.handle(.greeted(LinkID(1), hello), at: now, into: &effects)
+    processes[node.position] = process
+    return effects.compactMap { effect in
+      guard case .answer(_, let frame) = effect else { return nil }
+      if case .admission = frame, runsOlderProgram { return nil }
+      return frame
+    }
+  }
+
+  private func start(on node: SimulatedNode, at now: Moment) -> Replicas {
+    let store = genesis.groups[0].configuration.members[node.position].store
+    let record = NodeRecord(
+      store: store, bootCount: 1, nonce: store, genesis: genesis, peers: [],
+      groups: genesis.groups.map { GroupRecord(founding: $0, of: genesis) }, damage: "")
+    let configuration = ReplicaConfiguration(
+      node: node.id, nation: node.nation, supplier: node.supplier, nodes: genesis.nodes)
+    return Replicas(
+      record, states: genesis.groups.map { StateHeader(founding: $0, of: genesis) }, configuration: configuration,
+      seed: 1, at: now)
+  }
+}
+
+extension World {
+  /// A node dials a machine whose own node is down. It must not lose its vote by what it hears there.
+  func dialEarlierDisk(on machine: Int, from node: Int) {
+    guard earlierCluster != nil, !network.isCut(from: node, to: machine), nodes[node].pausedUntil == nil,
+      nodes[node].replicas?.isDisowned == false, let hello = nodes[node].hello(to: nodes[machine].id),
+      !hello.cluster.isZero, let answers = earlierCluster?.answers(to: hello, on: nodes[machine], at: now)
+    else { return }
+    count(.earlierDiskStarted)
+    let events = answers.compactMap { frame -> ReplicaEvent? in
+      switch frame {
+      case .admission(let genesis, let control): .admitted(genesis, control)
+      case .refused(let refusal): .refused(node: nodes[machine].id, refusal)
+      default: nil
+      }
+    }
+    handle(node, events)
+    guard nodes[node].replicas?.isDisowned == true else { return }
+    violation =
+      violation
+      ?? "identity: a disk of an earlier cluster on \(nodes[machine].id) takes \(nodes[node].id) out of service"
+  }
+}
