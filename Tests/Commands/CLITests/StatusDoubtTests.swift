@@ -1,5 +1,6 @@
 import QuartetAdministration
 import QuartetBase
+import QuartetTopology
 import QuartetWire
 import Testing
 
