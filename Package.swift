@@ -82,7 +82,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Wire", ["Base", "Raft", "Model"]),
     library("Topology", ["Base"], cold),
     library("Rights", ["Base", "Model", "Wire"]),
-    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model", "Rights"], cold, hasPage: true),
+    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model", "Wire", "Rights"], cold, hasPage: true),
     library("SQLite", ["CQuartetSQLite", "Base"]),
     library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration", "Rights"], hasPage: true),
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),

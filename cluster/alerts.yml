@@ -145,6 +145,14 @@ groups:
           summary: Requests were refused for lack of rights.
           runbook: RECOVERY.md#callers-are-refused
 
+      - alert: QuartetCallerMeetsShare
+        expr: max by (job, caller, keyspace, resource) (quartet_share_met) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.caller }} has met its share of {{ $labels.resource }} in {{ $labels.keyspace }}."
+          runbook: RECOVERY.md#a-caller-meets-its-share
+
       - alert: QuartetNodeWarns
         expr: quartet_node_warnings > 0
         for: 10m

@@ -253,7 +253,7 @@ public struct RunOptions: Hashable, Sendable {
         "'strain' drives a cluster of its own through the client library and does by itself what goes wrong: "
           + "no --target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
     }
-    guard !usesTLS else { throw UsageError("'strain' runs in plaintext: no --tls") }
+    guard !usesTLS else { throw UsageError("'strain' uses TLS only where the strain needs it: no --tls") }
     guard workload != "calls" || strain == .largeStore else { throw UsageError("of the strains only large-store takes --workload calls") }
     return strain
   }

@@ -18,6 +18,8 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case watchers
   /// Two nodes write backups. At the end these are restored.
   case backup
+  /// Four desks work on calls while a key with the role `booking` asks for more than all of its shares.
+  case stolenKey = "stolen-key"
 
   /// At worst, of strained over quiet windows; nil: nothing is promised.
   var throughputMin: Double? {
@@ -25,13 +27,13 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stalledClients, .watchers: 0.9
     case .overload: 0.8
     case .largeStore: 0.8
-    case .compaction, .backup, .oldQueue: nil
+    case .compaction, .backup, .oldQueue, .stolenKey: nil
     }
   }
 
   var p99Max: Double? {
     switch self {
-    case .missingNode: 2
+    case .missingNode, .stolenKey: 2
     case .compaction: 3
     case .backup: 1.5
     case .stalledClients, .overload, .largeStore, .oldQueue, .watchers: nil
@@ -49,6 +51,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .oldQueue: "an old queue"
     case .watchers: "1,000 watchers"
     case .backup: "with backups"
+    case .stolenKey: "beside a stolen key"
     }
   }
 }

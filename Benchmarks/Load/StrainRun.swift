@@ -19,14 +19,15 @@ struct StrainRun {
 
   static func measure(_ strain: Strain, _ options: RunOptions) async throws -> StrainReport {
     let root = try Run.dataRoot(options)
-    let cluster = try await QuartetCluster.start(nodes: options.nodes, writesBackups: strain == .backup, under: root.path)
+    let cluster = try await QuartetCluster.start(
+      nodes: options.nodes, usesTLS: strain == .stolenKey, writesBackups: strain == .backup, under: root.path)
     defer { cluster.stop() }
     // Calls have a driver of their own, which `measureLargeStore` makes.
     guard let workload = Workload(options.workload) ?? Workload("put") else { preconditionFailure("there is no workload put") }
     let driver = try QuartetDriver(options, workload, cluster)
     defer { driver.close() }
     try await cluster.waitUntilSettled(driver.clients[0], keyspaces: driver.keyspaceNames)
-    if strain != .largeStore { _ = try await driver.fill(since: Clock.now()) }
+    if strain != .largeStore, strain != .stolenKey { _ = try await driver.fill(since: Clock.now()) }
     var run = StrainRun(
       options: options, driver: driver, cluster: cluster, report: StrainReport(options: options, strain: strain),
       fileSystem: root.fileSystem)
@@ -37,6 +38,7 @@ struct StrainRun {
   private mutating func measure(_ strain: Strain) async throws {
     if strain == .largeStore { return try await measureLargeStore() }
     if strain == .oldQueue { return try await measureOldQueue() }
+    if strain == .stolenKey { return try await measureStolenKey() }
     for round in 1...options.rounds {
       if strain == .backup { try await onItsOwnThread { [cluster] in try cluster.setBackups(running: false) } }
       report.quiet.append(try await window("quiet, \(round) of \(options.rounds)"))
@@ -50,7 +52,7 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore, .oldQueue: preconditionFailure("this strain has windows of its own")
+      case .largeStore, .oldQueue, .stolenKey: preconditionFailure("this strain has windows of its own")
       }
     }
     if strain == .watchers { try await measureDelays() }
@@ -156,6 +158,28 @@ struct StrainRun {
       report.quiet.append(try await window("new, \(round) of \(options.rounds)", report.options, new))
       report.strained.append(try await window("old, \(round) of \(options.rounds)", report.options, old))
     }
+  }
+
+  private mutating func measureStolenKey() async throws {
+    (report.options.workload, report.options.clients) = ("calls", 4)
+    let key = try cluster.becomeControlRoom()
+    let calls = try CallsDriver(report.options, cluster)
+    defer { calls.close() }
+    _ = try await calls.fill(since: Clock.now())
+    let thief = try await StolenKey(cluster, tls: key)
+    defer { thief.close() }
+    for round in 1...options.rounds {
+      report.quiet.append(try await window("quiet, \(round) of \(options.rounds)", report.options, calls))
+      let flood = thief.flood()
+      report.strained.append(try await window("flooded, \(round) of \(options.rounds)", report.options, calls))
+      flood.cancel()
+      await flood.value
+    }
+    let (failed, notMet) = (report.failures.reduce(0) { $0 + $1.count }, try await StolenKey.sharesNotMet(cluster, client))
+    report.limits = [
+      .init("failed", "operations of the desks", measured: Double(failed), limit: 0),
+      .init("not met", "shares of the key", measured: Double(notMet), limit: 0),
+    ]
   }
 
   // MARK: A large store

@@ -130,6 +130,7 @@ tests:
       - {series: 'quartet_group_remembered_requests{job="q", instance="a", keyspace="wales"}', values: 499x6 500x7}
       - {series: 'quartet_group_remembered_requests{job="q", instance="a", keyspace="england"}', values: 499x14}
       - {series: 'quartet_requests_refused_total{job="q", instance="a"}', values: 3x9 4x4}
+      - {series: 'quartet_share_met{job="q", instance="a", caller="b/service/booking", keyspace="wales"}', values: _x12 1x2}
       - {series: 'quartet_node_warnings{job="q", instance="a"}', values: 1x14}
       - {series: 'quartet_node_warnings{job="q", instance="b"}', values: 1 1 0x12}
     promql_expr_test:
@@ -139,4 +140,5 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetRequestMemoryIsFilling", keyspace="wales"}', value: 1}
           - {labels: '{alertname="QuartetRefusesCallers"}', value: 1}
+          - {labels: '{alertname="QuartetCallerMeetsShare", keyspace="wales"}', value: 1}
           - {labels: '{alertname="QuartetNodeWarns", instance="a"}', value: 1}

@@ -8,13 +8,13 @@ extension ClusterScenarios {
   @Suite("From a release", .serialized, .enabled(if: Lab.environment("QUARTET_RELEASED") != nil))
   struct FromRelease {
     private let released = Lab.environment("QUARTET_RELEASED") ?? ""
-    /// Only an upgrade from this release raises the feature level.
+    /// This release has no leases and no watches.
     private static let isAtLevelOne = Lab.environment("QUARTET_RELEASED_VERSION") == "0.2.0"
 
     @Test(
-      "Nodes of the same feature level are upgraded one by one under load and go back, and a lease and a watch last",
+      "Nodes of the last release are upgraded one by one under load and go back, and a lease and a watch last",
       .timeLimit(.minutes(10)), .enabled(if: !isAtLevelOne))
-    func rollingAtOneLevel() async throws {
+    func rollingWithLeases() async throws {
       let version = try #require(Lab.environment("QUARTET_RELEASED_VERSION"))
       try await LabCluster.with(LabCluster.Options(program: released)) { lab in
         let clients = try HistoryClients(lab, native: 1, http: 1)
@@ -29,7 +29,7 @@ extension ClusterScenarios {
         #expect(table.count { $0.contains(version) } == 2, "\(table)")
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
         try await restart(lab.nodes, of: lab, with: nil)
-        try await lab.does("cluster", "upgrade", "--finish")
+        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 3 now"))
 
         try await lease.renew()
         #expect(try await wales.get("leased").value?.modRevision == first.revision)
@@ -82,7 +82,7 @@ extension ClusterScenarios {
         try await wales.put("level", "1")
         #expect(
           await #expect(throws: QuartetError.self) { try await wales.grantLease(.seconds(60)) }?.code == .unsupported)
-        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 2 now"))
+        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 3 now"))
         _ = try await eventually("a write is stamped") {
           try await wales.put("level", "2")
           return try await wales.history("level").value.items.first?.stamp

@@ -7,6 +7,9 @@ extension ClientMachine {
   /// After so long without an answer, opening a session is given up if no write waits for one any more.
   private static let openingTimeout = Interval.seconds(10)
 
+  /// The longest pause before another try, and the longest time for which a node reads nothing of a fast writer.
+  private static let lastTryAhead = Interval.milliseconds(1_500)
+
   /// A quarter of its life is left for the difference between the client's time and log time.
   private func isFresh(_ session: Session, at now: Moment) -> Bool {
     now - session.lastUsed < configuration.sessionTimeToLive * 3 / 4
@@ -178,6 +181,13 @@ extension ClientMachine {
       // Where nobody is known to lead it waits for whoever will: the first word of a leader lets all go.
       let isSent = !hint.isEmpty || routes[slot].leader == nil || request.sentAt < routes[slot].believedSince
       repeatWrite(id, heard, atOnce: isSent, at: now, into: &effects)
+    case .overloaded where failure.isOverRate:
+      // A server's callers share its session, so one that is over its share must not keep places in it.
+      guard case .write(_, let write) = call.body, !write.actor.isAuthenticated,
+        // A try that is under way at the deadline would leave the outcome unknown.
+        call.deadline - now > Self.lastTryAhead
+      else { return finish(id, heard, at: now, into: &effects) }
+      repeatWrite(id, heard, atOnce: false, at: now, into: &effects)
     case .overloaded:
       calls[id]!.overloads += 1
       guard calls[id]!.overloads <= Self.overloadsMax else { return finish(id, heard, at: now, into: &effects) }

@@ -5,11 +5,11 @@ public enum Versions {
   /// Entry headers and command envelopes.
   public static let entryFormat: UInt16 = 1
   /// The highest feature level that this program can apply. The cluster's own level stands in `system`.
-  public static let featureLevel: UInt16 = 2
+  public static let featureLevel: UInt16 = 3
   /// The rules by which commands are evaluated; stamped on each entry so that all replicas use the same.
   public static let evaluation: UInt16 = 1
   /// The lowest and highest protocol version spoken to peers and clients. The storage page says what each adds.
-  public static let protocolRange: ClosedRange<UInt16> = 1...3
+  public static let protocolRange: ClosedRange<UInt16> = 1...4
 
   /// The highest version that both sides speak; nil when they have none in common.
   public static func highest(

@@ -7,6 +7,8 @@ package final class Admission: Sendable {
     var bytes = 0
     /// Requests by what they are about.
     var parts: [String: Int] = [:]
+    /// What each caller with a share holds.
+    var callers: [String: (requests: Int, bytes: Int)] = [:]
   }
 
   private let requestsMax: Int
@@ -22,33 +24,48 @@ package final class Admission: Sendable {
   ///
   /// - Parameter part: what it is about, as a keyspace; nil where all are alike. The last quarter of all places is for parts that have less than a
   ///   quarter: those of a keyspace without a leader wait until their time is over, and would take every place.
-  package func enter(_ part: String? = nil, bytes: Int) -> Ticket? {
+  /// - Parameter caller: the name of a caller with a share. It may hold half of the bytes, and `atMost` places or else half.
+  package func enter(_ part: String? = nil, for caller: String? = nil, atMost: Int? = nil, bytes: Int) -> Ticket? {
     let enters = state.withLock { state in
       guard state.requests < requestsMax, state.bytes + bytes <= bytesMax || state.requests == 0 else { return false }
+      if let caller, let own = state.callers[caller] {
+        guard own.requests < atMost ?? requestsMax / 2, own.bytes + bytes <= bytesMax / 2 else { return false }
+      }
       if let part {
         let own = state.parts[part, default: 0]
         guard state.requests < requestsMax - requestsMax / 4 || own < requestsMax / 4 else { return false }
         state.parts[part] = own + 1
       }
+      if let caller {
+        let own = state.callers[caller] ?? (0, 0)
+        state.callers[caller] = (own.requests + 1, own.bytes + bytes)
+      }
       state.requests += 1
       state.bytes += bytes
       return true
     }
-    return enters ? Ticket(self, part, bytes: bytes) : nil
+    return enters ? Ticket(self, part, caller, bytes: bytes) : nil
   }
 
   /// Requests under way, and the bytes that they hold.
   package var load: (requests: Int, bytes: Int) { state.withLock { ($0.requests, $0.bytes) } }
 
-  private func add(_ bytes: Int) -> Bool {
+  package func requests(of caller: String) -> Int { state.withLock { $0.callers[caller]?.requests ?? 0 } }
+
+  private func add(_ bytes: Int, for caller: String?) -> Bool {
     state.withLock { state in
       state.bytes += bytes
-      return state.bytes <= bytesMax
+      guard let caller else { return state.bytes <= bytesMax }
+      state.callers[caller]?.bytes += bytes
+      return state.bytes <= bytesMax && state.callers[caller]?.bytes ?? 0 <= bytesMax / 2
     }
   }
 
-  private func leave(_ part: String?, _ bytes: Int) {
+  private func leave(_ part: String?, _ caller: String?, _ bytes: Int) {
     state.withLock { state in
+      if let caller, let own = state.callers[caller] {
+        state.callers[caller] = own.requests > 1 ? (own.requests - 1, own.bytes - bytes) : nil
+      }
       if let part, let own = state.parts[part] { state.parts[part] = own > 1 ? own - 1 : nil }
       state.requests -= 1
       state.bytes -= bytes
@@ -61,11 +78,13 @@ package final class Admission: Sendable {
   package final class Ticket: Sendable {
     private let admission: Admission
     private let part: String?
+    private let caller: String?
     /// What is counted for the request; nil once it has left.
     private let bytes: Mutex<Int?>
 
-    fileprivate init(_ admission: Admission, _ part: String?, bytes: Int) {
+    fileprivate init(_ admission: Admission, _ part: String?, _ caller: String?, bytes: Int) {
       self.admission = admission
+      self.caller = caller
       self.part = part
       self.bytes = Mutex(bytes)
     }
@@ -77,7 +96,7 @@ package final class Admission: Sendable {
       bytes.withLock { bytes in
         guard let before = bytes else { preconditionFailure("\(more) bytes for a request that has left") }
         bytes = before + more
-        return admission.add(more)
+        return admission.add(more, for: caller)
       }
     }
 
@@ -87,7 +106,7 @@ package final class Admission: Sendable {
     /// Makes room for another request. Calls after the first do nothing.
     package func leave() {
       bytes.withLock { bytes in
-        if let held = bytes { admission.leave(part, held) }
+        if let held = bytes { admission.leave(part, caller, held) }
         bytes = nil
       }
     }

@@ -28,6 +28,7 @@ public final class Gateway: Sendable {
   private let watches: Admission
   private let tls: (@Sendable () -> TLSState)?
   private let noteRefusal: @Sendable (String) -> Void
+  private let refusals: GatewayRefusals
   private let metrics = HTTPMetrics()
 
   /// - Parameters:
@@ -62,11 +63,23 @@ public final class Gateway: Sendable {
       noteRefusal: noteRefusal)
   }
 
+  package convenience init(
+    client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
+    noteRefusal: @escaping @Sendable (String) -> Void, refusals: GatewayRefusals,
+    status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
+  ) {
+    self.init(
+      stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls,
+      noteRefusal: noteRefusal, refusals: refusals)
+  }
+
   init(
     stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
-    tls: (@Sendable () -> TLSState)? = nil, noteRefusal: @escaping @Sendable (String) -> Void = { _ in }
+    tls: (@Sendable () -> TLSState)? = nil, noteRefusal: @escaping @Sendable (String) -> Void = { _ in },
+    refusals: GatewayRefusals = GatewayRefusals()
   ) {
     self.noteRefusal = noteRefusal
+    self.refusals = refusals
     self.tls = tls
     self.stores = stores
     self.node = node
@@ -118,7 +131,7 @@ public final class Gateway: Sendable {
     case .livez: probe.ask(within: limits.aliveWithin) { exchange.respond(Readiness.live($0)) }
     case .readyz: answerReadiness(exchange)
     case .metrics: Task { exchange.respond(metricsPage(await probe.ask(within: limits.aliveWithin))) }
-    case .watch: Task { await answerWatch(match, exchange) }
+    case .watch: Task { await answerWatch(match, exchange, Self.boundedShare(of: caller, state)) }
     case .unknown: exchange.respond(.unknownPath())
     case .noKeyspace: exchange.respond(.noKeyspace())
     case .unimplemented: exchange.respond(.unimplemented("this service of etcd's is not served here"))
@@ -130,9 +143,15 @@ public final class Gateway: Sendable {
 
   // MARK: The store
 
+  private static func boundedShare(of caller: Caller?, _ state: TLSState?) -> Share? {
+    guard let caller, let share = state?.rules.share(of: caller), share.isBounded else { return nil }
+    return share
+  }
+
   private func answerFromStore(_ match: RouteMatch, _ exchange: Exchange, _ caller: Caller?, _ state: TLSState?) {
     guard state?.knowsRevocations ?? true else { return exchange.respond(.unknownRevocations()) }
-    guard let ticket = admission.enter(match.keyspace, bytes: exchange.request.body.count) else {
+    let name = Self.boundedShare(of: caller, state)?.name
+    guard let ticket = admission.enter(match.keyspace, for: name, bytes: exchange.request.body.count) else {
       return exchange.respond(.overloaded("too many requests are under way; try again later"))
     }
     Task {
@@ -190,11 +209,20 @@ public final class Gateway: Sendable {
     }
   }
 
-  private func answerWatch(_ match: RouteMatch, _ exchange: Exchange) async {
+  private func placeOfWatch(in keyspace: String, by share: Share?) throws(GatewayError) -> Admission.Ticket {
+    // The leader sees only the nodes' names, and a caller can watch through each node.
+    let allowed = share.map { max($0.amounts[.watchers] / 4, 1) }
+    if let place = watches.enter(for: share?.name, atMost: allowed, bytes: 0) { return place }
+    guard let share, let allowed, watches.requests(of: share.name) >= allowed else {
+      throw .overloaded("this node has \(limits.watchesMax) watches open: ask another, or let one watch a prefix")
+    }
+    if NodeID(keyspace) != nil { refusals.noteWatcher(of: share, in: keyspace, at: Clock.now()) }
+    throw .overloaded("\(share.name) has met its share of watchers at this node (\(allowed)): let one watch a prefix")
+  }
+
+  private func answerWatch(_ match: RouteMatch, _ exchange: Exchange, _ share: Share?) async {
     do throws(GatewayError) {
-      guard let place = watches.enter(bytes: 0) else {
-        throw .overloaded("this node has \(limits.watchesMax) watches open: ask another, or let one watch a prefix")
-      }
+      let place = try placeOfWatch(in: match.keyspace, by: share)
       let headers = try CallHeaders(exchange.request.headers, limits: limits)
       var reader = try MessageReader(body: exchange.request.body)
       let watch = try EtcdWatch(from: &reader)

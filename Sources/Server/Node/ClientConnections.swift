@@ -17,8 +17,15 @@ struct ClientConnections {
   private var byConnection: [ConnectionID: Client] = [:]
   private var byNumber: [UInt64: ConnectionID] = [:]
   private var next: UInt64 = 1
+  private var countsByName: [Principal: Int] = [:]
+  /// Until when nothing is read of callers that write faster than their shares allow.
+  private var endsOfRest: [ConnectionID: Moment] = [:]
+
+  /// The longest rest lets a lease of two seconds be renewed in time.
+  private static let rests: ClosedRange<Interval> = .milliseconds(20)...(.milliseconds(500))
 
   var count: Int { byConnection.count }
+  func count(of name: Principal) -> Int { countsByName[name] ?? 0 }
 
   mutating func accepted(_ connection: ConnectionID) {
     byConnection[connection] = Client(connection: connection, number: next)
@@ -30,6 +37,7 @@ struct ClientConnections {
   mutating func passedPreamble(_ connection: ConnectionID, of caller: Caller? = nil) {
     byConnection[connection]?.hasPreamble = true
     byConnection[connection]?.caller = caller
+    if let caller { countsByName[caller.principal, default: 0] += 1 }
   }
   func caller(_ connection: ConnectionID) -> Caller? { byConnection[connection]?.caller }
   mutating func speaks(_ version: UInt16, on number: UInt64) {
@@ -54,9 +62,29 @@ struct ClientConnections {
     return silent.min { ($0.unreadSince ?? .never, $0.number) < ($1.unreadSince ?? .never, $1.number) }?.connection
   }
 
+  /// Makes the connection's rest longer. Returns nil if it is closed.
+  mutating func rest(_ number: UInt64, by time: Interval, at now: Moment) -> ConnectionID? {
+    guard let connection = byNumber[number] else { return nil }
+    let end = (endsOfRest[connection] ?? now + Self.rests.lowerBound) + time
+    endsOfRest[connection] = min(end, now + Self.rests.upperBound)
+    return connection
+  }
+
+  func isResting(_ connection: ConnectionID) -> Bool { endsOfRest[connection] != nil }
+  var firstEndOfRest: Moment { endsOfRest.values.min() ?? .never }
+
+  mutating func takeRested(at now: Moment) -> [ConnectionID] {
+    guard firstEndOfRest <= now else { return [] }
+    let rested = endsOfRest.filter { $0.value <= now }.map(\.key)
+    for connection in rested { endsOfRest[connection] = nil }
+    return rested
+  }
+
   mutating func closed(_ connection: ConnectionID) -> UInt64? {
     guard let client = byConnection.removeValue(forKey: connection) else { return nil }
     byNumber[client.number] = nil
+    endsOfRest[connection] = nil
+    if let name = client.caller?.principal { countsByName[name] = count(of: name) > 1 ? count(of: name) - 1 : nil }
     return client.number
   }
 }

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetGateway
 import QuartetNetwork
 import QuartetRaft
 import QuartetReplica
@@ -129,6 +130,8 @@ extension NodeLoop {
     facts.backup = backups?.pace.status(of: replicas.backupSources(at: now), at: now)
     facts.restored = record.restored
     facts.refusals = context.tls?.refusals ?? 0
+    let callers = replicas.callerUses(at: now) + (context.tls?.gatewayRefusals.uses(at: now) ?? [])
+    facts.callers = callers
     for place in peers.indices where !peers[place].isConnected {
       let name = peers[place].node
       guard let (address, error) = self.peers.tlsProblem(with: name) else { continue }
@@ -138,7 +141,7 @@ extension NodeLoop {
       let cause: NodeStatus.TLSFailure.Cause = error.revokedPart.map { $0 == .key ? .revokedKey : .revokedAuthority } ?? .other
       facts.tlsFailures.append(NodeStatus.TLSFailure(node: name, cause: cause))
     }
-    var detail = NodeStatus.Detail(warnings: warnings(groups, details), groups: details)
+    var detail = NodeStatus.Detail(warnings: warnings(groups, details) + NodeWarnings.shares(callers), groups: details)
     detail.controlRevision = replicas.controlRevision
     detail.members = members
     detail.facts = facts

@@ -96,6 +96,15 @@ final class NodeLoop: ReactorHandler {
     }
   }
 
+  private func holdsTooManyConnections(_ caller: Caller) -> Bool {
+    let allowed = max(context.configuration.service.maxConnections / 2, 1)
+    guard clients.count(of: caller.principal) > allowed, replicas.controlView.access.share(of: caller).isBounded else {
+      return false
+    }
+    context.log.warning("\(caller.principal) is turned away: it has \(allowed) connections, half of max-connections")
+    return true
+  }
+
   private func noteCut() {
     guard reactor.now - lastCut >= .seconds(60) else { return }
     lastCut = reactor.now
@@ -145,6 +154,7 @@ final class NodeLoop: ReactorHandler {
     if clients.awaitsPreamble(connection) {
       guard try takePreamble(&bytes, .client) else { return }
       clients.passedPreamble(connection, of: caller(on: connection))
+      if let caller = clients.caller(connection), holdsTooManyConnections(caller) { return reactor.close(connection) }
     }
     let (number, caller) = (clients.number(connection), clients.caller(connection))
     while requests.count + refusals.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
@@ -224,14 +234,14 @@ final class NodeLoop: ReactorHandler {
     stopIfDone(at: now)
     relieve(at: now)
     // The first of them had its turn, and the others may have had none.
-    for connection in crowded.dropFirst() + crowded.prefix(1)
-    where reactor.bufferedOutput(of: connection) <= RangeTurns.unreadMax {
+    for connection in crowded.dropFirst() + crowded.prefix(1) + clients.takeRested(at: now)
+    where reactor.bufferedOutput(of: connection) <= RangeTurns.unreadMax && !clients.isResting(connection) {
       reactor.resumeReading(connection)
     }
     crowded.removeAll(keepingCapacity: true)
     // An answer may have made room for a range that waits.
     guard events.isEmpty, refusals.isEmpty else { return now }
-    return min(replicas.deadline, min(peers.nextDial, now + Self.diskInterval * 5))
+    return min(replicas.deadline, min(peers.nextDial, clients.firstEndOfRest, now + Self.diskInterval * 5))
   }
 
   /// Each connection may be within its own bound and all together hold more than the node has: a few hundred that ask for large rows
@@ -354,6 +364,8 @@ final class NodeLoop: ReactorHandler {
         // Before all queries: a follower that lags, or this replica, can do nothing without these entries.
         context.readers.queue.put(.load(group, load), isUrgent: true)
       case .reply(let token, let reply): self.reply(token, reply)
+      case .slowDown(let number, let time):
+        if let connection = clients.rest(number, by: time, at: now) { reactor.pauseReading(connection) }
       case .control(let view): follow(view)
       case .join(let genesis, let control): join(genesis, control)
       case .note(.callerRefused(let reason)): context.tls?.noteRefusal(reason)
@@ -385,7 +397,7 @@ final class NodeLoop: ReactorHandler {
     }
     guard let connection = clients.connection(token.connection) else { return }
     let version = clients.version(token.connection)
-    var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : reply
+    var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : version < 4 ? reply.forProtocol3 : reply
     // Thousands of watchers may share a connection. Their answers must not fill it until it is closed for everybody.
     if case .changes(let page, _) = reply.body, !page.rows.isEmpty, reactor.bufferedOutput(of: connection) > 16 << 20 {
       reply.body = .failed(Failure(code: .overloaded, outcome: .notApplied, message: "too many answers are unread"))

@@ -267,7 +267,10 @@ public final class NodeServer: Sendable {
       let mailbox = mailbox
       let state = context.tls.map { tls -> @Sendable () -> Gateway.TLSState in { tls.gatewayState } }
       let refused: @Sendable (String) -> Void = { [tls = context.tls] in tls?.noteRefusal($0) }
-      let gateway = Gateway(client: client, node: configuration.node.id.name, tls: state, noteRefusal: refused) { answer in
+      let gateway = Gateway(
+        client: client, node: configuration.node.id.name, tls: state, noteRefusal: refused,
+        refusals: context.tls?.gatewayRefusals ?? GatewayRefusals()
+      ) { answer in
         mailbox.put(.status(StatusQuestion(answer: answer)))
       }
       var limits = HTTPLimits()

@@ -61,6 +61,16 @@ enum NodeWarnings {
     }
   }
 
+  /// Returns one warning for each name that has met a share lately, for the first few names.
+  static func shares(_ uses: [CallerUse]) -> [String] {
+    let byName = Dictionary(grouping: uses.filter { !$0.met.isEmpty }, by: \.name)
+    return byName.sorted { $0.key < $1.key }.prefix(8).map { name, uses in
+      let met = uses.map { "\($0.met.map(\.title).joined(separator: " and ")) in '\($0.keyspace)'" }
+      return "\(name) has met its share of \(met.joined(separator: ", and of ")) in the last five minutes: "
+        + "run 'quartet cluster callers', and see 'A caller meets its share' in RECOVERY.md"
+    }
+  }
+
   static func setAside(_ history: SetAside) -> String {
     "keeps \(history) that no other node has: 'quartet aside' lists, exports and discards them"
   }

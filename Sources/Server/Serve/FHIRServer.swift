@@ -106,7 +106,7 @@ package final class FHIRServer: Sendable {
 
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
     if request.path == "/livez" { return respond(.text(.ok, "ok\n"), by: responder) }
-    guard let ticket = admission.enter(bytes: request.body.count) else {
+    guard let ticket = admission.enter(for: callers?.nameWithShare(of: request), bytes: request.body.count) else {
       return respond(
         Problem.overloaded("too many requests are under way: try again later").response(to: request), by: responder)
     }

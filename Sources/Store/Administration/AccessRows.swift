@@ -1,6 +1,7 @@
 import QuartetBase
 package import QuartetJSON
 import QuartetRights
+import QuartetWire
 
 // The values of the rows `c/role/`, `c/grant/` and `c/token/`.
 
@@ -25,7 +26,27 @@ extension Role {
       let keyspace = try right.text("keyspace", "a keyspace or *") { $0 }
       rights.append(Right(access, in: keyspace == "*" ? nil : keyspace, try right.text("prefix", "a text") { $0 }))
     }
-    self.init(name, rights)
+    var share = ResourceAmounts()
+    var amounts = try RowReader(reader.optional("share") ?? [:], named: "share")
+    for resource in SharedResource.allCases {
+      guard let value = amounts.optional(resource.word) else { continue }
+      let range = Share.range(of: resource)
+      guard let amount = value.int64.map(Int.init), range.contains(amount) else {
+        throw .invalid(resource.word, expected: "a number from \(range.lowerBound) to \(range.upperBound)")
+      }
+      share[resource] = amount
+    }
+    self.init(name, rights, share: share)
+  }
+
+  var json: JSONValue { .object(present: ["rights": rightsJSON, "share": share.isEmpty ? nil : shareJSON]) }
+
+  /// The amounts that the role sets. Null stands for no bound, which only built-in roles have.
+  package var shareJSON: JSONValue {
+    .object(
+      SharedResource.allCases.filter { share[$0] > 0 }.map {
+        JSONMember($0.word, share[$0] == ResourceAmounts.unbounded ? .null : .integer(share[$0]))
+      })
   }
 
   /// The rights, as the row has them.

@@ -135,7 +135,7 @@ public struct ControlRows: Hashable, Sendable {
       case .level(let level): puts[.level] = row(["level": .integer(level)], []).serialized()
       case .revoked(let hash, let row): puts[.revoked(hash)] = row.bytes
       case .revokedName(let principal, let row): puts[.revokedName(principal)] = row.bytes
-      case .role(let role): puts[.role(role.name)] = row(["rights": role.rightsJSON], []).serialized()
+      case .role(let role): puts[.role(role.name)] = role.json.serialized()
       case .grant(let grantee, let names):
         puts[.grant(grantee)] = row(["roles": .array(names.map { .string($0) })], []).serialized()
       case .token(let hash, let token): puts[.token(hash)] = token.json.serialized()

@@ -48,14 +48,8 @@ extension Command {
   public static func reading(
     _ bytes: [UInt8]
   ) throws(DecodeError) -> (command: Command, body: ArraySlice<UInt8>, writer: ProvenWriter) {
-    var reader = ByteReader(bytes)
-    let envelope = try Envelope(versionedFrom: &reader)
-    let start = reader.offset
-    let body = try CommandBody(from: &reader)
-    let end = reader.offset
-    let writer = reader.remaining > 0 ? try ProvenWriter(from: &reader) : ProvenWriter()
-    try reader.finish()
-    return (Command(envelope: envelope, body: body), bytes[start..<end], writer)
+    let logged = try LoggedCommand(bytes)
+    return (logged.command, logged.body, logged.writer)
   }
 
   /// Reads the canonical form; see ``init(bytes:)``.
@@ -76,7 +70,7 @@ extension Envelope {
     writer.identifier(correlation)
   }
 
-  fileprivate init(versionedFrom reader: inout ByteReader) throws(DecodeError) {
+  init(versionedFrom reader: inout ByteReader) throws(DecodeError) {
     let version = try reader.u16("command version")
     guard version == Versions.entryFormat else { throw .unknownVersion(version) }
     request = try reader.identifier("request id")
@@ -102,7 +96,7 @@ extension Actor {
     writer.bool(isAuthenticated)
   }
 
-  fileprivate init(from reader: inout ByteReader) throws(DecodeError) {
+  init(from reader: inout ByteReader) throws(DecodeError) {
     principal = try reader.text("actor's principal", limit: Self.textBytesMax)
     onBehalfOf = try reader.text("actor's on behalf of", limit: Self.textBytesMax)
     role = try reader.text("actor's role", limit: Self.textBytesMax)
@@ -144,7 +138,7 @@ extension CommandBody {
     }
   }
 
-  fileprivate init(from reader: inout ByteReader) throws(DecodeError) {
+  init(from reader: inout ByteReader) throws(DecodeError) {
     guard let kind = Kind(rawValue: try reader.u8("command kind")) else { throw .invalid(field: "command kind") }
     switch kind {
     case .transaction: self = .transaction(try Transaction(from: &reader))

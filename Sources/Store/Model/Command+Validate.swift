@@ -24,7 +24,7 @@ extension Command {
 extension Envelope {
   /// Stores compare sequences as signed numbers, and what is in memory as unsigned ones: beyond the sign the two would differ, and with
   /// them replicas, as what is still in memory depends on where batches end.
-  private static let sequenceMax: UInt64 = 1 << 62
+  package static let sequenceMax: UInt64 = 1 << 62
 
   fileprivate func validate() throws(CommandInvalid) {
     guard keepFor >= .zero, keepFor <= Limits.keepForMax else {

@@ -171,7 +171,7 @@ private struct Evaluator<View: StateView> {
       effects.append(.compact(revision))
       return .compacted
     case .openSession(let timeToLive):
-      guard sessionCount < UInt64(Limits.sessionsMax) else { return .refused(.tooManySessions) }
+      guard sessionCount < UInt64(Limits.sessionsMax) + context.uncountedLeases else { return .refused(.tooManySessions) }
       var head = SessionHead(
         timeToLive: max(timeToLive, .zero), lastActive: context.logTime, lowestUnacknowledged: 1, highest: 0)
       head.owner = context.stamp?.writer.sender ?? ""

@@ -10,6 +10,8 @@ public struct EvaluationContext: Hashable, Sendable {
   public var encodedBody: ArraySlice<UInt8>?
   /// It is nil below feature level 2.
   public var stamp: Stamp?
+  /// So many leases do not count against the limit of sessions, because their holders are shut out.
+  package var uncountedLeases: UInt64 = 0
   public init(revision: Revision, logTime: LogTime, header: StateHeader) {
     self.revision = revision
     self.logTime = logTime

@@ -90,6 +90,10 @@ public final class MemoryState: StateView {
     return Array(expired.sorted().prefix(max(limit, 0)))
   }
 
+  public func sessionHeads() -> [UInt64: SessionHead] {
+    Dictionary(uniqueKeysWithValues: contents.sessions.map { id, session in (id, session.head) })
+  }
+
   public func leases() -> [(id: LeaseID, head: SessionHead)] {
     contents.sessions.compactMap { id, session in session.head.isLease ? (LeaseID(id), session.head) : nil }
   }

@@ -13,7 +13,7 @@ public struct ProvenWriter: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// The holder of the certificate that the command came with. Sessions belong to it.
-  var sender: String { via.isEmpty ? name : via }
+  package var sender: String { via.isEmpty ? name : via }
   public var description: String { via.isEmpty ? name : "\(name) via \(via)" }
 
   public func write(to writer: inout ByteWriter) {

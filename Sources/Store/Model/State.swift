@@ -148,10 +148,13 @@ public protocol StateView: AnyObject {
   func expiredSessions(before time: LogTime, limit: Int) throws(StorageError) -> [UInt64]
   /// All leases, by id.
   func leases() -> [(id: LeaseID, head: SessionHead)]
+  /// All sessions and leases, by their ids.
+  func sessionHeads() -> [UInt64: SessionHead]
 }
 
 extension StateView {
   public func leases() -> [(id: LeaseID, head: SessionHead)] { [] }
+  public func sessionHeads() -> [UInt64: SessionHead] { [:] }
 }
 
 /// What a command changes. Storage stores it and decides nothing.

@@ -44,6 +44,12 @@ struct HostedGroup {
   var reads: ReadTable
   var watches = WatchTable()
   var leaseTimer = LeaseTimer()
+  var holdings = Holdings()
+  /// By name.
+  var spending: [String: Spending] = [:]
+  var repeats = RepeatChecks()
+  /// At a leader, the leases of names that are shut out.
+  var uncountedLeases = 0
 
   /// The newest mark handed out, and the newest that is durable.
   var lastMark = WriteMark(0)

@@ -133,6 +133,8 @@ public struct ReadJob: Hashable, Sendable {
     case query(ReadRequest.Query)
     case digest(DigestQuery)
     indirect case changes(ChangeQuery)
+    /// What is remembered under the envelope's session and sequence, or else under its request id.
+    indirect case remembered(Envelope)
   }
 }
 
@@ -149,6 +151,7 @@ public struct ReadDone: Hashable, Sendable {
     case value(ReadResult.Value, Revision)
     case digest(DigestResult)
     indirect case changes(ChangePage, Revision)
+    indirect case remembered(Remembered?)
     case failed(ReadError)
   }
 }
@@ -167,6 +170,8 @@ public enum ReplicaEffect: Sendable {
   case read(ReadJob)
   case load(GroupID, LogLoad)
   case reply(ClientToken, ClientReply)
+  /// The connection's caller writes faster than its share allows. Read nothing of it for so much longer.
+  case slowDown(connection: UInt64, by: Interval)
   /// The peers to dial, the certificates to refuse, or the rights have changed.
   indirect case control(ControlView)
   /// This blank node is to become a member: store both, then make its replicas anew.

@@ -55,10 +55,12 @@ extension Replicas {
 
   /// The node that passes a request on may have missed that its caller is shut out.
   func revocation(of caller: Caller) -> Failure? {
-    guard caller.isPassedOn,
-      [caller.principal.description, caller.principal.supplier].contains(where: { control.view.revocations.names[$0] == [] })
-    else { return nil }
+    guard caller.isPassedOn, isRevoked(caller.principal) else { return nil }
     return Failure(code: .unauthorised, outcome: .notApplied, message: "\(caller.writer) is revoked")
+  }
+
+  func isRevoked(_ principal: Principal) -> Bool {
+    [principal.description, principal.supplier].contains { control.view.revocations.names[$0] == [] }
   }
 
   mutating func clientGone(_ connection: UInt64) {
@@ -178,7 +180,7 @@ extension Replicas {
       answer(slot, client, revision: groups[slot].revision, .digest(digest), into: &effects)
       if let damage = digest.damage { foundDamage(slot, damage, at: now, into: &effects) }
     case .failed(let error): reply(slot, client, failure(error), into: &effects)
-    case .value, .changes: preconditionFailure("a digest job gave a value")
+    case .value, .changes, .remembered: preconditionFailure("a digest job gave a value")
     }
   }
 

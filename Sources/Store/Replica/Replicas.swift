@@ -363,6 +363,7 @@ public struct Replicas: Sendable {
       retryReads(slot, at: now, into: &effects)
       if groups[slot].watches.isInUse { endWaits(slot, at: now, into: &effects) }
       expireLeases(slot, at: now)
+      tendHolders(slot, at: now)
       pressSnapshots(slot, at: now, into: &effects)
       noteAcknowledgements(slot)
       tellReplaced(slot, into: &effects)

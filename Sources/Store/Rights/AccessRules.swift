@@ -44,6 +44,8 @@ public struct AccessRules: Hashable, Sendable {
   public private(set) var tokens: [Digest: Token]
   /// The granted roles, by principal or by prefix of principals.
   private let granted: [String: [Role]]
+  /// What the roles of the same grantees set. Roles that count at `quartet serve` alone are among them.
+  private let shares: [String: ResourceAmounts]
 
   /// Names of roles that do not exist give no right.
   public init(grants: [String: [String]] = [:], roles: [Role] = [], tokens: [Digest: Token] = [:]) {
@@ -56,6 +58,10 @@ public struct AccessRules: Hashable, Sendable {
     let knownRoles = Role.builtIn + roles
     granted = roleNames.mapValues { names in
       names.compactMap { name in knownRoles.first { $0.name == name } }
+    }
+    shares = roleNames.mapValues { names in
+      let plainNames = names.map(Role.plainName)
+      return knownRoles.filter { plainNames.contains($0.name) }.reduce(into: ResourceAmounts()) { $0.raise(to: $1.share) }
     }
     isOpen = grants.isEmpty
     self.tokens = tokens
@@ -71,9 +77,36 @@ public struct AccessRules: Hashable, Sendable {
     // A lease stays with the key that asked for it.
     guard namesAnotherCaller, !command.body.usesLeases else { return nil }
 
-    let isServer = hasRole(caller) { $0.name == Role.serve.name }
-    guard isServer, let principal = Principal(command.envelope.actor.principal) else { return nil }
+    guard isServer(caller), let principal = Principal(command.envelope.actor.principal) else { return nil }
     return Caller(principal, via: caller.principal)
+  }
+
+  private func isServer(_ caller: Caller) -> Bool { hasRole(caller) { $0.name == Role.serve.name } }
+
+  /// The largest amount that one of the caller's roles sets counts. Where none sets one, the standard does.
+  package func share(of caller: Caller) -> Share {
+    let name = caller.grantees[0]
+    // A node's gateway keeps its callers within their shares itself.
+    guard !isOpen, caller.principal.kind != .node else { return Share(name: name, amounts: Share.unbounded) }
+    var amounts = ResourceAmounts()
+    var isKnown = false
+    for grantee in caller.grantees {
+      guard let set = shares[grantee] else { continue }
+      amounts.raise(to: set)
+      isKnown = true
+    }
+    amounts.fill(from: Share.standard)
+    // Otherwise a server's stolen key would get a new share with each name that it makes up.
+    return Share(name: isKnown || !caller.isPassedOn ? name : caller.writer.via, amounts: amounts)
+  }
+
+  /// It is false if other callers' requests come over the same connection.
+  package func hasOwnConnection(_ caller: Caller) -> Bool { !caller.isPassedOn && !isServer(caller) }
+
+  /// Whether the name can do nothing at a node.
+  package func lacksRole(_ principal: Principal) -> Bool {
+    let needsNone = principal.kind == .node || isOpen && principal.kind != .token
+    return !needsNone && !hasRole(Caller(principal)) { _ in true }
   }
 
   /// Whether a grant makes the caller an administrator.

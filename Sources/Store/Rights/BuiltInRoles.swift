@@ -1,3 +1,5 @@
+import QuartetWire
+
 // Tests run the operations and commands with each role alone.
 extension Role {
   public static let builtIn: [Role] = [
@@ -21,7 +23,7 @@ extension Role {
     [
       Right(.deleteRanges, KeyPrefix.everything),
       Right(.deleteRanges, in: AccessRules.system, KeyPrefix.everything),
-    ])
+    ], share: Share.unbounded)
 
   private static let callHandling = desk(
     "call-handling",
@@ -99,7 +101,8 @@ extension Role {
     ]
     rights += writes.map { Right(.write, $0) }
     rights += deletes.map { Right(.delete, $0) }
-    return Role("records", rights)
+    // An import must not be slowed.
+    return Role("records", rights, share: ResourceAmounts([.bytes: ResourceAmounts.unbounded]))
   }()
 
   private static let auditor = Role(

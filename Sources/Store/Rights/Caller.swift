@@ -38,7 +38,7 @@ public struct Caller: Hashable, Sendable {
   public var grantees: [String] { facts.grantees }
   /// The hashes of the keys of its certificate and of the authorities above it.
   public var keys: [Digest] { facts.keys }
-  public var writer: ProvenWriter { ProvenWriter(name: facts.principal.description, via: facts.via) }
+  public var writer: ProvenWriter { ProvenWriter(name: facts.grantees[0], via: facts.via) }
   public var isPassedOn: Bool { !facts.via.isEmpty }
 
   /// Returns the caller to whom a command belongs. Only a node may name another caller, because

@@ -1,11 +1,20 @@
+package import QuartetWire
+
 /// A named list of rights.
 public struct Role: Hashable, Sendable {
   public let name: String
   public let rights: [Right]
+  /// The amounts of the ``Share`` that it sets. The others are zero.
+  package private(set) var share: ResourceAmounts = ResourceAmounts()
 
   public init(_ name: String, _ rights: [Right]) {
     self.name = name
     self.rights = rights
+  }
+
+  package init(_ name: String, _ rights: [Right], share: ResourceAmounts) {
+    self.init(name, rights)
+    self.share = share
   }
 
   func covers(_ need: Need, in keyspace: String) -> Bool {

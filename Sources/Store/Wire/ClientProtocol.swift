@@ -215,6 +215,8 @@ public struct Failure: Hashable, Sendable {
   public var leader: String
   /// A restore has undone the request. Clients of protocol 3 are told this; the others see only `requestReused`.
   package var isUndone = false
+  /// The caller has met its share of bytes, which refills soon. Clients of protocol 4 are told this; the others see only `overloaded`.
+  package var isOverRate = false
   public init(code: FailureCode, outcome: Outcome, message: String, leader: String = "") {
     self.code = code
     self.outcome = outcome

@@ -4,13 +4,14 @@ import QuartetModel
 /// | bytes | what |
 /// |---|---|
 /// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed, 10 changes, 11 cut |
-/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, or 3 for a status with facts |
+/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, or 3 or 4 for a status with facts |
 /// | 8 | number of the request |
 /// | … | header: keyspace, revision (8), node, nation, cluster (16), term (8) |
 /// | … | ``fullVersion``: the cluster's time (optional, 8) |
 /// | … | hello: version (2). applied: result (blob), log time (8). The others: their value. done: nothing |
 /// | … | ``fullVersion`` of a status: its detail (optional) |
 /// | … | version 3: the same, and then the facts |
+/// | … | version 4: the same, and then the callers (a list) |
 extension ClientReply: WireForm {
   /// Without anything that protocol 2 adds.
   public static let version: UInt16 = 1
@@ -18,11 +19,13 @@ extension ClientReply: WireForm {
   public static let fullVersion: UInt16 = 2
 
   fileprivate static let factsVersion: UInt16 = 3
+  fileprivate static let callersVersion: UInt16 = 4
 
   /// The lowest version that holds all of this reply.
   private var versionNeeded: UInt16 {
     if case .status(let status) = body, let detail = status.detail {
-      return detail.facts == nil ? Self.fullVersion : Self.factsVersion
+      guard let facts = detail.facts else { return Self.fullVersion }
+      return facts.callers == nil ? Self.factsVersion : Self.callersVersion
     }
     return header.time == nil ? Self.version : Self.fullVersion
   }
@@ -51,6 +54,7 @@ extension ClientReply: WireForm {
         writer.bool(status.detail != nil)
         status.detail?.write(to: &writer)
         status.detail?.facts?.write(to: &writer)
+        if let callers = status.detail?.facts?.callers { writer.list(callers) }
       }
     case .identity(let identity): identity.write(to: &writer)
     case .done: break
@@ -70,7 +74,7 @@ extension ClientReply: WireForm {
     var reader = ByteReader(bytes)
     let tag = try reader.u8("reply kind")
     let version = try reader.u16("reply version")
-    guard (Self.version...Self.factsVersion).contains(version) else { throw .unknownVersion(version) }
+    guard (Self.version...Self.callersVersion).contains(version) else { throw .unknownVersion(version) }
     number = try reader.u64("reply number")
     header = try ReplyHeader(from: &reader)
     if version >= Self.fullVersion, try reader.bool("whether the reply has a time") {
@@ -114,6 +118,10 @@ extension ClientReply.Body {
       if version >= ClientReply.fullVersion, try reader.bool("whether the status has detail") {
         var detail = try NodeStatus.Detail(from: &reader)
         if version >= ClientReply.factsVersion { detail.facts = try NodeStatus.Facts(from: &reader) }
+        if version >= ClientReply.callersVersion {
+          let limit = 2 * Bounds.groupsMax * CallerUse.namesMax
+          detail.facts?.callers = try reader.list("status' callers", limit: limit, each: CallerUse.byteCountMin)
+        }
         status.detail = detail
       }
       self = .status(status)
@@ -156,11 +164,12 @@ extension ReplyHeader: WirePart {
 
 /// Code (2), outcome (1), message, leader.
 extension Failure: WirePart {
-  /// Released programs switch over ``FailureCode``, so this reason has a number but no case.
+  /// Released programs switch over ``FailureCode``, so these reasons have a number but no case.
   private static let undoneCode: UInt16 = 1_000
+  private static let overRateCode: UInt16 = 1_001
 
   func write(to writer: inout ByteWriter) {
-    writer.u16(isUndone ? Self.undoneCode : code.rawValue)
+    writer.u16(isUndone ? Self.undoneCode : isOverRate ? Self.overRateCode : code.rawValue)
     writer.u8(outcome.rawValue)
     writer.prose(message)
     writer.text(leader)
@@ -168,14 +177,19 @@ extension Failure: WirePart {
 
   init(from reader: inout ByteReader) throws(DecodeError) {
     let number = try reader.u16("failure's code")
-    guard let code = number == Self.undoneCode ? .requestReused : FailureCode(rawValue: number) else {
-      throw .invalid(field: "failure's code")
-    }
+    let known: FailureCode? =
+      switch number {
+      case Self.undoneCode: .requestReused
+      case Self.overRateCode: .overloaded
+      default: FailureCode(rawValue: number)
+      }
+    guard let code = known else { throw .invalid(field: "failure's code") }
     guard let outcome = Outcome(rawValue: try reader.u8("failure's outcome")) else {
       throw .invalid(field: "failure's outcome")
     }
     let message = try reader.prose("failure's message")
     self.init(code: code, outcome: outcome, message: message, leader: try reader.name("failure's leader"))
     isUndone = number == Self.undoneCode
+    isOverRate = number == Self.overRateCode
   }
 }

@@ -21,6 +21,8 @@ extension NodeStatus {
     package var backup: BackupStatus?
     /// The restored states that a blank node has found in its data directory, ascending by name.
     package var restored: [Restoration.Start] = []
+    /// Who uses how much. It is nil from a node of protocol 3.
+    package var callers: [CallerUse]?
 
     package init() {}
   }
@@ -67,8 +69,8 @@ extension NodeStatus {
 extension ClientReply {
   /// The same reply for a client of protocol 2, which knows no facts and no stamps.
   package var forProtocol2: ClientReply {
-    var reply = self
-    switch body {
+    var reply = forProtocol3
+    switch reply.body {
     case .status(var status):
       status.detail?.facts = nil
       reply.body = .status(status)

@@ -44,6 +44,12 @@ final class MemoryStateReader: StateReader {
     }
   }
 
+  func remembered(under names: Envelope) throws(ReadError) -> Remembered? {
+    let state = file.committed
+    return state.sessionResult(names.session, sequence: names.sequence)
+      ?? state.remembered(names.request).flatMap { $0.keepUntil < state.header.logTime ? nil : $0 }
+  }
+
   private func rows(
     of keys: [Key], asOf revision: Revision
   ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {

@@ -222,6 +222,8 @@ public final class MemoryStateStore: StateStore {
 
   public func leases() -> [(id: LeaseID, head: SessionHead)] { state.leases() }
 
+  public func sessionHeads() -> [UInt64: SessionHead] { state.sessionHeads() }
+
   public func expiredSessions(before time: LogTime, limit: Int) throws(StorageError) -> [UInt64] {
     state.expiredSessions(before: time, limit: limit)
   }

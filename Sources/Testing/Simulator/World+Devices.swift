@@ -15,6 +15,7 @@ extension World {
     case .answer(let link, let frame): answer(node, link, frame)
     case .closeLink(let link): close(node, link)
     case .closeAllLinks: closeAllLinks(of: node)
+    case .slowDown: preconditionFailure("simulated callers have no share")
     case .log(let sequence, let operations): log(node, sequence, operations)
     case .state(let operation):
       probe(node, operation)

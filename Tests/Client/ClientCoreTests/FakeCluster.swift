@@ -62,6 +62,8 @@ final class FakeCluster {
   var roundTrip = (Interval.milliseconds(3), Interval.milliseconds(15))
   /// One in so many proposals is refused as overloaded; 0: none.
   var overload = 0
+  /// Every proposal is refused, because the caller has met its share of bytes.
+  var isOverRate = false
   /// One in so many answers comes twice; 0: none.
   var duplication = 0
   /// A node that has no time for reads.
@@ -377,6 +379,12 @@ final class FakeCluster {
       guard servers[server].leader == server else {
         let hint = servers[server].leader.map { servers[$0].name } ?? ""
         return answer(server, link, request.number, failure(hint.isEmpty ? .unavailable : .notLeader, "", leader: hint))
+      }
+      if isOverRate {
+        overloads += 1
+        var refusal = Failure(code: .overloaded, outcome: .notApplied, message: "")
+        refusal.isOverRate = true
+        return answer(server, link, request.number, .failed(refusal))
       }
       if overload > 0, generator.oneIn(overload) {
         overloads += 1

@@ -25,6 +25,18 @@ import Testing
     #expect(admission.load == (0, 0))
   }
 
+  @Test("One caller holds half of the places and of the bytes at most")
+  func caller() throws {
+    let admission = Admission(requestsMax: 8, bytesMax: 100)
+    let held = (0..<8).compactMap { _ in admission.enter(for: "booking", bytes: 10) }
+    #expect(held.count == 4 && admission.enter(for: "dispatch", bytes: 10) != nil)
+    held[0].leave()
+    #expect(admission.enter(for: "booking", bytes: 21) == nil && admission.enter(for: "booking", atMost: 3, bytes: 0) == nil)
+    #expect(held[1].charge(20) && !held[1].charge(1))
+    for ticket in held { ticket.leave() }
+    #expect(admission.requests(of: "booking") == 0 && admission.load == (0, 0))
+  }
+
   @Test("One keyspace cannot take the places that the others need")
   func shared() {
     let admission = Admission(requestsMax: 8, bytesMax: 100)

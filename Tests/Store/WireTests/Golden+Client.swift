@@ -81,6 +81,7 @@ extension Golden {
   static let replies: [Sample] = [
     reply("changes", .changes(changes, nil)),
     reply("undone", .failed(undone)),
+    reply("over-rate", .failed(overRate)),
     reply("cut", .cut(supplier: "b", keys: [digest])),
     reply("read-history-stamped", .read(ReadResult(value: .history([HistoryItem(deletion)], more: false), staleness: nil))),
     reply("hello", .hello(version: 1)),
@@ -116,6 +117,7 @@ extension Golden {
     reply("status", .status(status)),
     reply("status", .status(detailedStatus), version: 2),
     reply("status", .status(statusWithFacts), version: 3),
+    reply("status", .status(statusWithCallers), version: 4),
     reply("identity", .identity(identity)),
     reply("done", .done),
     reply("done", .done, version: 2, time: WallTime(milliseconds: 1_767_225_600_000)),
@@ -145,6 +147,22 @@ extension Golden {
     var failure = Failure(code: .requestReused, outcome: .notApplied, message: "undone")
     failure.isUndone = true
     return failure
+  }
+
+  static var overRate: Failure {
+    var failure = Failure(code: .overloaded, outcome: .notApplied, message: "share")
+    failure.isOverRate = true
+    return failure
+  }
+
+  static var statusWithCallers: NodeStatus {
+    var use = CallerUse(keyspace: "wales", name: "b/service/booking")
+    use.used = ResourceAmounts([.bytes: 70_000, .sessions: 3, .leases: 4, .watchers: 5, .remembered: 6])
+    use.share = ResourceAmounts([.bytes: ResourceAmounts.unbounded, .sessions: 3])
+    (use.refusals, use.met) = (7, [.sessions])
+    var status = statusWithFacts
+    status.detail?.facts?.callers = [use]
+    return status
   }
 
   private static var detailedStatus: NodeStatus {

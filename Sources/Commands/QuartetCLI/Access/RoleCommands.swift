@@ -3,6 +3,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetOperating
 import QuartetRights
+import QuartetWire
 
 /// `quartet role …`
 enum RoleCommands {
@@ -36,25 +37,33 @@ enum RoleCommands {
     action: .asynchronous { invocation in
       let access = AccessChange(try await invocation.controlRows())
       let role = try access.role(try roleName(invocation))
-      return invocation.report(
-        json(role, access), role.rights.map { "\($0.access.word):\($0.keyspace ?? "*"):\($0.prefix)" })
+      let rights = role.rights.map { "\($0.access.word):\($0.keyspace ?? "*"):\($0.prefix)" }
+      return invocation.report(json(role, access), rights + TypedShare.lines(of: role.share))
     })
 
   private static let set = CommandSpec(
-    "set", "Make a role, or replace its rights",
+    "set", "Make a role, or replace its rights and its share",
     discussion: """
       ACCESS is read, write, delete or delete-ranges, and each includes those before it. With delete, a request deletes \
       keys one by one. The keyspace * stands for all but 'system'. A prefix is no pattern: it stands for all keys \
       that begin with it, and an empty one for all keys. Give each right as an argument of its own.
+
+      A share holds for each name in each keyspace. Where several roles of a name set an amount, the largest counts. To \
+      change the share of a name with a built-in role, grant it a second role that has a share and no rights.
       """,
-    arguments: [name, ArgumentSpec("RIGHT", "ACCESS:KEYSPACE:PREFIX", .any)], options: options,
-    examples: [.init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For an application of your own.")],
+    arguments: [name, ArgumentSpec("RIGHT", "ACCESS:KEYSPACE:PREFIX", .any)], options: TypedShare.options + options,
+    examples: [
+      .init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For an application of your own."),
+      .init("quartet role set bulk --kib-per-second 20480", "For names that write faster."),
+    ],
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
       let typed = try invocation.command.arguments.dropFirst().map(TypedRight.init)
       for warning in typed.compactMap(\.warning) { invocation.console.say("warning: \(warning)") }
-      let role = Role(name, typed.map(\.right))
-      guard !role.rights.isEmpty else { throw CommandFailure.usage("give at least one right, as in write:wales:rota/") }
+      let role = Role(name, typed.map(\.right), share: try TypedShare.read(from: invocation))
+      guard !role.rights.isEmpty || !role.share.isEmpty else {
+        throw CommandFailure.usage("give at least one right, as in write:wales:rota/, or a share")
+      }
       let isChanged = try await invocation.changeAccess { try $0.set(role) }
       return invocation.report(
         ["role": .string(role.name), "changed": .bool(isChanged)], ["the role \(role.name) is set"])
@@ -80,7 +89,7 @@ enum RoleCommands {
   private static func json(_ role: Role, _ access: AccessChange) -> JSONValue {
     [
       "role": .string(role.name), "built_in": .bool(Role.builtIn.contains(role)), "rights": role.rightsJSON,
-      "held_by": .array(access.holders(of: role.name).map { .string($0) }),
+      "share": role.shareJSON, "held_by": .array(access.holders(of: role.name).map { .string($0) }),
     ]
   }
 }

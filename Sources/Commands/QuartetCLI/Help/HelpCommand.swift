@@ -113,6 +113,9 @@ enum HelpCommand {
 
       cluster status    {"summary", "cluster", "margin", "writes_possible", "goals": […], "warnings": […],
                         "suppliers": […], "nodes": […], "keyspaces": […]}
+      cluster callers   {"callers": [{"name", "keyspace", "used", "share", "refused", "met": […]}],
+                        "untold": […]}; "used" and "share" have "bytes", "sessions", "leases",
+                        "watchers" and "remembered", and a share of null has no bound.
       cluster isolate   {"state", "steps": […], "margin", "took_ms", "pause_ms"}; readmit and drill have
                         those of them that apply.
       audit             {"changes": [{"keyspace", "revision", "time", "writer", "via", "keys": […],

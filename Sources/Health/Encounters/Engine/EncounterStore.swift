@@ -107,8 +107,10 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
           demand = performance.committed(reply.value, at: reply.revision)
         } catch {
           if error.code == .unauthorised, error.outcome == .notApplied { throw performance.unauthorised(error.message) }
-          demand = performance.commitFailed(
-            error.outcome, error.message, isDeadline: error.code == .deadlineExceeded)
+          demand =
+            error.code == .overloaded && error.outcome == .notApplied
+            ? performance.commitTurnedAway(error.message)
+            : performance.commitFailed(error.outcome, error.message, isDeadline: error.code == .deadlineExceeded)
         }
       case .pause(let tries):
         await Self.pause(tries)

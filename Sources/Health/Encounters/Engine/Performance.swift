@@ -34,6 +34,8 @@ struct Performance<Work: EncounterOperation>: Sendable {
     case committing
     /// The transaction's fate is open: looks for the record.
     case resolving
+    /// The store has no room for the transaction now, with this message: looks whether the request is a repeat.
+    case turnedAway(String)
   }
 
   private let work: Work
@@ -94,6 +96,9 @@ struct Performance<Work: EncounterOperation>: Sendable {
     case .resolving:
       guard case .row(let row?, _)? = answers.first else { return again() }
       return end(recorded: row.value?.bytes ?? [], isRepeat: false)
+    case .turnedAway(let message):
+      guard case .row(let row?, _)? = answers.first else { return fail(message, isDeadline: false) }
+      return end(recorded: row.value?.bytes ?? [], isRepeat: !mayBeApplied)
     case .claiming, .committing: preconditionFailure("rows came for a transaction")
     }
   }
@@ -116,7 +121,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       recent?.remember(decision.transaction.success, of: view.home, at: revision)
       return .done(
         .success(Performed(decision.result, nation: view.home, revision: revision, isRepeat: false).warning(decision.warnings)))
-    case .deciding, .checking, .readingClaims, .resolving: preconditionFailure("an answer to no transaction")
+    case .deciding, .checking, .readingClaims, .resolving, .turnedAway: preconditionFailure("an answer to no transaction")
     }
   }
 
@@ -131,8 +136,15 @@ struct Performance<Work: EncounterOperation>: Sendable {
       mayBeApplied = true
       phase = .resolving
       return ask([RowQuestion(RowAddress(view.home, recordKey), .pinned)])
-    case .deciding, .checking, .readingClaims, .resolving: preconditionFailure("an answer to no transaction")
+    case .deciding, .checking, .readingClaims, .resolving, .turnedAway: preconditionFailure("an answer to no transaction")
     }
+  }
+
+  /// The transaction was not applied, because its caller is over its share or the store is busy. A repeat needs no write.
+  mutating func commitTurnedAway(_ message: String) -> Demand {
+    guard !view.request.isNew || mayBeApplied else { return fail(message, isDeadline: false) }
+    phase = .turnedAway(message)
+    return ask([RowQuestion(RowAddress(view.home, recordKey), .pinned)])
   }
 
   mutating func paused() -> Demand { decide() }

@@ -66,7 +66,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
         last = try await advance()
       } catch {
         if Task.isCancelled { return nil }
-        let passing: [QuartetError.Code] = [.deadlineExceeded, .unavailable, .overloaded, .compacted]
+        let passing: [QuartetError.Code] = [.deadlineExceeded, .unavailable, .overloaded, .memoryFull, .compacted]
         guard let last, passing.contains(error.code) else { throw EncounterError(reading: error) }
         // A refusal that comes at once must not make the caller spin.
         try? await Task.sleep(nanoseconds: 200_000_000)

@@ -47,6 +47,11 @@ extension PrometheusText {
     single(
       "requests_refused_total", .counter, "Requests that were refused for lack of rights; the log names the callers.",
       detail.facts?.refusals ?? 0)
+    begin("share_met", .gauge, "1 for each share that a caller has met at this node in the last five minutes.")
+    let met = (detail.facts?.callers ?? []).flatMap { use in use.met.map { [use.name, use.keyspace, $0.word] } }
+    for labels in Set(met).sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+      sample(["caller": labels[0], "keyspace": labels[1], "resource": labels[2]], 1)
+    }
     if let left = detail.facts?.diskFullIn {
       single("disk_full_in_seconds", .gauge, "How long the free space lasts at the pace of the last day.", left.seconds)
     }

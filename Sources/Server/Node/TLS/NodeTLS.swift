@@ -9,6 +9,7 @@ import Synchronization
 /// A node's own certificate: its check at the start, its renewal, and what an administrator is told of it.
 final class NodeTLS: Sendable {
   let credentials: TLSCredentials
+  let gatewayRefusals = GatewayRefusals()
   private let principal: Principal
   private let log: NodeLog
   private let state: Mutex<State>

@@ -78,6 +78,13 @@ final class Callers: Sendable {
   /// Returns nil if the caller would not be admitted.
   func name(of request: HTTPRequest) -> Principal? { try? admit(request).caller.principal }
 
+  /// Returns nil if the caller is held to no share. Unproven callers have the empty name together.
+  func nameWithShare(of request: HTTPRequest) -> String? {
+    guard let pass = try? admit(request) else { return "" }
+    let share = pass.rules.share(of: pass.caller)
+    return share.isBounded ? share.name : nil
+  }
+
   /// A token counts before a certificate, which may be that of a proxy.
   func admit(_ request: HTTPRequest) throws(Problem) -> Pass {
     func refusal(_ message: String) -> Problem { Problem(.unauthorized, "unauthenticated", message) }

@@ -44,11 +44,13 @@ struct ControlWriteCheck {
       case .range: continue
       }
     }
-    let needed = written.map(\.level).max() ?? 1
+    var needed = written.map(\.level).max() ?? 1
     guard let after = try? ControlRows(values.map { ControlCopy.Row(key: $0.key, value: $0.value) }) else {
       // A cluster that has no control rows may have used these keys for something else.
       return copy.rows.isEmpty && needed == 1 ? nil : damage
     }
+    // An older leader would ignore a role's share.
+    for case .role(let name) in written where after.roles[name]?.share.isEmpty == false { needed = max(needed, 3) }
     guard needed <= max(level, after.level ?? 1) else {
       return "this needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'"
     }

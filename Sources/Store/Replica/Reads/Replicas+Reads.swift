@@ -158,6 +158,9 @@ extension Replicas {
     if let slot = slot(done.group), let reading = groups[slot].watches.finishReading(done.id) {
       return watchRead(slot, reading, done, at: now, into: &effects)
     }
+    if let slot = slot(done.group), let check = groups[slot].repeats.take(done.id) {
+      return repeatChecked(slot, check, done, at: now, into: &effects)
+    }
     guard let slot = slot(done.group), let read = groups[slot].reads.takeRunning(done.id) else { return }
     // Begun on a state file that was replaced meanwhile, perhaps because it was wrong. What it says counts for nothing, of
     // damage neither.
@@ -180,7 +183,7 @@ extension Replicas {
       finish(slot, read, revision, at: now, into: &effects) { .read(ReadResult(value: value, staleness: $0)) }
     case .changes(let page, let revision):
       finish(slot, read, revision, at: now, into: &effects) { .changes(page, $0) }
-    case .digest:
+    case .digest, .remembered:
       preconditionFailure("job \(done.id) was a query")
     }
   }

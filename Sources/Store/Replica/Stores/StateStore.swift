@@ -101,6 +101,8 @@ public protocol StateReader: AnyObject {
   func changes(after revision: Revision, limit: Int) throws(ReadError) -> [StateRow]
   /// One page of the changes that a client asks for, and the revision of the state that it is from.
   func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision)
+  /// What is remembered under the session and sequence, or else under the request id.
+  func remembered(under names: Envelope) throws(ReadError) -> Remembered?
 }
 
 extension StateReader {
@@ -113,6 +115,7 @@ extension StateReader {
   public func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision) {
     throw .storage(.missing)
   }
+  public func remembered(under names: Envelope) throws(ReadError) -> Remembered? { throw .storage(.missing) }
 
   /// Does the work of a ``ReadJob``.
   public func result(of work: ReadJob.Work, between: () -> Void) -> ReadDone.Result {
@@ -125,6 +128,7 @@ extension StateReader {
       case .changes(let query):
         let (page, revision) = try changes(query)
         return .changes(page, revision)
+      case .remembered(let names): return .remembered(try remembered(under: names))
       }
     } catch {
       return .failed(error)

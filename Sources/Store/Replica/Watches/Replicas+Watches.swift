@@ -11,7 +11,7 @@ extension Replicas {
     into effects: inout [ReplicaEffect]
   ) {
     guard let slot = serving(token, keyspace, into: &effects) else { return }
-    if let refusal = inadmissible(asked.range, limit: 0) ?? whyNoWatches(slot) {
+    if let refusal = inadmissible(asked.range, limit: 0) ?? whyNoWatches(slot) ?? refusalOfWatcher(slot, by: caller, at: now) {
       return reply(slot, token, refusal, into: &effects)
     }
     var query = ChangeQuery(range: asked.range, after: asked.after)
@@ -77,7 +77,7 @@ extension Replicas {
           let isComplete = page.skip == 0 && page.through >= reading.revision
           answer(slot, poll, page, basis: isComplete ? reading.basis : nil, at: now, into: &effects)
         }
-      case .value, .digest: preconditionFailure("job \(done.id) was a watch's")
+      case .value, .digest, .remembered: preconditionFailure("job \(done.id) was a watch's")
       }
     }
   }

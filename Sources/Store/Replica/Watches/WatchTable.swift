@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetModel
 import QuartetRights
 import QuartetWire
 
@@ -56,6 +57,8 @@ struct WatchTable: Sendable {
   private var ready: [Reading] = []
   private var readings: [(job: UInt64, reading: Reading)] = []
   private var count = 0
+  /// The polls of each proven name.
+  private(set) var counts: [String: Int] = [:]
   /// Answers are paid for with time. One second's worth may be given in advance.
   private var paidUntil = Moment.zero
 
@@ -73,6 +76,7 @@ struct WatchTable: Sendable {
     }
     guard let place = places[range] else { preconditionFailure("a range that was just added is missing") }
     count += 1
+    if let name = poll.caller?.writer.name { counts[name, default: 0] += 1 }
     watched[place].lastAsked = poll.arrived
     if poll.query.after >= watched[place].touched { watched[place].held.append(poll) } else { enqueue(poll) }
     return true
@@ -126,7 +130,7 @@ struct WatchTable: Sendable {
 
   mutating func finishReading(_ job: UInt64) -> Reading? {
     guard let place = readings.firstIndex(where: { $0.job == job }) else { return nil }
-    count -= readings[place].reading.polls.count
+    uncount(readings[place].reading.polls)
     return readings.remove(at: place).reading
   }
 
@@ -147,9 +151,17 @@ struct WatchTable: Sendable {
       ready[place].polls.removeAll { $0.due <= latest }
     }
     ready.removeAll { $0.polls.isEmpty }
-    count -= due.count
+    uncount(due)
     forget(askedBefore: now - Self.forgetAfter)
     return due
+  }
+
+  private mutating func uncount(_ polls: [Poll]) {
+    count -= polls.count
+    for name in polls.lazy.compactMap(\.caller?.writer.name) {
+      let left = counts[name, default: 1] - 1
+      counts[name] = left > 0 ? left : nil
+    }
   }
 
   private mutating func forget(askedBefore moment: Moment) {

@@ -84,15 +84,16 @@ public enum Applier {
       switch entry.kind {
       case .noop:
         looksAtLeases = true
+        report.holdingChanges.append(.all(store.sessionHeads().compactMapValues(Holdings.Held.init)))
         return nil
       case .configuration:
         header.configuration = entry.payload
         header.configurationIndex = entry.index.rawValue
         return nil
       case .command:
-        let (command, body, writer): (Command, ArraySlice<UInt8>, ProvenWriter)
-        do { (command, body, writer) = try Command.reading(entry.payload) } catch { throw .unknownCommand(entry.index) }
-        if case .transaction(let transaction) = command.body, transaction.usesLeases {
+        let logged: LoggedCommand
+        do { logged = try LoggedCommand(entry.payload) } catch { throw .unknownCommand(entry.index) }
+        if case .transaction(let transaction) = logged.command.body, transaction.usesLeases {
           guard header.featureLevel >= 2 else { throw .unknownCommand(entry.index) }
           switch transaction.leaseStep {
           case .grant, .expire: looksAtLeases = true
@@ -100,9 +101,14 @@ public enum Applier {
           }
         }
         var context = EvaluationContext(revision: revision, logTime: header.logTime, header: header)
-        context.encodedBody = body
-        if header.featureLevel >= 2 { context.stamp = Stamp(time: entry.header.wallTime, writer: writer) }
-        do throws(StorageError) { return try evaluate(command, in: context, view: store) } catch { throw .storage(error) }
+        context.encodedBody = logged.body
+        context.uncountedLeases = UInt64(logged.uncountedLeases)
+        if header.featureLevel >= 2 { context.stamp = Stamp(time: entry.header.wallTime, writer: logged.writer) }
+        do throws(StorageError) {
+          let evaluation = try evaluate(logged.command, in: context, view: store)
+          report.noteHoldings(in: evaluation.effects, of: logged.writer.name)
+          return evaluation
+        } catch { throw .storage(error) }
       }
     }
   }

@@ -29,6 +29,7 @@ public struct ApplyReport: Hashable, Sendable {
   var changedKeys: [Key]?
   /// When the first lease ends, or that there is none. The outer nil says that the batch did not look.
   var firstLeaseEnd: LogTime??
+  var holdingChanges: [HoldingChange] = []
   public init(group: GroupID, header: StateHeader, results: [Applied], digests: [DigestAt]) {
     self.group = group
     self.header = header

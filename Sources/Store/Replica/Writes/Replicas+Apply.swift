@@ -115,6 +115,7 @@ extension Replicas {
     groups[slot].header = report.header
     groups[slot].watches.applied(from: before, through: groups[slot].revision, changing: report.changedKeys)
     groups[slot].leaseTimer.applied(report, at: now)
+    groups[slot].holdings.applied(report, at: now)
     if report.firstLeaseEnd != nil { expireLeases(slot, at: now) }
     groups[slot].raft.markApplied(min(groups[slot].applied, groups[slot].applicable))
     let settled = groups[slot].proposals.settle(through: groups[slot].applied, results: report.results)
@@ -144,15 +145,7 @@ extension Replicas {
     }
     switch fate {
     case .applied(let applied):
-      if case .refused(.requestReused) = applied.result, applied.revision.rawValue <= groups[slot].header.base {
-        answer(slot, client, revision: applied.revision, .failed(.undone(at: applied.revision)), into: &effects)
-      } else if case .refused(let refusal) = applied.result {
-        answer(slot, client, revision: applied.revision, .failed(failure(refusal)), into: &effects)
-      } else {
-        answer(
-          slot, client, revision: applied.revision, .applied(result: applied.result.bytes, logTime: applied.logTime),
-          into: &effects)
-      }
+      tell(slot, client, applied.result, revision: applied.revision, logTime: applied.logTime, into: &effects)
     case .replaced:
       reply(
         slot, client,
@@ -176,6 +169,20 @@ extension Replicas {
           message: "this node was removed from the keyspace before the write was safe; ask another for its outcome"),
         into: &effects)
     }
+  }
+
+  /// Answers a write with the result that it had at `revision`.
+  func tell(
+    _ slot: Int, _ client: ClientToken, _ result: CommandResult, revision: Revision, logTime: LogTime,
+    into effects: inout [ReplicaEffect]
+  ) {
+    let body: ClientReply.Body =
+      switch result {
+      case .refused(.requestReused) where revision.rawValue <= groups[slot].header.base: .failed(.undone(at: revision))
+      case .refused(let refusal): .failed(failure(refusal))
+      default: .applied(result: result.bytes, logTime: logTime)
+      }
+    answer(slot, client, revision: revision, body, into: &effects)
   }
 
   /// The log may tell what became of a write long before it is applied: a disk that hangs makes nothing durable and

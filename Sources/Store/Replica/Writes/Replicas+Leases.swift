@@ -30,9 +30,12 @@ extension Replicas {
   mutating func expireLeases(_ slot: Int, at now: Moment) {
     guard groups[slot].leaseTimer.due <= now, groups[slot].raft.role == .leader, !disk.isFull else { return }
     groups[slot].leaseTimer.noteProposal(at: now)
+    proposeOwn(slot, Self.expiry)
+  }
+
+  mutating func proposeOwn(_ slot: Int, _ payload: [UInt8]) {
     groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
-    groups[slot].queuedProposals.append(
-      Proposal(payload: Self.expiry, wallTime: clusterTime(slot), token: Self.ownProposal))
+    groups[slot].queuedProposals.append(Proposal(payload: payload, wallTime: clusterTime(slot), token: Self.ownProposal))
   }
 
   /// The token of a proposal whose fate nobody waits for.

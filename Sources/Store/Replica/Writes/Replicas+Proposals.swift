@@ -43,16 +43,16 @@ extension Replicas {
     // The keyspace may have reached a level before this node has heard of the control row.
     groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
     var caller = caller
-    if let refusal = inadmissible(bytes, slot, &caller, into: &effects) {
+    var command: Command?
+    if let refusal = inadmissible(bytes, slot, &command, &caller, into: &effects) {
       reply(slot, token, refusal, into: &effects)
       return
     }
     var bytes = bytes
-    if let caller, groups[slot].raft.featureLevel >= 2 {
-      var payload = ByteWriter(reserving: bytes.count + 96)
-      payload.raw(bytes)
-      caller.writer.write(to: &payload)
-      bytes = payload.bytes
+    if let caller, let command, groups[slot].raft.featureLevel >= 2 {
+      guard admitByShare(slot, token, command, bytes: bytes.count, by: caller, at: now, into: &effects) else { return }
+      let uncounted = command.body.openedResource == nil ? 0 : groups[slot].uncountedLeases
+      bytes = LoggedCommand.payload(of: bytes, by: caller.writer, uncountedLeases: UInt32(uncounted))
     }
     groups[slot].queuedProposals.append(
       Proposal(payload: bytes, wallTime: clusterTime(slot), token: UInt64(groups[slot].queuedTokens.count)))
@@ -66,9 +66,10 @@ extension Replicas {
   }
 
   /// Why a command must not enter the log; nil when it may.
+  /// - Parameter decoded: becomes the command.
   /// - Parameter caller: becomes the one for whom a node passes the command on.
   private func inadmissible(
-    _ bytes: [UInt8], _ slot: Int, _ caller: inout Caller?, into effects: inout [ReplicaEffect]
+    _ bytes: [UInt8], _ slot: Int, _ decoded: inout Command?, _ caller: inout Caller?, into effects: inout [ReplicaEffect]
   ) -> Failure? {
     guard bytes.count <= Limits.commandBytesMax else {
       return Failure(
@@ -86,6 +87,7 @@ extension Replicas {
     } catch {
       return Failure(code: error.isTooLarge ? .tooLarge : .invalidArgument, outcome: .notApplied, message: "\(error)")
     }
+    decoded = command
     if let refusal = refusalOfLeases(slot, command.body) { return refusal }
     caller = caller?.acting(for: command.envelope.actor)
     if let refusal = refusal(of: .write(command.body), in: groups[slot].keyspace, by: caller, into: &effects) {

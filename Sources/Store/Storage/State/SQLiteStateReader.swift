@@ -115,6 +115,13 @@ final class SQLiteStateReader: StateReader {
     }
   }
 
+  func remembered(under names: Envelope) throws(ReadError) -> Remembered? {
+    try slice("a remembered result") { (header) throws(SQLiteError) -> [Remembered] in
+      if let result = try results.get(names.session, sequence: names.sequence) { return [result] }
+      return try requests.get(names.request).flatMap { $0.keepUntil < header.logTime ? nil : [$0] } ?? []
+    }.first
+  }
+
   /// So few keys, and so many bytes at most, that one read transaction does.
   private func rows(
     of keys: [Key], asOf revision: Revision

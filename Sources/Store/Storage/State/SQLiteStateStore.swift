@@ -432,6 +432,8 @@ public final class SQLiteStateStore: StateStore {
   }
 
   public func leases() -> [(id: LeaseID, head: SessionHead)] { tables.sessions.leases }
+
+  public func sessionHeads() -> [UInt64: SessionHead] { tables.sessions.heads }
 }
 
 extension RowID {

@@ -13,7 +13,7 @@ final class SessionTable {
   private let delete: Statement
   private let results: ResultTable
 
-  private var heads: [UInt64: SessionHead] = [:]
+  private(set) var heads: [UInt64: SessionHead] = [:]
   /// What the open transaction changed: each head as it was before it (nil: not there).
   private var before: [UInt64: SessionHead?] = [:]
   /// What the open transaction did to the results of each session.

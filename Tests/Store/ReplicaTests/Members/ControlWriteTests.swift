@@ -33,6 +33,13 @@ struct ControlWriteTests {
     #expect(try refusal([grant, .level(2)], level: 1) == nil)
   }
 
+  @Test("A role's share needs level 3")
+  func share() throws {
+    let role = ControlRows.Change.role(Role("bulk", [], share: ResourceAmounts([.sessions: 5])))
+    #expect(try refusal([role], level: 2)?.contains("needs feature level 3") == true)
+    #expect(try refusal([role], level: 3) == nil)
+  }
+
   @Test("No change locks its writer out")
   func lockOut() throws {
     let first = [ControlRows.Change.grant(own, roles: ["administrator"])]

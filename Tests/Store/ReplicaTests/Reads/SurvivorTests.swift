@@ -135,5 +135,5 @@ struct SurvivorTests {
 
 extension ClientReply {
   fileprivate var staleness: Staleness? { if case .read(let result) = body { result.staleness } else { nil } }
-  fileprivate var failure: Failure? { if case .failed(let failure) = body { failure } else { nil } }
+  var failure: Failure? { if case .failed(let failure) = body { failure } else { nil } }
 }

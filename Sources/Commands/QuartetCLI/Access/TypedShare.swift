@@ -1,0 +1,36 @@
+import QuartetBase
+import QuartetRights
+import QuartetWire
+
+/// The options of `role set` that give a share.
+enum TypedShare {
+  private static let kibibyte: Int = 1 << 10
+
+  static let options: [OptionSpec] = SharedResource.allCases.map { resource in
+    let standard = Share.standard[resource] / unit(of: resource)
+    let what = resource == .bytes ? "KiB written a second" : resource.title
+    return OptionSpec(option(for: resource), "N", "The share of \(what). The standard is \(standard).", .wholeNumber)
+  }
+
+  static func read(from invocation: Invocation) throws(CommandFailure) -> ResourceAmounts {
+    var share = ResourceAmounts()
+    for resource in SharedResource.allCases {
+      let (range, unit) = (Share.range(of: resource), unit(of: resource))
+      let typed = try invocation.integer(option(for: resource), in: range.lowerBound / unit...range.upperBound / unit)
+      share[resource] = (typed ?? 0) * unit
+    }
+    return share
+  }
+
+  /// Returns the options that set this share.
+  static func lines(of share: ResourceAmounts) -> [String] {
+    SharedResource.allCases.filter { (1..<ResourceAmounts.unbounded).contains(share[$0]) }
+      .map { "\(option(for: $0)) \(share[$0] / unit(of: $0))" }
+  }
+
+  private static func option(for resource: SharedResource) -> String {
+    resource == .bytes ? "--kib-per-second" : "--\(resource.word)"
+  }
+
+  private static func unit(of resource: SharedResource) -> Int { resource == .bytes ? kibibyte : 1 }
+}

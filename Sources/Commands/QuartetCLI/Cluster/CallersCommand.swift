@@ -1,0 +1,74 @@
+import QuartetBase
+import QuartetJSON
+import QuartetOperating
+import QuartetWire
+
+/// `quartet cluster callers`
+enum CallersCommand {
+  static let spec: CommandSpec = CommandSpec(
+    "callers", "Show how much of its share each caller uses",
+    discussion: """
+      The leader of each keyspace tells its callers, at most \(CallerUse.namesMax), the fullest first. Each cell shows the \
+      use, and the share after 'of'. WRITES is the mean of the last ten seconds. MET names the shares that a caller has \
+      met in the last five minutes.
+
+      Exit code 0 if every keyspace was told, 4 if one was not, 69 if no node answers. 'quartet role set' changes a share.
+      """,
+    options: [CommandTree.clusterOption],
+    examples: [.init("quartet cluster callers", "When status says that a caller has met its share.")],
+    action: .asynchronous { try await show($0) })
+
+  private static func show(_ invocation: Invocation) async throws -> ExitCode {
+    let file = try invocation.findCluster()
+    let client = try invocation.client(of: file, timeout: .seconds(1))
+    defer { client.close() }
+    let view = await ClusterView.askUntilSure(client, file.cluster)
+    guard view.isAnswered else {
+      let reason = view.nodes.first.map { "\($0.name): \($0.failure)" } ?? "the cluster's file names none"
+      throw CommandFailure(.unreachable, "unreachable", "no node tells its callers. \(reason)")
+    }
+
+    let report = CallerReport(view)
+    if invocation.isJSON {
+      let untold = report.untold.map { JSONValue.string($0.keyspace) }
+      invocation.console.json(["callers": .array(report.uses.map(json)), "untold": .array(untold)])
+    } else {
+      for line in lines(of: report) { invocation.console.line(line) }
+    }
+    for (keyspace, reason) in report.untold {
+      invocation.console.say("warning: the callers of '\(keyspace)' are missing: \(reason)")
+    }
+    return report.untold.isEmpty ? .ok : .unavailable
+  }
+
+  private static func lines(of report: CallerReport) -> [String] {
+    guard !report.uses.isEmpty else {
+      return ["No caller with a proven name has used the cluster lately. Only TLS proves names."]
+    }
+    var table = TextTable([
+      "CALLER", "KEYSPACE", ">WRITES", ">SESSIONS", ">LEASES", ">WATCHERS", ">REMEMBERED", ">REFUSED", "MET",
+    ])
+    for use in report.uses {
+      let cells = SharedResource.allCases.map { resource in
+        let (used, share) = (resource.text(of: use.used[resource]), use.share[resource])
+        return share == ResourceAmounts.unbounded ? used : "\(used) of \(resource.text(of: share))"
+      }
+      let met = use.met.isEmpty ? "-" : use.met.map(\.word).joined(separator: " ")
+      table.add([use.name, use.keyspace] + cells + ["\(use.refusals)", met])
+    }
+    return table.lines + (report.lacksGrants ? ["There is no grant, so no caller is held to a share."] : [])
+  }
+
+  private static func json(_ use: CallerUse) -> JSONValue {
+    func members(_ amounts: ResourceAmounts) -> JSONValue {
+      .object(
+        SharedResource.allCases.map {
+          JSONMember($0.word, amounts[$0] == ResourceAmounts.unbounded ? .null : .integer(amounts[$0]))
+        })
+    }
+    return [
+      "name": .string(use.name), "keyspace": .string(use.keyspace), "used": members(use.used),
+      "share": members(use.share), "refused": .integer(use.refusals), "met": .array(use.met.map { .string($0.word) }),
+    ]
+  }
+}

@@ -1,0 +1,32 @@
+package import QuartetBase
+
+/// A command as it stands in the log, with what the leader has appended to it.
+package struct LoggedCommand {
+  package static let levelOfUncountedLeases: UInt16 = 3
+
+  package let command: Command
+  /// The canonical bytes of the command's body, for ``EvaluationContext/encodedBody``.
+  package let body: ArraySlice<UInt8>
+  package let writer: ProvenWriter
+  /// The leases of names that are shut out. They leave room for the session or lease that this command opens.
+  package let uncountedLeases: UInt32
+
+  package init(_ payload: [UInt8]) throws(DecodeError) {
+    var reader = ByteReader(payload)
+    let envelope = try Envelope(versionedFrom: &reader)
+    let start = reader.offset
+    command = Command(envelope: envelope, body: try CommandBody(from: &reader))
+    body = payload[start..<reader.offset]
+    writer = reader.remaining > 0 ? try ProvenWriter(from: &reader) : ProvenWriter()
+    uncountedLeases = reader.remaining > 0 ? try reader.u32("uncounted leases") : 0
+    try reader.finish()
+  }
+
+  package static func payload(of command: [UInt8], by writer: ProvenWriter, uncountedLeases: UInt32 = 0) -> [UInt8] {
+    var payload = ByteWriter(reserving: command.count + 96)
+    payload.raw(command)
+    writer.write(to: &payload)
+    if uncountedLeases > 0 { payload.u32(uncountedLeases) }
+    return payload.bytes
+  }
+}

@@ -1,0 +1,178 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetRights
+import QuartetWire
+
+/// The leader keeps each name within its share, before the log. What an entry does never depends on a share.
+extension Replicas {
+  /// The last hundredth of a keyspace's sessions and of its memory of requests is for administrators.
+  private static let sessionsOfOthersMax: Int = Limits.sessionsMax / 100 * 99
+  private static let rememberedOfOthersMax: UInt64 = UInt64(Limits.rememberedRequestsMax / 100 * 99)
+  /// A node does not know whose requests were remembered before its start. So shares shrink when the memory is so full.
+  private static let crowdedMemory: UInt64 = UInt64(Limits.rememberedRequestsMax / 5 * 4)
+
+  /// Returns false if the write must not enter the log. Its caller is answered then.
+  mutating func admitByShare(
+    _ slot: Int, _ token: ClientToken, _ command: Command, bytes: Int, by caller: Caller, at now: Moment,
+    into effects: inout [ReplicaEffect]
+  ) -> Bool {
+    let share = control.access.share(of: caller)
+    let (cost, rate) = (Spending.cost(of: command, bytes: bytes), share.amounts[.bytes])
+    let isUsedUp = share.isBounded && groups[slot].spending[share.name]?.isUsedUp(at: now) == true
+    if isUsedUp, control.access.hasOwnConnection(caller) {
+      effects.append(.slowDown(connection: token.connection, by: Spending.time(for: cost, atRate: rate)))
+    }
+
+    let shortage: Shortage?
+    if isUsedUp, !keepsOrFrees(slot, command, by: caller) {
+      shortage = .share(.bytes, rate)
+    } else {
+      // What is refused below is paid for too, so that asking in vain has a rate.
+      groups[slot].spending[share.name, default: Spending()].spend(cost, atRate: rate, at: now)
+      shortage = lackOfMemory(slot, command, share) ?? takePlace(slot, for: command, share, at: now)
+    }
+    guard let shortage else { return true }
+
+    let check = RepeatChecks.Check(
+      client: token, name: share.name, resource: shortage.resource, bodyChecksum: command.bodyChecksum,
+      refusal: shortage.failure(of: share.name, in: groups[slot].keyspace))
+    if let names = namesOfEarlierTry(slot, command.envelope, by: caller), groups[slot].repeats.add(check, as: nextJob) {
+      effects.append(.read(ReadJob(id: nextJob, group: groups[slot].group, work: .remembered(names))))
+      nextJob += 1
+    } else {
+      refuse(slot, check, at: now, into: &effects)
+    }
+    return false
+  }
+
+  /// Whether the command renews or ends something that its caller holds.
+  private func keepsOrFrees(_ slot: Int, _ command: Command, by caller: Caller) -> Bool {
+    let held = groups[slot].holdings.held
+    switch command.body {
+    case .closeSession: return held[command.envelope.session]?.owner == caller.writer.sender
+    case .compact, .openSession: return false
+    case .transaction(let transaction):
+      switch transaction.leaseStep {
+      case .renew(let id), .revoke(let id): return held[id.rawValue]?.owner == caller.writer.name
+      case .grant, .inspect, .list, .expire, nil: return false
+      }
+    }
+  }
+
+  private func lackOfMemory(_ slot: Int, _ command: Command, _ share: Share) -> Shortage? {
+    guard share.isBounded, command.envelope.keepFor > Holdings.briefMemory else { return nil }
+    let all = groups[slot].header.remembered
+    guard all < Self.rememberedOfOthersMax else { return .keyspace(.remembered) }
+    let allowed = all < Self.crowdedMemory ? share.amounts[.remembered] : max(share.amounts[.remembered] / 100, 1)
+    let held = groups[slot].holdings.count(of: .remembered, heldBy: share.name)
+    return held < allowed ? nil : .share(.remembered, allowed)
+  }
+
+  /// Counts the session or lease that the command opens, or returns why there is no place for it.
+  private mutating func takePlace(_ slot: Int, for command: Command, _ share: Share, at now: Moment) -> Shortage? {
+    guard let resource = command.body.openedResource else { return nil }
+    let isAtShare = groups[slot].holdings.count(of: resource, heldBy: share.name) >= share.amounts[resource]
+    if isAtShare {
+      // Desks that died have left their sessions behind. Those must not keep the living ones out.
+      guard resource == .sessions, let idle = groups[slot].holdings.idlestSession(of: share.name, at: now) else {
+        return .share(resource, share.amounts[resource])
+      }
+      endSession(slot, idle)
+    } else if resource == .sessions, !makeRoomForSession(slot, share, at: now) {
+      return .keyspace(.sessions)
+    }
+    groups[slot].holdings.noteOpening(of: resource, by: share.name, at: nextIndex(slot))
+    return nil
+  }
+
+  private mutating func makeRoomForSession(_ slot: Int, _ share: Share, at now: Moment) -> Bool {
+    let counted =
+      Int(groups[slot].header.sessions) + groups[slot].holdings.proposedGrowth - groups[slot].uncountedLeases
+    guard !control.access.isOpen, counted >= (share.isBounded ? Self.sessionsOfOthersMax : Limits.sessionsMax) else {
+      return true
+    }
+    let idlest =
+      share.isBounded
+      ? groups[slot].holdings.idlestSession(of: nil, at: now) : groups[slot].holdings.openSessions { _ in true }.first
+    guard let idlest else { return false }
+    endSession(slot, idlest)
+    return true
+  }
+
+  // MARK: Repeats
+
+  /// Returns the names under which the write may have been applied before, or nil if it cannot have been.
+  private func namesOfEarlierTry(_ slot: Int, _ envelope: Envelope, by caller: Caller) -> Envelope? {
+    var names = Envelope(request: envelope.request)
+    if let session = groups[slot].holdings.held[envelope.session], session.owner == caller.writer.sender,
+      envelope.sequence <= session.highestSequence
+    {
+      (names.session, names.sequence) = (envelope.session, envelope.sequence)
+    }
+    return names.session == 0 && names.request.isZero ? nil : names
+  }
+
+  mutating func repeatChecked(
+    _ slot: Int, _ check: RepeatChecks.Check, _ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]
+  ) {
+    // What was read of a state that is replaced or in doubt counts for nothing.
+    guard done.id >= groups[slot].firstJob, whyNotServing(slot) == nil, case .remembered(let earlier?) = done.result,
+      earlier.body == check.bodyChecksum, let result = try? earlier.answer()
+    else { return refuse(slot, check, at: now, into: &effects) }
+    tell(slot, check.client, result, revision: earlier.revision, logTime: earlier.logTime, into: &effects)
+  }
+
+  private mutating func refuse(
+    _ slot: Int, _ check: RepeatChecks.Check, at now: Moment, into effects: inout [ReplicaEffect]
+  ) {
+    groups[slot].spending[check.name, default: Spending()].noteRefusal(for: check.resource, at: now)
+    reply(slot, check.client, check.refusal, into: &effects)
+  }
+
+  // MARK: Watchers
+
+  mutating func refusalOfWatcher(_ slot: Int, by caller: Caller?, at now: Moment) -> Failure? {
+    guard let caller else { return nil }
+    let share = control.access.share(of: caller)
+    guard groups[slot].watches.counts[share.name, default: 0] >= share.amounts[.watchers] else { return nil }
+    groups[slot].spending[share.name, default: Spending()].noteRefusal(for: .watchers, at: now)
+    return Shortage.share(.watchers, share.amounts[.watchers]).failure(of: share.name, in: groups[slot].keyspace)
+  }
+}
+
+/// Why a request finds no room.
+private enum Shortage {
+  /// The name has used its share, which is this amount.
+  case share(SharedResource, Int)
+  /// All names together have used what is not kept for administrators.
+  case keyspace(SharedResource)
+
+  var resource: SharedResource {
+    switch self {
+    case .share(let resource, _), .keyspace(let resource): resource
+    }
+  }
+
+  func failure(of name: String, in keyspace: String) -> Failure {
+    let reason =
+      switch self {
+      case .share(_, let amount):
+        "\(name) has met its share of \(resource.title) in '\(keyspace)' (\(resource.text(of: amount)))"
+      case .keyspace: "'\(keyspace)' has no room for more \(resource.title)"
+      }
+    var failure = Failure(
+      code: .overloaded, outcome: .notApplied,
+      message: "\(reason): try again later. 'quartet cluster callers' shows who uses how much")
+    failure.isOverRate = resource == .bytes
+    return failure
+  }
+}
+
+extension CommandBody {
+  var openedResource: SharedResource? {
+    if case .openSession = self { return .sessions }
+    guard case .transaction(let transaction) = self, case .grant? = transaction.leaseStep else { return nil }
+    return .leases
+  }
+}
