@@ -1,4 +1,4 @@
-# Sourced by cluster/up and Tests/run: the system libraries that Quartet is built on, and the tools that are named.
+# Sourced by the scripts that build Quartet. It installs the system libraries that they need, and the tools that they name.
 
 # What Tests/Machines/net and cluster/package need.
 machine_tools=(ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter dpkg-shlibdeps:dpkg-dev)
@@ -27,4 +27,14 @@ install_prerequisites() {
   echo "Installing ${missing[*]} …"
   "${root[@]}" apt-get update -qq
   "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${missing[@]}"
+}
+
+# Builds the program for use on this machine, and sets 'quartet' to its path. Call it in the project's root.
+build_quickly() {
+  install_prerequisites
+  local build=(swift build -c release --static-swift-stdlib --product quartet)
+  build+=(--explicit-target-dependency-import-check error)
+  echo "building; the first time takes a few minutes" >&2
+  QUARTET_BUILD=quick "${build[@]}" >&2
+  quartet=$(QUARTET_BUILD=quick "${build[@]}" --show-bin-path)/quartet
 }
