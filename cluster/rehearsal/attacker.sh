@@ -1,0 +1,67 @@
+# Sourced by cluster/rehearse: what is done with the stolen key. It stays within the key's role, call-handling.
+
+ransom_note='Your files are encrypted.'
+most_flood_megabytes=64
+
+with_stolen_key() { quartet "$@" --tls-certificate stolen/service.pem; }
+
+overwrite_records() {
+  cp -r pki/b/calls stolen
+  local nation type
+  overwritten=0
+  for nation in "${nations[@]}"; do
+    for type in Patient Encounter Task; do
+      with_stolen_key kv range "r/$type/" --prefix --keys-only --keyspace "$nation"
+    done > keys
+    # A transaction holds 128 operations at most.
+    while mapfile -t -n 128 keys && ((${#keys[@]} > 0)); do
+      overwrite "$nation" "${keys[@]}"
+      overwritten=$((overwritten + ${#keys[@]}))
+    done < keys
+  done
+  say "$overwritten records now read: $ransom_note"
+}
+
+overwrite() {
+  local nation=$1 key puts=()
+  shift
+  for key in "$@"; do puts+=("{\"put\": \"$key\", \"value\": \"$ransom_note\"}"); done
+  (IFS=,; echo "{\"success\": [${puts[*]}]}") | with_stolen_key kv txn - --keyspace "$nation" &> output ||
+    give_up "the attack did not succeed: $(cat output)"
+}
+
+start_flood() {
+  { echo "$ransom_note"; head -c 1M /dev/urandom; } > megabyte
+  truncate -s 1M megabyte
+  show quartet kv put r/Communication/flood-N --file megabyte --tls-certificate stolen/service.pem
+  say "  … again and again, in all four nations, up to $most_flood_megabytes MiB"
+  in_background flood
+  flooder=$!
+}
+
+# Call this when the key is refused, so that the count is final.
+end_flood() {
+  end_group "$flooder"
+  local nation
+  flooded=0
+  for nation in "${nations[@]}"; do
+    flooded=$((flooded + $(quartet kv range r/Communication/flood- --prefix --count --keyspace "$nation")))
+  done
+}
+
+# The cluster may slow a put down or refuse it. The flood goes on with the next one.
+flood() {
+  local count
+  for ((count = 1; count <= most_flood_megabytes; count++)); do
+    with_stolen_key kv put "r/Communication/flood-$count" --file megabyte --keyspace "${nations[count % 4]}" \
+      >> flood.log 2>&1 || true
+  done
+}
+
+expect_key_refused() {
+  say "The attacker tries the stolen key again, and is told:"
+  if with_stolen_key kv put r/Patient/again "$ransom_note" --timeout 2s &> output; then
+    give_up "the stolen key still works"
+  fi
+  print_start_of 3 < output
+}

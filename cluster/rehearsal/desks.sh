@@ -1,0 +1,116 @@
+# Sourced by cluster/rehearse: the desks of suppliers A and C, and the journal of what they were told.
+#
+# The file 'journal' has a line for each attempt at an operation:
+#   REQUEST OPERATION NATION SENT ENDED OUTCOME [RESOURCE VERSION]
+# The times are in milliseconds. The outcome is 'done', 'unanswered', or the code of a refusal.
+
+declare -A call_services=([england]=X26 [scotland]=SD001 [wales]=7A1AU [northern-ireland]=ZT001)
+declare -A ambulance_services=([england]=RX7 [scotland]=SA999 [wales]=RT4 [northern-ireland]=ZT999)
+declare -A priorities=([england]=C2 [scotland]=red [wales]=red [northern-ireland]=C2)
+
+# Each desk works on one call at a time. If an operation is refused, it puts the call aside and takes the next.
+desk_count=5
+
+open_desks() {
+  touch journal desks-are-open
+  mkdir put-aside
+  in_background take_calls
+  desks=$!
+}
+
+# Lets the calls in hand come to their end. An operation that still fails after a minute is given up.
+close_desks() {
+  rm desks-are-open
+  local deadline=$((SECONDS + 60))
+  while is_running "$desks"; do
+    ((SECONDS < deadline)) || touch desks-give-up
+    sleep 0.2
+  done
+}
+
+take_calls() {
+  local call=0
+  while [ -e desks-are-open ] && is_running $$; do
+    if (($(jobs -pr | wc -l) - $(ls put-aside | wc -l) < desk_count)); then
+      call=$((call + 1))
+      work_on_call "$call" "${nations[call % 4]}" &
+    fi
+    sleep 1
+  done
+  wait
+}
+
+work_on_call() {
+  local call=$1 nation=$2 step=0
+  local calls=pki/a/calls dispatch=pki/a/dispatch prescribing=pki/c/prescribing
+
+  perform open $calls encounter open --service "$nation/${call_services[$nation]}"
+  local encounter=$resource
+  perform request $calls encounter dispatch "$encounter" \
+    --service "$nation/${ambulance_services[$nation]}" --priority "${priorities[$nation]}" --to 'by the bandstand'
+  local task=$resource
+  perform claim $dispatch dispatch claim "$task" --for 10m
+  # Nobody else claims the task, so this claim is its first.
+  perform send $dispatch encounter allocate "$task" --unit "A$call" --lease 1
+  perform prescribe $prescribing encounter prescribe "$encounter" \
+    --medicine 322236009 --display Paracetamol --dosage 'two tablets' --pharmacy FH123 --organisation X26
+  perform clear $dispatch encounter allocate "$task" --unit "A$call" --status clear
+  perform close $calls encounter close "$encounter" --outcome 19712007 --tell W97003
+}
+
+# The type of the resource of which each operation makes one new version.
+declare -A resource_types=(
+  [open]=Encounter [request]=Task [claim]=Task [send]=Task [prescribe]=MedicationRequest [clear]=Task [close]=Encounter
+)
+
+# Sends an operation under one request id until it is done, and sets 'resource' to what it wrote.
+perform() {
+  local operation=$1 service=$2
+  shift 2
+  step=$((step + 1))
+  local request sent answer status
+  printf -v request '%024x%08x' "$call" "$step"
+  local written="\"reference\": \"(${resource_types[$operation]}/[^\"]+)\",[[:space:]]+\"version\": ([0-9]+)"
+  local refused='"error": ?"([^"]+)"'
+
+  until [ -e desks-give-up ] || ! is_running $$; do
+    sent=$(milliseconds)
+    status=0
+    answer=$(quartet "$@" --request-id "$request" --tls-certificate "$service/service.pem" --json 2>&1) || status=$?
+    if [[ $answer =~ $written ]]; then
+      resource=${BASH_REMATCH[1]}
+      record done "$resource" "${BASH_REMATCH[2]}"
+      rm -f "put-aside/$call"
+      sleep 0.7
+      return
+    fi
+    echo "$request $operation: $answer" >> desks.log
+    # See 'quartet help exit-codes'.
+    if ((status != 3 && status != 4 && status != 69)) && [[ $answer =~ $refused ]]; then
+      record "${BASH_REMATCH[1]}"
+      touch "put-aside/$call"
+      sleep 5
+    else
+      record unanswered
+      sleep 0.2
+    fi
+  done
+  exit
+}
+
+record() { echo "$request $operation $nation $sent $(milliseconds) $*" >> journal; }
+
+# Says in the timeline how the desks have fared since it was last said.
+print_desks() {
+  [ -e journal ] || return 0
+  local first=$((${journal_lines_told:-0} + 1))
+  journal_lines_told=$(wc -l < journal)
+  awk -v first="$first" -v last="$journal_lines_told" -v held="$(ls put-aside | wc -l)" '
+    NR > last { exit }
+    NR >= first && $6 == "done" { done[$2]++ }
+    END {
+      printf "      Desks meanwhile: calls %d, ambulances %d, prescriptions %d", done["open"], done["send"], done["prescribe"]
+      if (held > 0) printf "; calls put aside after a refusal %d", held
+      print ""
+    }' journal
+}

@@ -1,0 +1,109 @@
+# Sourced by cluster/rehearse: it compares the desks' journal with the rows that the store holds at the end.
+# Sources/Health/Encounters/README.md describes those rows under "Rows in the store".
+
+# Prints the rows of all nations under the given prefixes.
+rows() {
+  local nation prefix
+  for nation in "${nations[@]}"; do
+    for prefix in "$@"; do quartet kv range "$prefix" --prefix --keyspace "$nation"; done
+  done
+}
+
+# Prints 'RESOURCE VERSION REQUEST' for each stored version of the types that the desks' answers name.
+# A version counts only if its body is a resource too.
+stored_versions() {
+  awk -F '\t' '
+    { split($1, key, "/"); resource = key[2] "/" key[3] }
+    key[2] !~ /^(Encounter|Task|MedicationRequest)$/ { next }
+    key[1] ~ /^(r|h)$/ && index($2, "\"resourceType\":\"" key[2] "\"") { has_body[resource, key[4]] = 1 }
+    key[1] ~ /^(v|hv)$/ && (resource, key[4]) in has_body { print resource, member("version"), member("request") }
+
+    function member(name,    text) {
+      text = substr($2, index($2, "\"" name "\":") + length(name) + 3)
+      sub(/[,}].*/, "", text)
+      gsub(/"/, "", text)
+      return text
+    }' "$1" | sort
+}
+
+note_what_is_stored() { rows r/ h/ v/ hv/ > rows-before; }
+
+# Writes one file for each kind of harm, with a line for each case.
+compare() {
+  rows r/ h/ v/ hv/ > rows-after
+  awk '$6 == "done" { print $7, $8, $1 }' journal | sort > told
+  comm -13 <(stored_versions rows-before) <(stored_versions rows-after) > stored
+  awk '{ outcome[$1] = $6 } END { for (id in outcome) if (outcome[id] != "done") print id }' journal > never-done
+
+  comm -23 told stored > lost-operations
+  # No desk works on the patients that were there before, so their records must be the same to the byte.
+  comm -23 <(grep '^r/' rows-before | sort) <(grep '^r/' rows-after | sort) | cut -f 1 > lost-records
+  # An operation that was given up may have taken effect once, without an answer.
+  comm -13 told stored | { grep -vFf never-done || true; } > done-twice
+  { grep -F "$ransom_note" rows-after || true; } | cut -f 1 > attackers-rows
+}
+
+# Prints the number of lines of a file, and the noun that fits it.
+counted() {
+  local count
+  count=$(wc -l < "$1")
+  if ((count == 1)); then echo "1 $2"; else echo "$count $2s"; fi
+}
+
+figure() { printf '  %-15s %s\n' "$1" "$2"; }
+
+print_operations() {
+  figure operations "$(awk '
+    $6 == "done" { all++; done[$2]++ }
+    END { printf "%d, for %d calls, %d ambulances and %d prescriptions", all, done["open"], done["send"], done["prescribe"] }
+    ' journal)"
+}
+
+# A pause lasts from the start of a desk's command to an answer, over all attempts that got none.
+print_longest_pause() {
+  local seconds nation sent
+  read -r seconds nation sent < <(awk '
+    !($1 in asked) { asked[$1] = $4 }
+    $5 - asked[$1] >= longest { longest = $5 - asked[$1]; nation = $3; sent = asked[$1] }
+    $6 != "unanswered" { delete asked[$1] }
+    END { printf "%.1f %s %s\n", longest / 1000, nation, sent }' journal)
+  figure 'longest pause' "$seconds s until a desk had an answer, at $(clock "$sent") in $nation"
+}
+
+print_refusals() {
+  figure 'held up' "$(awk '
+    $6 != "done" && $6 != "unanswered" && !($1 in refused) { refused[$1] = $4; held++ }
+    $6 != "done" && $6 != "unanswered" && !seen[$6]++ { codes = codes (codes ? ", " : "") $6 }
+    $1 in refused && $5 - refused[$1] > longest { longest = $5 - refused[$1] }
+    END {
+      if (held) printf "%d of the operations, refused as %s for up to %.0f s", held, codes, longest / 1000
+      else printf "none of the operations"
+    }' journal)"
+}
+
+# Sets 'verdict' to the exit code.
+print_figures() {
+  compare
+  act "The desks' answers are compared with the store."
+  echo
+  print_operations
+  print_longest_pause
+  print_refusals
+  figure attack "$overwritten records overwritten, $flooded MiB of flood; $(counted attackers-rows row) of it left"
+  figure 'never done' "$(counted never-done operation)"
+  figure lost "$(counted lost-operations operation), $(counted lost-records 'earlier record')"
+  figure 'done twice' "$(counted done-twice operation)"
+
+  verdict=0
+  local harm
+  for harm in lost-operations lost-records done-twice never-done attackers-rows; do
+    [ -s $harm ] || continue
+    verdict=1
+    printf '\n%s:\n' "${harm//-/ }"
+    sed -n '1,10s/^/  /p' $harm
+  done
+  if ((failed_checks > 0)); then
+    verdict=1
+    printf '\n%d of the last checks found damage.\n' "$failed_checks"
+  fi
+}

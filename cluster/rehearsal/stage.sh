@@ -1,0 +1,133 @@
+# Sourced by cluster/rehearse: its directory, its processes and its timeline.
+
+nations=(england scotland wales northern-ireland)
+failed_checks=0
+
+quartet() { "$quartet" "$@"; }
+
+give_up() {
+  echo "cluster/rehearse: $1" >&2
+  exit 70
+}
+
+# Moves into a new directory, and makes sure that every command means the cluster in it.
+open_stage() {
+  local free_megabytes
+  free_megabytes=$(df -Pm "$temporary" | awk 'NR == 2 { print $4 }') || give_up "set TMPDIR to a directory that exists"
+  ((free_megabytes >= 2000)) || give_up "$temporary has less than 2 GB free; set TMPDIR to another directory"
+  work=$(mktemp -d "$temporary/quartet-rehearsal.XXXXXX") || give_up "set TMPDIR to a directory that you may write"
+  trap close_stage EXIT
+  trap 'exit 130' INT TERM HUP PIPE
+  cd "$work"
+  unset QUARTET_TLS_CERTIFICATE QUARTET_TLS_KEY QUARTET_TLS_ROOT
+  export QUARTET_CLUSTER=$work/nodes/cluster.json
+  export QUARTET_INDEX_KEYS=$work/index-keys.json
+  export LC_ALL=C
+  began=$(milliseconds)
+}
+
+close_stage() {
+  # A second Ctrl-C must not leave the nodes running.
+  trap '' INT TERM HUP PIPE
+  trap - ERR
+  set +e
+  local group
+  for group in $(jobs -pr | tac); do end_group "$group"; done
+  cd /
+  if [ -n "$keep" ]; then
+    echo "The files are kept in $work" >&2
+  else
+    rm -rf "$work"
+  fi
+}
+
+# Starts a command in a process group of its own, so that it can be ended with all its children.
+in_background() {
+  set -m
+  "$@" < /dev/null &
+  set +m
+}
+
+end_group() {
+  { kill -TERM -- "-$1" && wait "$1"; } 2> /dev/null || true
+}
+
+is_running() { kill -0 "$1" 2> /dev/null; }
+
+make_index_keys() {
+  local name members=()
+  for name in "${nations[@]}" demographics; do
+    members+=("\"$name\": \"$(od -An -v -tx1 -N32 /dev/urandom | tr -d ' \n')\"")
+  done
+  (IFS=,; umask 077; echo "{${members[*]}}" > index-keys.json)
+}
+
+# Returns when the cluster serves. With --encounters, 'quartet dev' prints its page only when all are loaded.
+start_cluster() {
+  show quartet dev "$@"
+  # The program itself must be the child, because it is waited for while it stops its nodes.
+  in_background "$quartet" dev "$@" > dev.page 2> dev.log
+  until [ -s dev.page ]; do
+    is_running $! || give_up "the cluster did not start: $(tail -n 5 dev.log)"
+    sleep 0.2
+  done
+}
+
+milliseconds() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
+
+# Prints a time in milliseconds as the timeline shows it.
+clock() {
+  local seconds=$((($1 - began) / 1000))
+  printf '%d:%02d' $((seconds / 60)) $((seconds % 60))
+}
+
+# Begins a part of the timeline.
+act() {
+  print_desks
+  printf '\n%s  %s\n' "$(clock "$(milliseconds)")" "$1"
+}
+
+say() { echo "      $*"; }
+
+show() { say "\$ $*"; }
+
+# Shows a command, runs it and shows the first $lines lines of its output. It may end with 0 or with $accept.
+# If the cluster is not ready for it, the command is repeated, as an administrator would do.
+run() {
+  local attempt
+  for attempt in 1 2 3 4 5; do
+    show "$@"
+    status=0
+    "$@" < /dev/null > output 2>&1 || status=$?
+    { echo "\$ $*"; cat output; } >> commands.log
+    if ((status == 0 || status == ${accept:-0})); then
+      print_start_of "${lines:-8}" < output
+      return
+    fi
+    print_start_of 10 < output
+    # See 'quartet help exit-codes'.
+    [[ $status =~ ^(2|3|4|69|75)$ ]] || break
+    sleep 2
+  done
+  give_up "'$*' ended with $status at attempt $attempt; --keep keeps the logs of the nodes"
+}
+
+print_start_of() {
+  awk -v most="$1" '
+    NF > 0 && ++count <= most { print "        " $0 }
+    END { if (most > 0 && count > most) print "        … " count " lines in all" }'
+}
+
+quietly() { lines=0 run "$@"; }
+
+# Shows the status without its tables.
+show_status() {
+  quietly quartet cluster status
+  sed '/^NODE /,$d' output | print_start_of 12
+}
+
+# Runs a command whose exit code 1 means that it has found damage. The figures are still wanted then.
+check() {
+  accept=1 run "$@"
+  failed_checks=$((failed_checks + status))
+}
