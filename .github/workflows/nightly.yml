@@ -16,7 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         # These are the parts that 'Tests/run --help' lists.
-        part: [mistakes, seeds, members, damage, power, clusters, machines, clients, upgrade]
+        part: [mistakes, seeds, members, damage, power, clusters, machines, clients, alerts, rehearsal, upgrade]
     container:
       image: swift:6.3-bookworm
       # Scenarios mount small disks and make network namespaces. --init reaps the nodes whose parent a scenario kills.
