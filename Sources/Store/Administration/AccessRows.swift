@@ -39,7 +39,7 @@ extension Role {
     self.init(name, rights, share: share)
   }
 
-  var json: JSONValue { .object(present: ["rights": rightsJSON, "share": share.isEmpty ? nil : shareJSON]) }
+  var json: JSONValue { share.isEmpty ? ["rights": rightsJSON] : ["rights": rightsJSON, "share": shareJSON] }
 
   /// The amounts that the role sets. Null stands for no bound, which only built-in roles have.
   package var shareJSON: JSONValue {

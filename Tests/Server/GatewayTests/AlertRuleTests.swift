@@ -18,11 +18,14 @@ struct AlertRuleTests {
     try #require(!rules.isEmpty)
   }
 
-  /// Returns the samples of a node that has TLS, backups and a forecast for its disk.
+  /// Returns the samples of a node that has TLS, backups, a forecast for its disk and a caller that met its share.
   private func samples() async -> [Substring] {
     var facts = NodeStatus.Facts()
     facts.diskFullIn = .seconds(60)
     facts.backup = BackupStatus()
+    var use = CallerUse(keyspace: "wales", name: "b/service/booking")
+    use.met = [.bytes]
+    facts.callers = [use]
     var status = NodeStatus.well
     let group = NodeStatus.GroupDetail(group: GroupID(1), writeRefusal: "", remembered: 0)
     status.detail = NodeStatus.Detail(warnings: [], groups: [group])
