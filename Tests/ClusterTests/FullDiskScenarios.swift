@@ -74,11 +74,17 @@ extension ClusterScenarios {
       try await LabCluster.with(options) { lab in
         let england = lab.client.keyspace("england")
         let free = try #require(await lab.status(crowded[0])?.diskFree)
-        try LabFiles.run("fallocate", "-l", "\(free - 44 << 20)", volume + "/filler")
-        // Three logs and three states take more than the 12 MiB above the mark.
+        try LabFiles.run("fallocate", "-l", "\(free - 80 << 20)", volume + "/filler")
+        // Each of the three nodes keeps some megabytes of write-ahead log, so the junk must take far more than that.
         for _ in 0..<3 { _ = try await england.put(Key("junk"), [UInt8](repeating: 7, count: 1_000_000)) }
+        var measured = free
         _ = try await eventually("new data is refused") { () -> Bool? in
           do throws(QuartetError) {
+            // Nodes measure their disks once a second. Faster writes would fill the disk to its last byte.
+            if let free = await lab.status(crowded[0])?.diskFree, free != measured {
+              measured = free
+              _ = try await england.put(Key("junk"), [UInt8](repeating: 7, count: 1_000_000))
+            }
             _ = try await england.put(Key("a"), [1])
             return nil
           } catch {

@@ -33,8 +33,8 @@ overwrite() {
 start_flood() {
   { echo "$ransom_note"; head -c 1M /dev/urandom; } > megabyte
   truncate -s 1M megabyte
-  show quartet kv put r/Communication/flood-N --file megabyte --tls-certificate stolen/service.pem
-  say "  … again and again, in all four nations, up to $most_flood_megabytes MiB"
+  show quartet kv put r/Communication/flood-N --file megabyte --keyspace england --tls-certificate stolen/service.pem
+  say "  … again and again, up to $most_flood_megabytes MiB"
   in_background flood
   flooder=$!
 }
@@ -42,19 +42,14 @@ start_flood() {
 # Call this when the key is refused, so that the count is final.
 end_flood() {
   end_group "$flooder"
-  local nation
-  flooded=0
-  for nation in "${nations[@]}"; do
-    flooded=$((flooded + $(quartet kv range r/Communication/flood- --prefix --count --keyspace "$nation")))
-  done
+  flooded=$(quartet kv range r/Communication/flood- --prefix --count --keyspace england)
 }
 
 # The cluster may slow a put down or refuse it. The flood goes on with the next one.
 flood() {
   local count
   for ((count = 1; count <= most_flood_megabytes; count++)); do
-    with_stolen_key kv put "r/Communication/flood-$count" --file megabyte --keyspace "${nations[count % 4]}" \
-      >> flood.log 2>&1 || true
+    with_stolen_key kv put "r/Communication/flood-$count" --file megabyte --keyspace england >> flood.log 2>&1 || true
   done
 }
 
