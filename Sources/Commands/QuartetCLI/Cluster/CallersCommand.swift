@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetClient
 import QuartetJSON
 import QuartetOperating
 import QuartetWire
