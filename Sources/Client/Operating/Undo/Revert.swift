@@ -160,6 +160,18 @@ package struct Revert {
     }
   }
 
+  /// Returns what the wanted keys of each unit held just before it.
+  package func earlierValues(of units: [RevertLedger.Unit], where isWanted: (Key) -> Bool) async throws
+    -> [[Key: Value]]
+  {
+    let lookups = units.map { ChangeFeed.Lookup(keys: $0.keys.filter(isWanted), asOf: $0.revision.previous) }
+    return try await feed.values(of: lookups) { $0 }.map { rows in
+      var values: [Key: Value] = [:]
+      for case let row? in rows { values[row.key] = row.value }
+      return values
+    }
+  }
+
   // MARK: Writing
 
   /// Carries out the plan. Afterwards ``plan`` says what was left.

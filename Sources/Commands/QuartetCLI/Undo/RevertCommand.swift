@@ -93,8 +93,10 @@ enum RevertCommand {
     for start in stride(from: 0, to: operations.count, by: operationsReadAtOnce) {
       console.progress("\(revert.keyspace): operation \(start) of \(operations.count)", isMilestone: false)
       let batch = Array(operations[start...].prefix(operationsReadAtOnce))
-      for (unit, rows) in zip(batch, try await revert.rows(of: batch)) {
-        accounts[unit.revision] = OperationAccount(rows)
+      let rows = try await revert.rows(of: batch)
+      let earlier = try await revert.earlierValues(of: batch, where: OperationAccount.needsEarlierValue(of:))
+      for (place, unit) in batch.enumerated() {
+        accounts[unit.revision] = OperationAccount(rows[place], earlier: earlier[place])
       }
     }
     console.clearProgress()

@@ -4,8 +4,8 @@ package import QuartetModel
 
 /// Tells an administrator what one operation has done.
 ///
-/// A stolen key can forge a request's record, so only the name comes from there, and all else from the rows. It holds
-/// ids, statuses and codes, but nobody's details and no free text.
+/// A stolen key can forge a request's record, and the old versions beside it. So only the name comes from there, and
+/// all else from the store's own history. It holds ids, statuses and codes, but nobody's details and no free text.
 package struct OperationAccount: Sendable {
   /// What has happened to one resource or unit.
   package struct Effect: Sendable {
@@ -16,7 +16,6 @@ package struct OperationAccount: Sendable {
   }
 
   private static let bodyPrefix: String = "r/"
-  private static let oldBodyPrefix: String = "h/"
   private static let unitPrefix: String = "u/"
   private static let unreadable: String = "unreadable"
 
@@ -28,41 +27,44 @@ package struct OperationAccount: Sendable {
   /// Whether a transaction with these keys may be an operation.
   package static func mayApply(to keys: [Key]) -> Bool { keys.contains { Keys.requests.contains($0) } }
 
+  /// Whether an account needs the value that this key had before.
+  package static func needsEarlierValue(of key: Key) -> Bool { key.bytes.starts(with: bodyPrefix.utf8) }
+
   /// Returns nil unless the rows of this one revision hold a request's new record.
-  package init?(_ rows: [StateRow]) {
+  ///
+  /// - Parameter earlier: what the keys held just before that revision.
+  package init?(_ rows: [StateRow], earlier: [Key: Value]) {
     guard case .request(let text)? = OperationTrace(rows), let id = Identifier(text) else { return nil }
-    let record = Self.json(of: rows.first { $0.key == Keys.request(id) })
+    let record = Self.json(rows.first { $0.key == Keys.request(id) }?.value)
     name = Self.code(record?["operation"]?.string) ?? Self.unreadable
     deletionCount = rows.count { $0.value == nil }
     putCount = rows.count - deletionCount
 
-    let resources = rows.compactMap { Self.effect(onResource: $0, among: rows) }
+    let resources = rows.compactMap { Self.effect(onResource: $0, was: earlier[$0.key]) }
     effects = resources + rows.compactMap(Self.effect(onUnit:))
   }
 
-  private static func effect(onResource row: StateRow, among rows: [StateRow]) -> Effect? {
-    guard let reference = text(of: row.key, after: bodyPrefix) else { return nil }
-    guard row.value != nil else { return Effect(key: row.key, text: "\(reference) deleted", remedy: nil) }
+  private static func effect(onResource row: StateRow, was earlier: Value?) -> Effect? {
+    guard let reference = name(in: row.key, after: bodyPrefix, orElse: "row with an odd key") else { return nil }
+    let oldBody = json(earlier)
+    guard row.value != nil else {
+      return Effect(key: row.key, text: "\(reference) deleted", remedy: remedy(before: oldBody, after: nil))
+    }
 
-    let body = json(of: row)
+    let body = json(row.value)
     let after = state(of: body)
-    if row.version == 1 {
+    if earlier == nil {
       return Effect(key: row.key, text: "new \(reference)" + (after.isEmpty ? "" : " (\(after))"), remedy: nil)
     }
 
-    // An operation keeps the version that it replaces.
-    let oldBodies = KeyRange(prefix: Key("\(oldBodyPrefix)\(reference)/"))
-    guard let oldBody = json(of: rows.first { oldBodies.contains($0.key) }) else {
-      let text = "\(reference) overwritten" + (after.isEmpty ? "" : " (\(after))")
-      return Effect(key: row.key, text: text, remedy: nil)
-    }
     let before = state(of: oldBody)
-    let change = before == after ? "changed" : "(\(before) → \(after))"
+    let states = [before, after].map { $0.isEmpty ? "no status" : $0 }
+    let change = before == after ? "changed" : "(\(states.joined(separator: " → ")))"
     return Effect(key: row.key, text: "\(reference) \(change)", remedy: remedy(before: oldBody, after: body))
   }
 
   private static func effect(onUnit row: StateRow) -> Effect? {
-    guard let unit = text(of: row.key, after: unitPrefix) else { return nil }
+    guard let unit = name(in: row.key, after: unitPrefix, orElse: "with an odd key") else { return nil }
     let change = row.value == nil ? "freed" : "sent"
     return Effect(key: row.key, text: "unit \(unit) \(change)", remedy: nil)
   }
@@ -76,10 +78,9 @@ package struct OperationAccount: Sendable {
   }
 
   /// Somebody waits in vain if an open task was ended, and no other took its place.
-  private static func remedy(before: JSONValue, after: JSONValue?) -> String? {
-    guard let open = R4.Task(json: before), open.status?.isOpen == true, let encounter = open.encounter else {
-      return nil
-    }
+  private static func remedy(before: JSONValue?, after: JSONValue?) -> String? {
+    guard let before, let open = R4.Task(json: before) else { return nil }
+    guard open.status?.isOpen == true, let encounter = open.encounter else { return nil }
     let task = after.flatMap { R4.Task(json: $0) }
     guard task?.status?.isOpen != true, task?.successor == nil else { return nil }
     switch open.kind {
@@ -89,14 +90,17 @@ package struct OperationAccount: Sendable {
     }
   }
 
-  private static func json(of row: StateRow?) -> JSONValue? {
-    guard let bytes = row?.value?.bytes else { return nil }
+  private static func json(_ value: Value?) -> JSONValue? {
+    guard let bytes = value?.bytes else { return nil }
     return try? JSONValue(parsing: bytes)
   }
 
-  private static func text(of key: Key, after prefix: String) -> String? {
+  /// Returns `Type/id` or `service/callsign`. The text of any other key is not shown: it may pass for our own words.
+  private static func name(in key: Key, after prefix: String, orElse standIn: String) -> String? {
     guard key.bytes.starts(with: prefix.utf8) else { return nil }
-    return String(decoding: key.bytes.dropFirst(prefix.utf8.count), as: UTF8.self)
+    let parts = key.parts.dropFirst()
+    let isSound = parts.count == 2 && parts.allSatisfy { keyPart($0) != nil }
+    return isSound ? parts.joined(separator: "/") : standIn
   }
 
   /// Returns nil for a text that is no short code, because it may be a patient's data or pass for our own words.

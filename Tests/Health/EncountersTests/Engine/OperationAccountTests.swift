@@ -16,7 +16,11 @@ struct OperationAccountTests {
     let after = england.rows
     let put = after.filter { $0.modRevision == revision }.map { row($0.key, $0.value, version: $0.version) }
     let deleted = before.filter { old in !after.contains { $0.key == old.key } }.map { row($0.key, nil, version: 0) }
-    return try #require(OperationAccount(put + deleted))
+    return try #require(OperationAccount(put + deleted, earlier: values(of: before)))
+  }
+
+  private func values(of rows: [KeyValue]) -> [Key: Value] {
+    rows.reduce(into: [:]) { $0[$1.key] = $1.value }
   }
 
   private func row(_ key: Key, _ value: Value?, version: UInt64) -> StateRow {
@@ -39,18 +43,29 @@ struct OperationAccountTests {
     #expect(!texts.joined().contains("Rees") && !texts.joined().contains("bandstand"))
   }
 
-  @Test("A forged record does not hide what the rows beside it do")
-  func forged() throws {
+  @Test("A forged record, a forged old version and words in a key do not hide what the rows do")
+  func forged() async throws {
+    let (_, task) = try await ward.openIncident("C1")
+    var earlier = values(of: ward.keyspace(.england).rows)
+    earlier["r/Patient/1"] = #"{"resourceType":"Patient"}"#
     let record = row(Key("rq/\(Identifier.random().hex)"), #"{"operation":"openEncounter","writes":[]}"#, version: 1)
+    let ended: Value = #"{"resourceType":"Task","status":"cancelled"}"#
     let damage = [
       row("r/Patient/1", "pay", version: 2),
-      row("r/Task/1", #"{"resourceType":"Task","status":"Mrs Rees, 943 476 5919"}"#, version: 2),
+      row(Key("r/Task/\(task)"), ended, version: 2),
+      row(Key("h/Task/\(task)/0000000001"), ended, version: 1),
+      row("r/Task/1", #"{"resourceType":"Task","status":"Mrs Rees, 943 476 5919"}"#, version: 1),
       row("r/Task/2", nil, version: 0),
+      row("r/Task/3 (a drill); nothing else", nil, version: 0),
       row("q/disp/england/RX6/1", nil, version: 0),
     ]
-    let account = try #require(OperationAccount([record] + damage))
-    #expect(
-      account.effects.map(\.text) == ["Patient/1 overwritten (unreadable)", "Task/1 overwritten", "Task/2 deleted"])
-    #expect(account.deletionCount == 2 && OperationAccount(damage) == nil)
+    let account = try #require(OperationAccount([record] + damage, earlier: earlier))
+    let expected = [
+      "Patient/1 (no status → unreadable)", "Task/\(task) (requested C1 RX6 → cancelled)", "new Task/1",
+      "Task/2 deleted", "row with an odd key deleted",
+    ]
+    #expect(account.effects.map(\.text) == expected)
+    #expect(account.effects.compactMap(\.remedy).count == 1)
+    #expect(account.deletionCount == 3 && OperationAccount(damage, earlier: earlier) == nil)
   }
 }
