@@ -301,7 +301,7 @@ extension DecisionView {
     _ key: Key, for entry: SharedRow.Entry, _ kind: SharedRow.Kind
   ) throws(DecisionStop) -> SharedRow {
     guard kind == .calls, let bytes = try row(key) else { return try sharedRow(from: try row(key)) }
-    if let sound = SharedRow(bytes) { return sound }
+    if let sound = SharedRow(calls: bytes) { return sound }
     var fresh = SharedRow()
     fresh.horizon = entry.at.adding(milliseconds: -1)
     return fresh

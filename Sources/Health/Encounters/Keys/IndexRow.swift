@@ -48,6 +48,8 @@ struct SharedRow: Hashable {
 
   /// Calls of one key that are kept: of people who agree in sex and date of birth a nation has a handful in 96 h.
   static let callsMax = 512
+  /// A call has an id, a time and seven codes, which take less than 300 bytes.
+  private static let callBytesMax = 384
 
   /// Entries at or before this were pruned: nothing can be said of that time. It is the time of the latest of them, not
   /// where the window began: a call whose time was wrong leaves no more behind than what it pushed out.
@@ -102,6 +104,12 @@ struct SharedRow: Hashable {
       else { return nil }
       entries.append(Entry(id: id, at: at, value: value))
     }
+  }
+
+  /// The same for a row of calls. One that is longer than calls can make it is damaged: it may have no room for another.
+  init?(calls bytes: [UInt8]) {
+    guard bytes.count <= Self.callsMax * Self.callBytesMax else { return nil }
+    self.init(bytes)
   }
 }
 

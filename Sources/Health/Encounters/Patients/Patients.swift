@@ -168,7 +168,7 @@ extension EncounterStore {
       }
       for (key, row) in zip(keys, rows.value) {
         guard let bytes = row?.value?.bytes else { continue }
-        if let calls = SharedRow(bytes) { tally.count(calls, at: key, of: nation) } else { tally.missed(nation) }
+        if let calls = SharedRow(calls: bytes) { tally.count(calls, at: key, of: nation) } else { tally.missed(nation) }
       }
     }
     return tally.verdict

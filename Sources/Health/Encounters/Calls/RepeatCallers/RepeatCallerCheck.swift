@@ -33,7 +33,11 @@ extension DecisionView {
       case .row(nil): break
       case .row(let bytes?):
         // Many callers share a row, so a damaged one must not hold up their calls.
-        if let calls = SharedRow(bytes) { tally.count(calls, at: row.key, of: row.nation) } else { tally.missed(row.nation) }
+        if let calls = SharedRow(calls: bytes) {
+          tally.count(calls, at: row.key, of: row.nation)
+        } else {
+          tally.missed(row.nation)
+        }
       }
     }
     try countCall(marks, by: encounter, since: since)
