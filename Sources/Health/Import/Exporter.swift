@@ -46,7 +46,7 @@ public struct Exporter<Store: KeyValueStore> {
   private let write: ([UInt8]) throws -> Void
   private let onProgress: (Int) -> Void
   /// Is told the key of each row that is left out, because it does not hold the resource that the key names.
-  package var onDamage: (Key) -> Void = { _ in }
+  public var onDamage: (Key) -> Void = { _ in }
 
   /// - Parameters:
   ///   - write: given each resource with the end of its line.

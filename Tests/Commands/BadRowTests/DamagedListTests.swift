@@ -108,6 +108,68 @@ struct DamagedListTests {
     #expect(try await region.board()["tasks"]?[0]?["place"]?.string?.hasPrefix("the pier") == true)
   }
 
+  @Test("The short form of a row is short, however many texts the row has")
+  func manyTexts() throws {
+    let texts = JSONValue.array(Array(repeating: .string(String(repeating: "\u{1}", count: 500)), count: 20))
+    let members = (0..<8).map { JSONMember("list\($0)", texts) } + [JSONMember("description", "the pier")]
+    region.put("r/Location/long", JSONValue.object(members).serialized())
+    let short = LongRows().shortened(try #require(region.england.rows.first), of: .england)
+    #expect(try #require(short.value).bytes.count <= 32 << 10)
+    #expect(short.json?["description"] == "the pier")
+  }
+
+  /// Returns a task with a leading unit that is on scene.
+  private func attendedTask() async throws -> ResourceID {
+    let task = try await region.waitingTask()
+    let claim = try await region.store.perform(ClaimTask(task, holder: "desk"), as: region.request).result
+    let lead = try #require(Unit("A1", of: Region.ambulance))
+    try await region.store.perform(AllocateUnit(lead, to: task, lease: claim.lease), as: region.request)
+    try await region.store.perform(UpdateUnitStatus(lead, on: task, .onScene), as: region.request)
+    return task
+  }
+
+  @Test("All units of a major incident are listed as they are, although their task is long")
+  func manyUnits() async throws {
+    let task = try await attendedTask()
+    for number in 1...70 {
+      let unit = try #require(Unit("S\(number)", of: Region.ambulance))
+      try await region.store.perform(AllocateUnit(unit, to: task, as: .support, lease: nil), as: region.request)
+    }
+    let row = try region.row("r/Task/", task)
+    try #require(LongRows.isLong(row))
+    let units = try await region.store.busyUnits(of: Region.ambulance)
+    #expect(units.count == 71 && units.filter { $0.part == .lead || $0.status != nil }.map(\.callsign) == ["A1"])
+  }
+
+  @Test("Units are not listed without their status if their tasks do not come in time")
+  func lateTasks() async throws {
+    _ = try await attendedTask()
+    let store = region.store.over { LateKeyspace(store: $1) }
+    await #expect(throws: EncounterError.self) { try await store.busyUnits(of: Region.ambulance) }
+  }
+
+  @Test("A prescription and an encounter are given in part only to a caller that is told of the damage")
+  func inPart() async throws {
+    let call = try await region.openCall()
+    let items = ["322236009", "323509004"].map { code in
+      R4.MedicationRequest(Coding(system: "https://dmd.nhs.uk", code: code), dosage: "one a day")
+    }
+    let issue = IssuePrescription(for: call, number: "P1", .paper, items, to: "FH542")
+    let id = try await region.store.perform(issue, as: region.request).result.resources[0].id
+    let key = try region.row("r/MedicationRequest/", id).key
+    region.put(key, "x".utf8)
+
+    let store = region.store
+    let ofItems = await #expect(throws: EncounterError.self) { try await store.prescription("P1", .paper) }
+    let ofCall = await #expect(throws: EncounterError.self) { try await store.everything(of: call) }
+    #expect(ofItems?.code == .damaged && ofCall?.code == .damaged)
+    let log = DamageLog()
+    let telling = store.reportingDamage { log.note($0) }
+    #expect(try await telling.prescription("P1", .paper).count == 1)
+    #expect(try await telling.everything(of: call).count { $0.type == R4.MedicationRequest.type } == 1)
+    #expect(log.rows.map(\.key) == [key])
+  }
+
   @Test("Long rows in a queue are cut short, also on its later pages")
   func longRows() async throws {
     var tasks: [ResourceID] = []
@@ -119,5 +181,27 @@ struct DamagedListTests {
     region.put("q/disp/england/RX6/!", [UInt8](repeating: 0, count: 20_000))
     let items = try await region.store.dispatchQueue(of: Region.ambulance, limit: 3)
     #expect(items.map(\.task) == tasks && items.allSatisfy { $0.priorityCode.count == 65 })
+  }
+}
+
+/// Answers ranges, but no read of single rows comes in time.
+private struct LateKeyspace: KeyValueStore {
+  let store: MemoryKeyspace
+
+  var name: String { store.name }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    if case .rows = query { throw QuartetError(code: .deadlineExceeded, outcome: .notApplied, message: "late") }
+    return try await store.read(query, options: options)
+  }
+
+  func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
+    async throws(QuartetError) -> StaleReply<ReadResult.Value>
+  {
+    try await store.readStale(query, within: bound, options: options)
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    try await store.write(command, options: options)
   }
 }

@@ -10,16 +10,16 @@ import Testing
 struct NeighbourTests {
   private let region = Region()
 
-  private func damage(_ prefix: String, in nation: Nation = .england) throws {
+  private func damage(_ prefix: String, in nation: Nation = .england, with value: String = "x") throws {
     let rows = region.keyspace(nation).rows.filter { $0.key.bytes.starts(with: prefix.utf8) }
     try #require(!rows.isEmpty)
-    for row in rows { region.put(row.key, "x".utf8, in: nation) }
+    for row in rows { region.put(row.key, value.utf8, in: nation) }
   }
 
   @Test(
     "A damaged row of recent calls holds up no call, and a rebuild finds its calls again",
-    arguments: [Nation.england, .wales])
-  func recentCalls(nation: Nation) async throws {
+    arguments: [(Nation.england, false), (.wales, false), (.england, true)])
+  func recentCalls(nation: Nation, isFull: Bool) async throws {
     let patient = try #require(
       R4.Patient(json: [
         "resourceType": "Patient", "name": [["given": ["Ada"], "family": "Okafor"]], "birthDate": "1961-04-02",
@@ -32,7 +32,9 @@ struct NeighbourTests {
       return try await region.freshStore.perform(opening, as: request).result.repeatCaller
     }
     _ = try await call(in: nation, minute: 0)
-    try damage("ix/rcd/", in: nation)
+    let filler = String(repeating: "x", count: Limits.valueBytesMax - 100)
+    let fullRow = #"{"horizon":0,"entries":[["other",\#(Region.morning.milliseconds),"\#(filler)"]]}"#
+    try damage("ix/rcd/", in: nation, with: isFull ? fullRow : "x")
     #expect(try await call(in: .england, minute: 1).unheard == [nation])
     #expect(try await call(in: .england, minute: 2).unheard == [nation])
     _ = try await region.store.rebuildIndexes()
@@ -63,6 +65,17 @@ struct NeighbourTests {
       try await desk.perform(UpdateUnitStatus(unit, on: task, status), as: region.request)
     }
     #expect(try await desk.task(of: unit) == nil)
+  }
+
+  @Test("An encounter that is entered in error warns of an order that cannot be read")
+  func damagedOrder() async throws {
+    let call = try await region.openCall()
+    let item = R4.MedicationRequest(Coding(system: "https://dmd.nhs.uk", code: "322236009"), dosage: "one a day")
+    let issue = IssuePrescription(for: call, number: "P1", .paper, [item], to: "FH542")
+    try await region.store.perform(issue, as: region.request)
+    try damage("r/MedicationRequest/")
+    let marked = try await region.freshStore.perform(MarkEnteredInError(call, reason: "a test"), as: region.request)
+    #expect(marked.warnings.map(\.code) == [.notWithdrawn])
   }
 
   @Test("A prescription warns that a damaged patient's record was not checked")

@@ -172,7 +172,7 @@ extension EncounterStore {
   ) async throws(EncounterError) -> [SlotFound] {
     guard let dosService = keyPart(dosService) else { throw .invalid("service", "it is an id of the directory") }
     let slots = try await list(SlotFound.self, Keys.slots(dosService, from: from, before: before), of: nation, timeout)
-    return Array(slots.lazy.map(\.item).filter { status == nil || $0.status == status }.prefix(limit))
+    return Array(slots.lazy.map(\.item).filter { status == nil || $0.status == status }.prefix(max(limit, 0)))
   }
 }
 

@@ -165,6 +165,8 @@ extension MarkEnteredInError: FollowedUp {
       }
     }
     guard let home else { return }
+    let damage = DamageLog()
+    let reader = store.reportingDamage { damage.note($0) }
     // Bookings are at home with their slots. An imported id may mean another encounter in another nation.
     for nation in [home] + Nation.allCases.filter({ $0 != home }) {
       do throws(EncounterError) {
@@ -176,10 +178,10 @@ extension MarkEnteredInError: FollowedUp {
         {
           continue
         }
-        let bookings = try await store.resources(R4.Appointment.self, of: encounter, in: nation, patience)
+        let bookings = try await reader.resources(R4.Appointment.self, of: encounter, in: nation, patience)
         var numbers: Set<String> = []
         for (id, item) in nation == home
-          ? try await store.resources(R4.MedicationRequest.self, of: encounter, in: home, clock) : []
+          ? try await reader.resources(R4.MedicationRequest.self, of: encounter, in: home, clock) : []
         {
           let about = "\(R4.MedicationRequest.type)/\(id)"
           if item.status == .completed {
@@ -202,6 +204,7 @@ extension MarkEnteredInError: FollowedUp {
         warnings.append(EncounterWarning(.notWithdrawn, text))
       }
     }
+    warnings += damage.rows.map { EncounterWarning(.notWithdrawn, "an order may still stand, because \($0.warning)") }
   }
 }
 

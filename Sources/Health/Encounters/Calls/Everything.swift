@@ -5,10 +5,13 @@ extension EncounterStore {
   /// patient, what names it by nation, type and id, and the places where help was asked for.
   ///
   /// - Throws: `unavailable` if a nation is silent. ``despiteSilence(timeout:_:)`` answers without that nation.
+  ///   `damaged` if a part cannot be read. A store from ``reportingDamage(to:)`` reports that part and leaves it out.
   public func everything(
     of encounter: ResourceID, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [StoredJSON] {
-    try await everything(of: encounter, without: [], timeout: timeout)
+    try await unlessDamageIsUntold { (store) async throws(EncounterError) in
+      try await store.everything(of: encounter, without: [], timeout: timeout)
+    }
   }
 
   /// The types among an encounter's resources that the caller's roles may not read.
@@ -66,7 +69,7 @@ extension EncounterStore {
     return found + (try await places(namedBy: found, clock))
   }
 
-  /// The resources of one type in one nation that name the encounter, by id.
+  /// The resources of one type in one nation that name the encounter, by id. Damaged ones are reported and left out.
   func resources<Resource: R4Resource>(
     _ type: Resource.Type, of encounter: ResourceID, in nation: Nation, _ clock: Deadline
   ) async throws(EncounterError) -> [(id: ResourceID, resource: Resource)] {
@@ -75,7 +78,11 @@ extension EncounterStore {
       if let id = row.key.lastPart.flatMap({ ResourceID($0, at: nation) }) { ids.append(id) }
     }
     let read = try await bodies(type.type, ids, near: nation, clock)
-    return ids.compactMap { id in read[id].flatMap { Resource(json: $0) }.map { (id, $0) } }
+    return ids.compactMap { id in
+      if let json = read[id], let resource = Resource(json: json) { return (id, resource) }
+      reportDamage(Keys.body(type.type, id), of: nation)
+      return nil
+    }
   }
 
   /// Where the patient is, and was: a Location names no encounter, the requests for help name it.

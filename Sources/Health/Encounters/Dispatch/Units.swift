@@ -78,7 +78,8 @@ extension EncounterStore {
         return true
       }
     }
-    let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, clock)
+    // Without its task, a unit would look like one that leads and has told no status.
+    let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, clock, mustArrive: true)
     return rows.map { callsign, id in
       let task = tasks[id].flatMap { R4.Task(json: $0) }
       let supporter = task?.supporters.first { $0.callsign == callsign }

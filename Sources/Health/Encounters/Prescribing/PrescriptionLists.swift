@@ -103,10 +103,20 @@ extension EncounterStore {
   }
 
   /// The items of a prescription as they stand: none means that its number was never used.
+  ///
+  /// - Throws: `damaged` if an item cannot be read. A store from ``reportingDamage(to:)`` reports that item and leaves it
+  ///   out, if there are others.
   public func prescription(
     _ number: String, _ form: PrescriptionForm, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
-    let clock = Deadline(timeout)
+    try await unlessDamageIsUntold { (store) async throws(EncounterError) in
+      try await store.soundItems(ofPrescription: number, form, Deadline(timeout))
+    }
+  }
+
+  private func soundItems(
+    ofPrescription number: String, _ form: PrescriptionForm, _ clock: Deadline
+  ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
     try await requireOwnKeys(timeout: clock.rest)
     var ids: [ResourceID] = []
     let number = form == .electronic ? (try? PrescriptionNumber(number).text) ?? number : number
@@ -127,9 +137,8 @@ extension EncounterStore {
     }
     var items: [Found<R4.MedicationRequest>] = []
     for id in ids {
-      if let item = try await readIfSound(R4.MedicationRequest.self, id, includingHidden: true, clock) {
-        items.append(item)
-      }
+      let item = try await readIfSound(R4.MedicationRequest.self, id, includingHidden: true, mustExist: true, clock)
+      if let item { items.append(item) }
     }
     if items.isEmpty, let id = ids.first {
       throw .damaged("a stored resource cannot be read", ["\(R4.MedicationRequest.type)/\(id)"])

@@ -56,10 +56,12 @@ extension EncounterStore {
     }
   }
 
-  /// Reads resources that only add details to a list, so the list goes on without those that do not come in time.
-  /// Ids that name no nation are looked for in `nation`.
+  /// Reads resources that add details to a list. Ids that name no nation are looked for in `nation`.
+  ///
+  /// - Parameter mustArrive: whether the list fails if those of `nation` do not come in time. Otherwise it goes on
+  ///   without them.
   func details(
-    _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline
+    _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline, mustArrive: Bool = false
   ) async throws(EncounterError) -> [ResourceID: JSONValue] {
     var found: [ResourceID: JSONValue] = [:]
     let groups = Dictionary(grouping: Set(ids)) { $0.home ?? nation }
@@ -69,7 +71,8 @@ extension EncounterStore {
       let reader = listReader(of: home, home == nation ? clock : Deadline(min(clock.rest / 2, .seconds(1))))
       var rows: [Key: KeyValue] = [:]
       do throws(QuartetError) { try await reader.read(ids.map { Keys.body(type, $0) }, into: &rows) } catch {
-        if home == nation, error.code != .deadlineExceeded { throw EncounterError(reading: error) }
+        let isOnlyLate = error.code == .deadlineExceeded && !mustArrive
+        if home == nation, !isOnlyLate { throw EncounterError(reading: error) }
       }
       for id in ids { found[id] = rows[Keys.body(type, id)].flatMap { resource(type, in: $0, of: home) } }
     }

@@ -58,6 +58,17 @@ extension EncounterStore {
 
   func reportDamage(_ key: Key, of nation: Nation) { damageReport?(DamagedRow(key, of: nation)) }
 
+  /// Reads something that is taken as whole, such as a prescription. A part may be left out only if the caller is told.
+  func unlessDamageIsUntold<Value>(
+    _ read: (EncounterStore) async throws(EncounterError) -> Value
+  ) async throws(EncounterError) -> Value {
+    if damageReport != nil { return try await read(self) }
+    let log = DamageLog()
+    let value = try await read(reportingDamage { log.note($0) })
+    if let row = log.rows.first { throw EncounterError(.damaged, row.warning) }
+    return value
+  }
+
   /// Returns the resource in a row. If the row holds none of this type, it is reported.
   func resource(_ type: String, in row: KeyValue, of nation: Nation) -> JSONValue? {
     if let json = row.json, json.resourceType == type { return json }

@@ -10,7 +10,7 @@ final class LongRows: Sendable {
   /// A row with more bytes is long. The rows that lists show have about two kilobytes at most.
   private static let valueBytesMax: Int = 8 << 10
   /// Beyond this everything is forgotten, and read again when a list needs it.
-  private static let bytesMax: Int = 16 << 20
+  private static let bytesMax: Int = 32 << 20
 
   private struct State {
     var rows: [RowAddress: KeyValue] = [:]
@@ -28,7 +28,7 @@ final class LongRows: Sendable {
   func shortened(_ row: KeyValue, of nation: Nation) -> KeyValue {
     guard Self.isLong(row) else { return row }
     if let known = remembered(row.key, of: nation), known.modRevision == row.modRevision { return known }
-    let bytes = row.json?.abridged.serialized() ?? []
+    let bytes = row.json?.shortForm ?? []
     var short = row
     short.value = Value(bytes)
     state.withLock { state in
@@ -41,35 +41,56 @@ final class LongRows: Sendable {
 }
 
 extension JSONValue {
+  /// A task with as many units as a transaction can free stays whole.
+  private static let shortBytesMax: Int = 32 << 10
   private static let textBytesMax: Int = 2 * TextLimit.place
   private static let membersMax: Int = 64
-  private static let valuesOfMemberMax: Int = 256
 
-  /// The object with the beginning of each member, so that a long member does not push out those behind it.
-  fileprivate var abridged: JSONValue {
-    let kept = (members ?? []).filter(Self.hasShortName).prefix(Self.membersMax).map { member in
-      var valuesLeft = Self.valuesOfMemberMax
-      return JSONMember(member.name, member.value.beginning(&valuesLeft))
+  /// The object in few bytes. All members get the same room, so a long one does not push out those behind it.
+  fileprivate var shortForm: [UInt8] {
+    guard let members else { return JSONValue.null.serialized() }
+    let kept = members.filter(Self.hasShortName).prefix(Self.membersMax)
+    var roomOfMember = Self.shortBytesMax
+    while true {
+      let beginnings = kept.map { member in
+        var room = roomOfMember
+        return JSONMember(member.name, member.value.beginning(&room))
+      }
+      let bytes = JSONValue.object(beginnings).serialized()
+      if bytes.count <= Self.shortBytesMax || roomOfMember == 0 { return bytes }
+      roomOfMember /= 2
     }
-    return members == nil ? .null : .object(kept)
   }
 
   private static func hasShortName(_ member: JSONMember) -> Bool { member.name.utf8.count <= TextLimit.code }
 
-  private func beginning(_ valuesLeft: inout Int) -> JSONValue {
-    valuesLeft -= 1
+  /// Keeps values until about `room` bytes are used.
+  private func beginning(_ room: inout Int) -> JSONValue {
+    guard room > 0 else { return .null }
+    room -= 1
     switch self {
     case .null, .bool: return self
-    case .number(let number): return number.text.utf8.count <= TextLimit.code ? self : .null
-    case .string(let text): return .string(text.shortened(to: Self.textBytesMax))
+    case .number(let number):
+      guard number.text.utf8.count <= TextLimit.code else { return .null }
+      room -= number.text.utf8.count
+      return self
+    case .string(let text):
+      let short = text.shortened(to: Self.textBytesMax)
+      room -= short.utf8.count
+      return .string(short)
     case .array(let elements):
       var kept: [JSONValue] = []
-      for element in elements where valuesLeft > 0 { kept.append(element.beginning(&valuesLeft)) }
+      for element in elements {
+        guard room > 0 else { break }
+        kept.append(element.beginning(&room))
+      }
       return .array(kept)
     case .object(let members):
       var kept: [JSONMember] = []
-      for member in members where valuesLeft > 0 && Self.hasShortName(member) {
-        kept.append(JSONMember(member.name, member.value.beginning(&valuesLeft)))
+      for member in members where Self.hasShortName(member) {
+        room -= member.name.utf8.count
+        guard room > 0 else { break }
+        kept.append(JSONMember(member.name, member.value.beginning(&room)))
       }
       return .object(kept)
     }

@@ -49,12 +49,14 @@ extension EncounterStore {
   }
 
   /// The same for a list, which goes on without a resource that is missing or damaged. The id must tell its home.
+  ///
+  /// - Parameter mustExist: whether a missing resource is reported as damaged too.
   func readIfSound<Resource: R4Resource>(
-    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false, _ clock: Deadline
+    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false, mustExist: Bool = false, _ clock: Deadline
   ) async throws(EncounterError) -> Found<Resource>? {
     do {
       return try await read(type, id, includingHidden: includingHidden, timeout: clock.rest)
-    } catch where error.code == .damaged {
+    } catch where error.code == .damaged || mustExist && error.code == .notFound {
       if let nation = id.home { reportDamage(error.row ?? Keys.body(Resource.type, id), of: nation) }
       return nil
     } catch where error.code == .notFound {
