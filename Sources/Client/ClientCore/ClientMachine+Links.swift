@@ -150,7 +150,15 @@ extension ClientMachine {
     switch (reply.body, request.purpose) {
     case (.cluster(let map), _): map.keyspaces.contains { !$0.leader.isEmpty }
     case (.failed, _), (_, .hello), (_, .map): false
-    case (_, .call(let id)): calls[id]?.isWrite ?? false
+    case (_, .call(let id)): calls[id].map(needsLeader) ?? false
+    }
+  }
+
+  private func needsLeader(_ call: PendingCall) -> Bool {
+    switch call.body {
+    case .write, .ask(_, .leader): true
+    case .read(_, let read, _): read.consistency == .linearizable
+    case .ask: false
     }
   }
 

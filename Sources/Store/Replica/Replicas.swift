@@ -35,7 +35,7 @@ public struct Replicas: Sendable {
   /// Members that refuse this node as revoked, removed or superseded, until they accept it.
   var rejections: [NodeID: Rejection] = [:]
   var successor: Successor?
-  /// Two members belong to a later cluster, so this node neither votes nor campaigns.
+  /// Members of two suppliers belong to a later cluster, so this node neither votes nor campaigns.
   var isSuperseded = false
   /// From when to when peers have said that another process of this store is there.
   var doubled: (since: Moment, last: Moment)?

@@ -35,10 +35,10 @@ final class Bench {
   var loadsAtOnce = true
   private(set) var loads: [LogLoad] = []
 
-  static func member(_ number: UInt64, _ store: Identifier) -> Member {
+  static func member(_ number: UInt64, _ store: Identifier, supplier: String? = nil) -> Member {
     Member(
       replica: ReplicaID(number), node: nodes[Int(number) - 1], store: store, role: .voter, nation: .wales,
-      supplier: "S\(number)")
+      supplier: supplier ?? "S\(number)")
   }
 
   static func storeID(_ number: UInt64) -> Identifier { Identifier(high: 100 + number, low: 0) }
@@ -48,7 +48,10 @@ final class Bench {
   private let followerRest: Interval
 
   /// - Parameter followerRest: unless a test is about it, entries are applied at once.
-  init(lowSpaceBytes: UInt64 = 0, followerRest: Interval = .zero, level: UInt16 = Versions.featureLevel) throws {
+  init(
+    lowSpaceBytes: UInt64 = 0, followerRest: Interval = .zero, level: UInt16 = Versions.featureLevel,
+    suppliers: [String] = ["S1", "S2", "S3"]
+  ) throws {
     self.lowSpaceBytes = lowSpaceBytes
     self.followerRest = followerRest
     var random = SplitMix64(seed: 7)
@@ -57,14 +60,16 @@ final class Bench {
       cluster: Identifier(high: 1, low: 1), epoch: 1, createdAt: .zero, featureLevel: level,
       nodes: Self.nodes.indices.map { place in
         ClusterMap.Node(
-          name: Self.nodes[place].name, nation: Nation.wales.description, supplier: "S\(place + 1)", client: "",
+          name: Self.nodes[place].name, nation: Nation.wales.description, supplier: suppliers[place], client: "",
           peer: "", http: "")
       },
       groups: [
         Genesis.Group(
           keyspace: "england", group: Self.group,
           configuration: Configuration(members: [
-            Self.member(1, empty.store), Self.member(2, Self.storeID(2)), Self.member(3, Self.storeID(3)),
+            Self.member(1, empty.store, supplier: suppliers[0]),
+            Self.member(2, Self.storeID(2), supplier: suppliers[1]),
+            Self.member(3, Self.storeID(3), supplier: suppliers[2]),
           ]))
       ])
     try Self.found(store, genesis)

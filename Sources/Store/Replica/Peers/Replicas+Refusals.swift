@@ -24,8 +24,9 @@ extension Replicas {
   /// Tells the replicas whether they may do without silent voters. The control rows decide whose word counts.
   mutating func followRejections(at now: Moment, into effects: inout [ReplicaEffect]) {
     let (members, wasSuperseded) = (rejectingMembers, isSuperseded)
-    // One disk of a later cluster may be left from a trial of a restore, and must not stop the cluster that is in use.
-    isSuperseded = members.count { rejections[$0] == .superseded } >= 2
+    // One supplier's disks may be left from a trial of a restore, and must not stop the cluster that is in use.
+    let suppliers = members.filter { rejections[$0] == .superseded }.compactMap { placement(of: $0)?.supplier }
+    isSuperseded = Set(suppliers).count >= 2
     for slot in groups.indices {
       groups[slot].raft.isRefused = !members.isEmpty
       if isSuperseded != wasSuperseded { updateSuspension(slot, at: now, into: &effects) }

@@ -32,7 +32,8 @@ extension Replicas {
 
   /// Returns the refusal as far as it is proven. A peer that has proven nothing is of an unknown cluster.
   func believed(_ refusal: PeerRefusal) -> PeerRefusal {
-    guard let genesis, case .otherStore(let bound) = refusal, !confirmsRemoval(refusal) else { return refusal }
+    guard let genesis, case .otherStore(let bound) = refusal else { return refusal }
+    if bound != store, bound == control.rows.nodes[configuration.node]?.store { return refusal }
     guard let successor, successor.store == bound else { return .otherCluster(.zero) }
     return successor.cluster == genesis.cluster ? refusal : .otherCluster(successor.cluster)
   }

@@ -144,6 +144,13 @@ struct ControlTests {
     #expect(bench.replicas.groups[0].raft.leader == ReplicaID(2))
   }
 
+  @Test("A node that is being removed does not believe a disk of an earlier cluster either")
+  func removedBesideEarlierDisk() throws {
+    bench.feed(.admitted(bench.genesis, try rows { try $0.remove(own) }))
+    bench.feed(.refused(node: second, .otherStore(bound: newStore)))
+    #expect(!bench.replicas.isDisowned && bench.replicas.rejections.isEmpty)
+  }
+
   @Test("What a node said against this store counts no more when that node is gone")
   func goneAccuser() throws {
     try showUntakenReplacement()

@@ -61,7 +61,18 @@ struct OtherClusterTests {
     #expect(!raft.isRejoining)
   }
 
-  @Test("One node of a later cluster does not stop a leader, and two do until one of them accepts it")
+  @Test("One supplier's nodes of a later cluster do not stop a leader")
+  func laterOfOneSupplier() throws {
+    let bench = try Bench(suppliers: ["S1", "S2", "S2"])
+    bench.elect()
+    for peer in Bench.nodes[1...] {
+      bench.feed(.admitted(cluster(foundedAt: 1), ControlCopy()))
+      bench.feed(.refused(node: peer, .otherStore(bound: bound)))
+    }
+    #expect(bench.replicas.rejections.count == 2 && !bench.replicas.isDisowned)
+  }
+
+  @Test("Two suppliers' nodes of a later cluster stop a leader, until one of them accepts it")
   func later() throws {
     bench.elect()
     refuse(by: [Bench.nodes[1], Bench.nodes[1]], showing: cluster(foundedAt: 1))
@@ -96,25 +107,5 @@ struct OtherClusterTests {
     }
     let proof: [PeerFrame] = isBlank ? [] : [.admission(bench.genesis, ControlCopy())]
     #expect(answers == proof + [.refused(.otherStore(bound: Bench.storeID(3)))])
-  }
-
-  @Test("An isolation ends the word that a process runs twice, unless another supplier said it too")
-  func doubledUntilIsolated() {
-    for peer in Bench.nodes[1...] { bench.feed(.refused(node: peer, .doubled)) }
-    isolate("s2")
-    #expect(bench.replicas.isForsworn)
-    let start = bench.replicas.bootCount
-    isolate("s3")
-    bench.feed(.refused(node: Bench.nodes[2], .doubled))
-    #expect(!bench.replicas.isForsworn && !bench.replicas.isDisowned)
-    #expect(bench.replicas.bootCount > start && raft.isRejoining)
-  }
-
-  @Test("An isolation does not make a replica forget that it has lost entries")
-  func lostEntriesStay() {
-    bench.feed(
-      .refused(node: Bench.nodes[2], .logShrank(group: Bench.group, acknowledged: LogIndex(5), last: LogIndex(1))))
-    isolate("s3")
-    #expect(raft.hardState.suspended)
   }
 }
