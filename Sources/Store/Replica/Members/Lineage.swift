@@ -16,9 +16,12 @@ struct Lineage: Sendable {
     case parted
     /// It has committed voters that did not come from the change, as far as the control rows here can tell.
     case strange
+    /// It has committed a voter that has departed, and that this replica does not know. Either this replica has
+    /// forgotten that voter, or it was away when the voter came.
+    case keepsDeparted
 
     var hasChange: Bool { self != .lags && !isRival }
-    var isRival: Bool { self == .parted || self == .strange }
+    var isRival: Bool { self == .parted || self == .strange || self == .keepsDeparted }
 
     /// To lose the change and speak again, the peer must first follow a rival in a term of its own.
     func vouches(for term: Term) -> Bool {
@@ -85,7 +88,10 @@ struct Lineage: Sendable {
   ) -> Kinship {
     guard let change, !standing.configurations.contains(change) else { return .holds(term) }
     if let theirs = standing.configurations.first, theirs.index > change.index {
-      return mayFollow(theirs.configuration, departed: departed, wanted: wanted) ? .holds(term) : .strange
+      guard mayFollow(theirs.configuration, departed: departed, wanted: wanted) else { return .strange }
+      // A cut log and a restart forget who was removed, but the control rows do not.
+      let strangers = theirs.configuration.members.filter { committed.configuration.member($0.replica) == nil }
+      return strangers.contains { $0.role != .learner && departed.contains($0.store) } ? .keepsDeparted : .holds(term)
     }
     return isBeginning && standing.last.index < change.index ? .lags : .parted
   }
@@ -100,18 +106,12 @@ struct Lineage: Sendable {
       guard let theirs = later.member(member.replica) else { return !member.votes || !stays(member) }
       return theirs.store == member.store && (theirs.votes || !member.votes || !stays(member))
     }
-    // A cut log and a restart forget who was removed, but the control rows do not.
-    let revivesVoter = (later.incoming + later.outgoing).compactMap(later.member).contains { voter in
-      removed.contains(voter.replica) || (own.member(voter.replica) == nil && departed.contains(voter.store))
-    }
-    return keepsVoters && !revivesVoter
+    return keepsVoters && !(later.incoming + later.outgoing).contains(where: removed.contains)
   }
 
-  /// Whether the voters that are not known as rivals could elect a leader. If they cannot, this history is not in force.
-  func canLead(_ configuration: Configuration) -> Bool {
-    [configuration.incoming, configuration.outgoing].allSatisfy { half in
-      half.isEmpty || half.count { self[$0]?.kinship?.isRival != true } > half.count / 2
-    }
+  /// Whether those of the voters that are not known as rivals could elect a leader.
+  func canLead(_ voters: [ReplicaID]) -> Bool {
+    voters.isEmpty || voters.count { self[$0]?.kinship?.isRival != true } > voters.count / 2
   }
 
   subscript(replica: ReplicaID) -> Peer? { peers.first { $0.replica == replica } }

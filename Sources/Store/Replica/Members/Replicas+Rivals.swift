@@ -110,7 +110,7 @@ extension Replicas {
     } else {
       groups[slot].lineage.peers[place].activity = nil
     }
-    let yields = !groups[slot].lineage.canLead(groups[slot].raft.configuration)
+    let yields = yields(slot, to: kinship)
     if !kinship.isRival || yields {
       take(slot, answer, at: now, into: &effects)
     } else if kinship == .parted {
@@ -140,6 +140,17 @@ extension Replicas {
     groups[slot].lineage.kinship(
       of: standing, in: term, isBeginning: isBeginning(slot, standing.last), departed: control.departed,
       wanted: groups[slot].goal?.members ?? [])
+  }
+
+  /// Whether this history is not in force, because it could elect no leader without its rivals.
+  private func yields(_ slot: Int, to kinship: Lineage.Kinship) -> Bool {
+    let (lineage, present) = (groups[slot].lineage, groups[slot].raft.configuration)
+    guard lineage.canLead(present.incoming), lineage.canLead(present.outgoing) else { return true }
+    // Restored copies are a minority of the desired voters too. If most of those keep a departed voter, this replica
+    // has missed that voter's time.
+    let desired = (groups[slot].goal?.members ?? []).filter(\.votes).map(\.replica)
+    guard !lineage.canLead(desired) else { return false }
+    return kinship == .keepsDeparted
   }
 
   /// A deposed leader's log also parts from this one. But it has no newer entries, and no majority confirms it.

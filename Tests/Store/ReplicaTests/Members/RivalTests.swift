@@ -192,6 +192,23 @@ struct RivalTests {
     #expect(raft(bench).leader == ReplicaID(hasDeparted ? 3 : 2))
   }
 
+  @Test("A replica that missed a departed voter's time follows when most of the wanted voters have that voter")
+  func missedVoter() throws {
+    let bench = try grown()
+    let (wanted, other) = (founders(bench).members, try member(6))
+    let departed = [try member(4), try member(5), other]
+    try tellRows(bench, wanted, removed: departed, revision: 5)
+    // The voters 4 and 5 are silent. Without this replica the others cannot commit their removal.
+    let later = Configuration(members: wanted + [try member(5), other])
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, [(30, later)])
+    #expect(raft(bench).term == Term(2))
+    answer(bench, from: 3, term: 9, [(30, later)])
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, [(30, later)])
+    #expect(raft(bench).leader == ReplicaID(2))
+  }
+
   @Test("Control rows that lack a change of members are not taken, whatever their revision")
   func olderRows() throws {
     let bench = try grown()
