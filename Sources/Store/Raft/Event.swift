@@ -39,6 +39,8 @@ public enum Event: Hashable, Sendable {
   case lostEntries
   /// The process was put back to an earlier moment with its memory, and has forgotten what it promised since.
   case startedAgain
+  /// The nodes that an administrator has shut out. Whatever only they hold is given up.
+  case isolated([NodeID])
   /// Another history of the group has a leader in this term too. It would follow only a leader of a later term.
   case leaveTerm
   /// A leader calls this node's replica by a later id: it was removed from the group (or never belonged to it) and is a

@@ -14,7 +14,7 @@ public import QuartetBase
 ///    tell each other of starts before they say anything else.
 ///
 /// The same serves a store that knows that it lost entries. It waits for as long as it takes; the others do without voters that have
-/// been silent for ``Timing/patience``.
+/// been silent for ``Timing/patience``. Only an isolation shortens its wait, because the isolated nodes may have made the loss up.
 struct Rejoining: Sendable {
   var inquiry: Inquiry?
   /// From the start until the first inquiry has ended.
@@ -23,6 +23,8 @@ struct Rejoining: Sendable {
   var mustReach: EntryID?
   /// When the last inquiry ended.
   var ended = Moment.zero
+  /// See ``Event/isolated(_:)``.
+  var isolated: [NodeID] = []
 }
 
 extension RaftGroup {
@@ -47,7 +49,18 @@ extension RaftGroup {
   }
 
   /// After how long it does without a silent voter; nil if it never does.
-  private var patience: Interval? { hardState.suspended || isRefused ? nil : timing.patience }
+  private var patience: Interval? {
+    if isRefused { return nil }
+    guard hardState.suspended else { return timing.patience }
+    return rejoining.inquiry?.hasMajority(with: replica, against: rejoining.isolated) == true ? timing.patience : nil
+  }
+
+  /// Asks anew, because the nodes may have told of a log end or of voters that do not exist.
+  mutating func isolate(_ nodes: [NodeID]) {
+    let hasGrown = !nodes.allSatisfy(rejoining.isolated.contains)
+    rejoining.isolated = nodes
+    if hasGrown, isAsking || rejoining.mustReach != nil { beginInquiry() }
+  }
 
   /// Begins to ask, and takes no part before enough have answered.
   mutating func beginRejoining() {
@@ -113,7 +126,7 @@ extension RaftGroup {
   /// Ends the inquiry when enough voters have answered. A store that knows of its loss and has no peers cannot get it back.
   mutating func endInquiryWhenAnswered(into effects: inout Effects) {
     guard let inquiry = rejoining.inquiry, !hardState.suspended || !inquiry.answers.isEmpty else { return }
-    let reach = inquiry.reach(for: replica, patience: patience, at: clock)
+    let reach = inquiry.reach(for: replica, patience: patience, isolated: rejoining.isolated, at: clock)
     // Who asks again knows what some were told.
     guard reach >= (isRejoining ? .enough : .everybody) else { return }
     rejoining.inquiry = nil

@@ -165,6 +165,7 @@ public struct RaftGroup: Sendable {
     case .restarted(let voter): forget(voter)
     case .lostEntries: learnLoss(into: &effects)
     case .startedAgain: beginAgain(into: &effects)
+    case .isolated(let nodes): isolate(nodes)
     case .leaveTerm: enter(hardState.term.next, into: &effects)
     }
     settle(into: &effects)

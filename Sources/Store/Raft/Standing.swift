@@ -105,25 +105,37 @@ struct Inquiry: Sendable {
 
   mutating func forget(_ voter: ReplicaID) { answers.removeAll { $0.voter == voter } }
 
-  /// How many have answered.
-  ///
-  /// - Parameter patience: after how long a silent voter is done without; nil: never.
-  func reach(for asker: ReplicaID, patience: Interval?, at now: Moment) -> Reach {
-    var least = Reach.everybody
-    for placed in configurations {
-      for half in [placed.configuration.incoming, placed.configuration.outgoing] {
-        least = min(least, reach(of: half, for: asker, patience: patience, at: now))
-      }
-    }
-    return least
+  private var halves: [[ReplicaID]] {
+    configurations.flatMap { [$0.configuration.incoming, $0.configuration.outgoing] }.filter { !$0.isEmpty }
   }
 
-  private func reach(of voters: [ReplicaID], for asker: ReplicaID, patience: Interval?, at now: Moment) -> Reach {
+  private func voters(on nodes: [NodeID]) -> [ReplicaID] {
+    let members = configurations.flatMap(\.configuration.members)
+    return members.filter { $0.role != .learner && nodes.contains($0.node) }.map(\.replica)
+  }
+
+  /// Whether some voters are isolated, and those that have answered are a majority together with the asker.
+  func hasMajority(with asker: ReplicaID, against isolated: [NodeID]) -> Bool {
+    let present = answers.map(\.voter) + [asker]
+    return !voters(on: isolated).isEmpty && halves.allSatisfy { $0.count(where: present.contains) > $0.count / 2 }
+  }
+
+  /// How many have answered.
+  ///
+  /// - Parameter patience: after how long a silent voter is done without; nil: never. An isolated voter gets no time.
+  func reach(for asker: ReplicaID, patience: Interval?, isolated: [NodeID], at now: Moment) -> Reach {
+    let excused = patience == nil ? [] : voters(on: isolated)
+    return halves.map { reach(of: $0, for: asker, patience: patience, excused: excused, at: now) }.min() ?? .everybody
+  }
+
+  private func reach(
+    of voters: [ReplicaID], for asker: ReplicaID, patience: Interval?, excused: [ReplicaID], at now: Moment
+  ) -> Reach {
     let others = voters.filter { $0 != asker }
     let replies = answers.filter { others.contains($0.voter) }
     if replies.count == others.count { return .everybody }
     // Only fresh answers count beside a silence: one that was given before somebody else stopped may hide what that one knew.
-    let isSettled = others.allSatisfy { other in
+    let isSettled = others.filter { !excused.contains($0) }.allSatisfy { other in
       let heard = replies.first { $0.voter == other }?.at
       return heard.map { $0 >= asked } ?? false || patience.map { now - (heard ?? began) >= $0 } ?? false
     }

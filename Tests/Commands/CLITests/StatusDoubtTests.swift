@@ -43,6 +43,23 @@ struct StatusDoubtTests {
     #expect(view.writesPossible && view.keyspaces.allSatisfy(\.rivals.isEmpty))
   }
 
+  @Test("The members on record stay the voters while they elect a leader beside such copies")
+  func electionBesideCopies() throws {
+    let today = ["england-1", "england-2", "wales-1"]
+    let rows = try MadeUpCluster.rows().map { today.contains($0.node.id.name) ? $0 : try $0.with(state: .removed) }
+    let view = MadeUpCluster().view { status, facts in
+      tell(rows, &status, &facts)
+      let isCopy = !["england-1", "wales-1"].contains(status.node)
+      for place in status.groups.indices {
+        facts.replicas[place].configurationIndex = isCopy ? 40 : 9
+        status.groups[place].role = "follower"
+        status.groups[place].leader = ""
+        if !isCopy { status.groups[place].voters = today }
+      }
+    }
+    #expect(view.keyspaces.allSatisfy { $0.voters == Set(today) && $0.problem == .noLeader })
+  }
+
   @Test("A silent node gets more time if it may be slow, and either decides about writes or is heard by a leader")
   func slowNodes() {
     func waits(for down: Set<String>, mayBeSlow: Bool = true, silence: Interval = .seconds(75)) -> Bool {
@@ -56,7 +73,7 @@ struct StatusDoubtTests {
   }
 
   @Test(
-    "Isolating supplier C counts on suspended nodes, unless they lost entries or a node that stays refuses them",
+    "Isolating supplier C counts on suspended nodes, unless a node that stays refuses them",
     arguments: ["northern-ireland-1", "england-1"], [false, true])
   func suspendedByOnePeer(refuser: String, hasLostEntries: Bool) {
     let all = MadeUpCluster().view { status, facts in
@@ -68,7 +85,8 @@ struct StatusDoubtTests {
       }
     }
     let others = ClusterView(nodes: all.nodes.filter { $0.file.supplier != "C" })
-    #expect((SupplierIsolation.lostMajority(in: others) == nil) == (refuser != "england-1" && !hasLostEntries))
+    #expect((SupplierIsolation.lostMajority(in: others) == nil) == (refuser != "england-1"))
+    #expect(SupplierIsolation.nodesLackingEntries(in: others) == (hasLostEntries ? ["scotland-1", "wales-1"] : []))
   }
 
   @Test(

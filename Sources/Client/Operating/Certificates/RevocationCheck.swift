@@ -57,16 +57,14 @@ package struct RevocationCheck {
     return out.sorted()
   }
 
-  /// - Parameter resumes: whether a suspended replica will vote again.
-  static func lostMajority(
-    among staying: [NodeStatus], resumes: (NodeStatus, NodeStatus.Group) -> Bool = { _, _ in false }
-  ) -> String? {
+  /// - Parameter resumes: whether a node's suspended replicas will vote again.
+  static func lostMajority(among staying: [NodeStatus], resumes: (NodeStatus) -> Bool = { _ in false }) -> String? {
     let groups = staying.flatMap(\.groups)
     guard !groups.isEmpty else { return "no node that answers would be left" }
     for group in groups {
       let serving = staying.filter { node in
         node.groups.contains {
-          $0.group == group.group && $0.quarantine.isEmpty && ($0.role != "suspended" || resumes(node, $0))
+          $0.group == group.group && $0.quarantine.isEmpty && ($0.role != "suspended" || resumes(node))
         }
       }
       for voters in [group.voters, group.outgoing] where !voters.isEmpty {

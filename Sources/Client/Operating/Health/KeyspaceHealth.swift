@@ -129,10 +129,10 @@ package struct KeyspaceHealth {
         ? (replica.facts.configurationIndex, 0, group.term, group.lastIndex)
         : (0, -members.symmetricDifference(group.voters).count, group.term, group.lastIndex)
     }
-    // Old copies can also change their voters, at any index. So a leader of the very members on record comes first.
-    let onRecord = replicas.filter {
-      !$0.group.leader.isEmpty && Set($0.group.voters) == wanted && $0.group.outgoing.isEmpty
-    }
+    // Old copies can also change their voters, at any index. So the very members on record come first, if they have a
+    // leader or most of them agree.
+    let agreeing = replicas.filter { Set($0.group.voters) == wanted && $0.group.outgoing.isEmpty }
+    let onRecord = agreeing.count > wanted.count / 2 ? agreeing : agreeing.filter { !$0.group.leader.isEmpty }
     guard let newest = (onRecord.isEmpty ? replicas : onRecord).max(by: { rank($0) < rank($1) })?.group else { return }
     halves = [newest.voters, newest.outgoing].filter { !$0.isEmpty }
     let claimants = replicas.filter { $0.group.role == "leader" }.sorted { $0.group.term > $1.group.term }

@@ -68,14 +68,19 @@ package struct SupplierIsolation {
     }
   }
 
-  /// A replica that is suspended counts if it has lost no entries, and no other node that stays refuses it. Then it waits
-  /// after a start, or for the supplier's word alone, which the isolation ends.
-  static func lostMajority(in view: ClusterView) -> String? {
-    RevocationCheck.lostMajority(among: view.nodes.compactMap(\.status)) { node, group in
-      let facts = node.facts.replicas.first { $0.group == group.group }
-      return facts?.hasLostEntries == false
-        && node.peers.allSatisfy { $0.refusal.isEmpty || view.node($0.node)?.status == nil }
+  /// A replica that is suspended counts if no other node that stays refuses it. Then it waits after a start, or because
+  /// of the supplier's word, and the isolation ends both.
+  static func lostMajority(in view: ClusterView, without leftOut: [String] = []) -> String? {
+    let staying = view.nodes.filter { !leftOut.contains($0.name) }.compactMap(\.status)
+    return RevocationCheck.lostMajority(among: staying) { node in
+      node.peers.allSatisfy { $0.refusal.isEmpty || view.node($0.node)?.status == nil }
     }
+  }
+
+  /// The nodes that were told that they have lost entries, if the others are no majority without them.
+  static func nodesLackingEntries(in view: ClusterView) -> [String] {
+    let lacking = view.nodes.filter { $0.status?.facts.replicas.contains(where: \.hasLostEntries) == true }.map(\.name)
+    return lostMajority(in: view, without: lacking) == nil ? [] : lacking
   }
 
   /// Returns the view of the other suppliers' members, and all members.
@@ -121,6 +126,9 @@ package struct SupplierIsolation {
     }
     return lines
   }
+
+  /// If these nodes have really lost entries, the isolation may give up acknowledged writes.
+  package var nodesLackingEntries: [String] { Self.nodesLackingEntries(in: view) }
 
   package var brokenGoals: [SurvivalGoal] { view.rows.goals.filter { !electorate.shortfalls(of: $0).isEmpty } }
 

@@ -87,6 +87,14 @@ enum SupplierCommands {
       let goals = isolation.brokenGoals.map { "The goal '\($0.word)' is not met afterwards." }
       var json = show(isolation.steps, ["May be lost afterwards: \(isolation.margin)"] + goals, invocation)
       json.setMember("margin", to: .string(isolation.margin))
+      let lacking = isolation.nodesLackingEntries
+      json.setMember("nodes_lacking_entries", to: .array(lacking.map { .string($0) }))
+      if !lacking.isEmpty {
+        console.say(
+          "warning: \(lacking.joined(separator: ", ")) may have lost acknowledged writes. The isolation gives up every "
+            + "write that only supplier \(isolation.supplier) or a node that is down has: see 'Shut it out' in RECOVERY.md"
+        )
+      }
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
         try Confirmation("Supplier \(isolation.supplier) can come back only with new keys and empty disks.").obtain(

@@ -107,9 +107,8 @@ extension Replicas {
       effects.append(.closeLink(link.link))
     }
     followRejections(at: now, into: &effects)
-    let isolated = control.rows.nodes.filter { $0.value.state == .isolated }.keys.sorted()
-    forgetRefusals(ofIsolated: isolated, at: now, into: &effects)
     cuts.follow(control.rows.suppliers)
+    followIsolations(at: now, into: &effects)
     control.contradictions = []
     let level = control.rows.level ?? 1
     if level > configuration.featureLevel {

@@ -17,9 +17,12 @@ struct SupplierCuts: Sendable {
   fileprivate var cuts: [Cut] = []
   /// By slot: when the keyspace last had a leader during the drill.
   fileprivate var led: [Int: Moment] = [:]
+  /// The nodes that the replicas were last told to be isolated, by a cut or by the rows.
+  var followed: [NodeID] = []
 
   /// The labels of the suppliers whose certificates are refused meanwhile.
   var isolated: [String] { cuts.filter { $0.order.purpose == .isolation }.map(\.order.supplier) }
+  var isolatedNodes: [NodeID] { cuts.filter { $0.order.purpose == .isolation }.flatMap(\.nodes) }
   fileprivate var drill: Cut? { cuts.first { $0.order.purpose == .drill } }
 
   func silences(_ node: NodeID) -> Bool { cuts.contains { $0.nodes.contains(node) } }
@@ -45,9 +48,9 @@ extension Replicas {
       cuts.cuts.append(
         SupplierCuts.Cut(
           order: order, nodes: nodes.sorted(), begun: now, isolatedBefore: control.rows.suppliers[order.supplier]?.at))
-      if order.purpose == .isolation { forgetRefusals(ofIsolated: nodes.sorted(), at: now, into: &effects) }
     }
     cuts.follow(control.rows.suppliers)
+    followIsolations(at: now, into: &effects)
     effects.append(.note(.supplierCut(order)))
     renewView(into: &effects)
     answer("", token, .cut(supplier: order.supplier, keys: []), into: &effects)
@@ -74,6 +77,7 @@ extension Replicas {
         continue
       }
       cuts.cuts.removeAll { $0.order == cut.order }
+      followIsolations(at: now, into: &effects)
       effects.append(.note(.cutEnded(cut.order, keyspaceWithoutMajority: lost.map { groups[$0].keyspace })))
       renewView(into: &effects)
     }

@@ -39,7 +39,8 @@ extension Replicas {
     _ link: LinkID, _ hello: PeerHello, _ clock: PeerClock?, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     let wasInDoubt = peerClocks.isInDoubt
-    switch clock.map({ peerClocks.judge(hello, $0, drift: configuration.clockDrift, at: now) }) {
+    let isHeard = !cuts.silences(hello.node)
+    switch (isHeard ? clock : nil).map({ peerClocks.judge(hello, $0, drift: configuration.clockDrift, at: now) }) {
     case .putBack: return putBack(at: now, into: &effects)
     // Every other peer is to welcome this node again, and to show its clock.
     case .doubtful where !wasInDoubt: return closeAllLinks(into: &effects)
@@ -51,7 +52,7 @@ extension Replicas {
       effects.append(.closeLink(link))
       return
     }
-    if hello.logs.contains(where: isForgotten) { return putBack(at: now, into: &effects) }
+    if isHeard, hello.logs.contains(where: isForgotten) { return putBack(at: now, into: &effects) }
     admit(link, hello, isOutbound: true, at: now, into: &effects)
     noteRejection(nil, by: hello.node, at: now, into: &effects)
     takenBack(by: hello.node, at: now, into: &effects)
@@ -81,6 +82,7 @@ extension Replicas {
     switch refusal {
     // Of an earlier number of this process.
     case .olderBoot(let seen) where seen < bootCount: return
+    case .olderBoot(let seen) where !isPlausible(StoreStart(store: store, bootCount: seen)): return
     // The process of that start is gone, so this one began from an older copy, or was put back with its memory.
     case .olderBoot(let seen): beginAgain(after: seen, .lostEntries, at: now, into: &effects)
     case .doubled: doubled(at: now)
@@ -165,9 +167,15 @@ extension Replicas {
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
   }
 
-  /// What the nodes of an isolated supplier said against this node counts no more. But entries that they showed to be
-  /// missing are still awaited, because they may be acknowledged writes.
-  mutating func forgetRefusals(ofIsolated nodes: [NodeID], at now: Moment, into effects: inout [ReplicaEffect]) {
+  /// What the nodes of an isolated supplier said against this node counts no more, and nobody waits for them.
+  mutating func followIsolations(at now: Moment, into effects: inout [ReplicaEffect]) {
+    let recorded = control.rows.nodes.filter { $0.value.state == .isolated }.keys
+    let all = Set(cuts.isolatedNodes + recorded).sorted()
+    // The isolated nodes must not do without each other, and go on by themselves.
+    let nodes = all.contains(configuration.node) ? [] : all
+    guard nodes != cuts.followed else { return }
+    cuts.followed = nodes
+    stepAll(.isolated(nodes), at: now, into: &effects)
     for node in nodes { noteRejection(nil, by: node, at: now, into: &effects) }
     guard disowning.contains(where: { nodes.contains($0.node) }) else { return }
     disowning.removeAll { nodes.contains($0.node) }
@@ -244,9 +252,18 @@ extension Replicas {
     }
   }
 
+  /// A number near the end of its range would leave the store no number for its next start.
+  private func isPlausible(_ start: StoreStart) -> Bool {
+    guard start.bootCount > Self.missedStartsMax else { return true }
+    let known = start.store == store ? bootCount : ledger.bootCount(of: start.store)
+    return start.bootCount <= known + Self.missedStartsMax
+  }
+
+  private static let missedStartsMax: UInt64 = 1 << 32
+
   /// Takes in what a peer knew of starts when it gave its promises.
   private mutating func learn(_ starts: [StoreStart], at now: Moment, into effects: inout [ReplicaEffect]) {
-    for start in starts {
+    for start in starts where isPlausible(start) {
       guard start.store != store else {
         if start.bootCount > bootCount { beginAgain(after: start.bootCount, .lostEntries, at: now, into: &effects) }
         continue
