@@ -97,6 +97,7 @@ struct SequenceTests {
       guard case .wait(let reason) = goal.nextStep(from: present, conditions: conditions) else { return nil }
       return reason.description
     }
+    #expect(wait(present, conditions(1...3))?.hasSuffix("with --accept-loss-of 'node node-1, node node-2'") == true)
     #expect(
       wait(present, conditions(1...3, without: [1, 3]))
         == "the group accepts no writes: 1 of 3 voters is ready, 2 needed; replica 1 on node-1 cannot be reached, replica 3 on node-3 cannot be reached"

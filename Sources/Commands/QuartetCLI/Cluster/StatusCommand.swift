@@ -10,9 +10,10 @@ enum StatusCommand {
       The first line says what callers experience now. Exit code 0 if every keyspace takes writes, 4 if one does not, 69 if no \
       node answers.
 
-      Every node is asked itself, all at once, for one second at most; one that does not answer is shown as unreachable, \
-      with how long its leaders have not heard of it. The margin counts a replica only if its leader has heard it \
-      lately, and it is in service, caught up and has room.
+      Every node is asked itself, all at once, and has one second. A node that may only be slow gets four more if \
+      its answer matters, and an election gets three. A node that does not answer is shown as unreachable, with how \
+      long its leaders have not heard of it. The margin counts a replica only if its leader has heard it lately, and \
+      it is in service, caught up and has room.
       """,
     options: [
       OptionSpec("--watch", nil, "Show it again every second until Ctrl-C; with --json one line each."),

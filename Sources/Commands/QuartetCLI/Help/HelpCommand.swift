@@ -116,8 +116,9 @@ enum HelpCommand {
       cluster callers   {"callers": [{"name", "keyspace", "used", "share", "refused", "met": […]}],
                         "untold": […]}; "used" and "share" have "bytes", "sessions", "leases",
                         "watchers" and "remembered", and a share of null has no bound.
-      cluster isolate   {"state", "steps": […], "margin", "took_ms", "pause_ms"}; readmit and drill have
-                        those of them that apply.
+      cluster isolate   {"state", "steps": […], "margin", "took_ms", "pause_ms", "nodes_unaware": […],
+                        "nodes_lacking_entries": […], "keyspaces_without_writes": […], "changes_waiting": […]};
+                        readmit and drill have those of them that apply.
       audit             {"changes": [{"keyspace", "revision", "time", "writer", "via", "keys": […],
                         "compacted_through"}], "warnings": […]}
       cluster verify    {"verified", "keyspaces": [{"name", "revision", "rows", "nodes": [{"name", "verdict", …}]}]}
