@@ -110,7 +110,7 @@ extension Replicas {
     } else {
       groups[slot].lineage.peers[place].activity = nil
     }
-    let yields = yields(slot, to: kinship)
+    let yields = yields(slot, to: standing, kinship)
     if !kinship.isRival || yields {
       take(slot, answer, at: now, into: &effects)
     } else if kinship == .parted {
@@ -143,14 +143,21 @@ extension Replicas {
   }
 
   /// Whether this history is not in force, because it could elect no leader without its rivals.
-  private func yields(_ slot: Int, to kinship: Lineage.Kinship) -> Bool {
+  private func yields(_ slot: Int, to standing: Standing, _ kinship: Lineage.Kinship) -> Bool {
     let (lineage, present) = (groups[slot].lineage, groups[slot].raft.configuration)
     guard lineage.canLead(present.incoming), lineage.canLead(present.outgoing) else { return true }
     // Restored copies are a minority of the desired voters too. If most of those keep a departed voter, this replica
-    // has missed that voter's time.
+    // has missed that voter's time. If most have ended the change in another history, this replica is a copy.
     let desired = (groups[slot].goal?.members ?? []).filter(\.votes).map(\.replica)
     guard !lineage.canLead(desired) else { return false }
-    return kinship == .keepsDeparted
+    return kinship == .keepsDeparted || hasEndedChange(slot, standing, to: desired)
+  }
+
+  /// Whether a peer has committed these voters by an entry that this replica's history is known to lack.
+  private func hasEndedChange(_ slot: Int, _ standing: Standing, to voters: [ReplicaID]) -> Bool {
+    guard let theirs = standing.configurations.first, theirs.index >= groups[slot].raft.firstIndex else { return false }
+    return Set(theirs.configuration.incoming) == Set(voters) && theirs.configuration.outgoing.isEmpty
+      && groups[slot].raft.configurations(through: theirs.index).last != theirs
   }
 
   /// A deposed leader's log also parts from this one. But it has no newer entries, and no majority confirms it.

@@ -209,6 +209,22 @@ struct RivalTests {
     #expect(raft(bench).leader == ReplicaID(2))
   }
 
+  @Test(
+    "A history in which a change waits yields to most of the desired voters, if they have ended it in another",
+    arguments: [true, false])
+  func changeEndedElsewhere(areOldCopies: Bool) throws {
+    let bench = try grown()
+    try tellRows(bench, founders(bench).members, removed: [try member(4), try member(5)], revision: 5)
+    let theirs: [(index: UInt64, configuration: Configuration)] = [(areOldCopies ? 1 : 2, founders(bench))]
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, theirs)
+    #expect(raft(bench).term == Term(2))
+    answer(bench, from: 3, term: 9, theirs)
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, theirs)
+    #expect(raft(bench).term == Term(areOldCopies ? 2 : 9))
+  }
+
   @Test("Control rows that lack a change of members are not taken, whatever their revision")
   func olderRows() throws {
     let bench = try grown()
