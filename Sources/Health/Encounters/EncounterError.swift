@@ -122,6 +122,6 @@ extension EncounterError {
   }
 
   static func damaged(_ what: String, _ about: [String] = []) -> EncounterError {
-    EncounterError(.damaged, "\(what): run `encounters check`", about: about)
+    EncounterError(.damaged, "\(what): run `encounters check`, and see 'Records were overwritten' in RECOVERY.md", about: about)
   }
 }
