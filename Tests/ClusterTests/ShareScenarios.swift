@@ -16,8 +16,9 @@ extension ClusterScenarios {
       try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
         let files = try #require(lab.certificates).issue("b", "service/booking")
         try await lab.untilCaughtUp()
-        try await lab.does("role", "set", "small", "--kib-per-second", "256", "--sessions", "2", "--watchers", "4")
-        #expect(try await lab.does("role", "show", "small") == "--kib-per-second 256\n--sessions 2\n--watchers 4\n")
+        try await lab.does("role", "set", "small", "read:wales:x/", "--kib-per-second", "256", "--leases", "4")
+        try await lab.does("role", "set", "small", "--sessions", "2", "--leases", "standard")
+        #expect(try await lab.does("role", "show", "small") == "read:wales:x/\n--kib-per-second 256\n--sessions 2\n")
         try await lab.does(
           "grant", "health/person/operator", "administrator", "b/service/booking", "booking", "b/service/booking",
           "small")
@@ -28,7 +29,15 @@ extension ClusterScenarios {
           try await use(lab, clients[0])?["share"]?["sessions"]?.int64 == 2 ? true : nil
         }
 
+        // With a share of two, this works only if each command gives its session back.
+        for _ in 0..<12 {
+          try await lab.does(
+            "kv", "put", "r/Slot/1", "x", "--keyspace", "scotland", "--tls-certificate", files.certificate)
+        }
         try await bytes(lab, clients[0].keyspace("wales"))
+        _ = try await eventually("a log names the caller") {
+          lab.nodes.first { lab.log($0.name).contains("b/service/booking has met its share") }
+        }
         try await sessions(lab, clients.map { $0.keyspace("wales") })
         try await lab.does("cert", "revoke", "b/service/booking", "--reason", "stolen")
         _ = try await eventually("its sessions have ended") {

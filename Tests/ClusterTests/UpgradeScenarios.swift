@@ -27,6 +27,7 @@ extension ClusterScenarios {
         let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
         #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
         #expect(table.count { $0.contains(version) } == 2, "\(table)")
+        try await lab.refuses("role", "set", "bulk", "--sessions", "5", saying: "needs feature level 3")
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
         try await restart(lab.nodes, of: lab, with: nil)
         #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 3 now"))

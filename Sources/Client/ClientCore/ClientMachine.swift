@@ -122,7 +122,9 @@ public struct ClientMachine: Sendable {
     case .deadline(let id):
       guard let call = calls[id] else { return }
       noteLate(call, at: now)
-      let last = call.lastRefusal.map { "; last heard from '\($0.node)': \($0.message)" } ?? "; \(whyNobody(for: call))"
+      // A write that waits for a session has heard nothing itself.
+      let opening = call.place == .queued ? call.slot.flatMap { routes[$0].opening }.flatMap { calls[$0] } : nil
+      let last = (call.lastRefusal ?? opening?.lastRefusal).map { "; last heard from '\($0.node)': \($0.message)" } ?? "; \(whyNobody(for: call))"
       var failure = CallFailure(
         code: .deadlineExceeded, outcome: call.outcome, message: "no answer within \(call.timeout)\(last)")
       if let node = wantedNode(of: call), nodes[node].isTurningAway { failure.turnedAway = nodes[node].problem }

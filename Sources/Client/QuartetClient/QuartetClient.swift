@@ -118,6 +118,12 @@ public final class QuartetClient: Sendable {
     }
   }
 
+  /// Blocks until the ends of the sessions are sent. A process that exits at once would leave them open for an hour.
+  package func closeBeforeExit() {
+    close()
+    thread.join()
+  }
+
   /// The keyspace of this name; whether there is one shows at the first call.
   public func keyspace(_ name: String) -> Keyspace { Keyspace(client: self, name: name) }
 

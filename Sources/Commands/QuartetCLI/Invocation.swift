@@ -101,7 +101,7 @@ public struct Invocation: Sendable {
   ) async throws -> Result {
     let found = try findCluster()
     let client = try client(of: found, timeout: try timeout())
-    defer { client.close() }
+    defer { client.closeBeforeExit() }
     do {
       return try await body(client, found.cluster)
     } catch {

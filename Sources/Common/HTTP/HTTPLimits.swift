@@ -40,7 +40,7 @@ public struct HTTPLimits: Hashable, Sendable {
   public var unfinishedOfUnproven = Bodies(count: 64, bytes: 1 << 20)
   /// Without a request, from the connection's beginning or its last answer; then it is closed.
   public var idleTimeout = Interval.seconds(60)
-  /// Open connections; one more is answered 503.
+  /// Open connections. One more takes the place of the one that is idle for longest, or is answered 503 if none is idle.
   public var connectionsMax = 4_096
   /// Requests of one connection without an answer; then nothing more of it is read. One by one, pipelined requests take
   /// effect in their order (RFC 9112 §9.3.2); more is for handlers that see to the order themselves.

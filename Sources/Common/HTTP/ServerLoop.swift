@@ -35,6 +35,8 @@ final class ServerLoop: ReactorHandler {
   private let handler: @Sendable (HTTPRequest, HTTPResponder) -> Void
   private let listener: ListenerID
   private var connections: [ConnectionID: HTTPConnection] = [:]
+  /// Who sent the last request of each connection, and the size of its answer. It stays while the output is flushed.
+  private var senders: [ConnectionID: (sender: UnfinishedBodies.Sender, answerBytes: Int)] = [:]
   private let held: HeldBytes
   private var deadlines = DeadlineQueue()
   private var batch: [Answer] = []
@@ -69,6 +71,7 @@ final class ServerLoop: ReactorHandler {
   // MARK: - What the reactor tells
 
   func accepted(_ id: ConnectionID, on listener: ListenerID, from peer: Address) {
+    if connections.count >= limits.connectionsMax { closeIdlest() }
     guard connections.count < limits.connectionsMax, stopsAt == nil else {
       if reactor.connectionCount <= connections.count + Self.refusedMax {
         let refusal = HTTPRefusal(.serviceUnavailable, "too many connections")
@@ -80,6 +83,14 @@ final class ServerLoop: ReactorHandler {
       id: id, peer: peer, local: reactor.localAddress(of: id), limits: limits, held: held, now: reactor.now)
     connections[id] = connection
     schedule(connection)
+  }
+
+  /// Otherwise anybody could keep all others out with connections that ask nothing.
+  private func closeIdlest() {
+    let idle = connections.values.lazy.filter { $0.pending.isEmpty && $0.streaming == nil && $0.body == nil }
+    guard let idlest = idle.min(by: { $0.waitsSince < $1.waitsSince }) else { return }
+    connections[idlest.id] = nil
+    reactor.close(idlest.id, afterFlush: reactor.bufferedOutput(of: idlest.id) <= limits.smallAnswerBytes)
   }
 
   func received(_ id: ConnectionID, bytes: inout InputBuffer) {
@@ -106,7 +117,10 @@ final class ServerLoop: ReactorHandler {
 
   func failed(_ id: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) { tls?.failed(peer, error) }
 
-  func closed(_ id: ConnectionID, reason: CloseReason) { connections[id] = nil }
+  func closed(_ id: ConnectionID, reason: CloseReason) {
+    connections[id] = nil
+    senders[id] = nil
+  }
 
   func turn(at now: Moment) -> Moment {
     control.answers.takeAll(into: &batch)
@@ -116,7 +130,7 @@ final class ServerLoop: ReactorHandler {
         continue
       }
       let response = answer.response ?? response(to: Self.unanswered)
-      connection.answer(answer.sequence, affordable(response))
+      connection.answer(answer.sequence, affordable(response, on: connection.id))
       sendAnswers(connection)
     }
     batch.removeAll(keepingCapacity: true)
@@ -153,6 +167,7 @@ final class ServerLoop: ReactorHandler {
       case .request(let parsed):
         taken = true
         let request = withOrigin(parsed, on: connection)
+        if proving != nil { senders[connection.id] = (sender(of: parsed, on: connection), 0) }
         connection.takesNoMore = !request.keepsAlive
         let sequence = connection.append(
           ResponseWriter.Context(
@@ -205,12 +220,19 @@ final class ServerLoop: ReactorHandler {
 
   /// The answer, or a refusal in its place. Each connection may be within its own bounds and all together hold more than the
   /// node has: a few hundred peers that ask for much and read nothing were enough.
-  private func affordable(_ response: HTTPResponse) -> HTTPResponse {
-    let waiting = held.answers + reactor.bufferedOutput
-    guard waiting > 0, response.body.count > limits.smallAnswerBytes,
-      waiting + response.body.count > limits.answerBytesMax
-    else { return response }
-    return self.response(to: Self.unaffordable)
+  private func affordable(_ response: HTTPResponse, on id: ConnectionID) -> HTTPResponse {
+    let (waiting, count) = (held.answers + reactor.bufferedOutput, response.body.count)
+    guard waiting > 0, count > limits.smallAnswerBytes, waiting + count > limits.answerBytesMax / 2 else { return response }
+    guard waiting + count <= limits.answerBytesMax else { return self.response(to: Self.unaffordable) }
+
+    // One caller may leave half of it unread.
+    guard let sender = senders[id]?.sender else { return response }
+    var own = 0
+    for (other, last) in senders where last.sender == sender {
+      // The reactor tells nothing of a connection that is closing.
+      own += reactor.isOpen(other) ? reactor.bufferedOutput(of: other) : last.answerBytes
+    }
+    return own > 0 && own + count > limits.answerBytesMax / 2 ? self.response(to: Self.unaffordable) : response
   }
 
   private func sendAnswers(_ connection: HTTPConnection) {
@@ -222,6 +244,7 @@ final class ServerLoop: ReactorHandler {
         || response.headers.tokens(of: "connection").contains("close")
       context.keepsAlive = !closes
       write(response, context, to: connection.id)
+      senders[connection.id]?.answerBytes = response.body.count
       if let stream = response.stream {
         connection.streaming = (stream, context)
         stream.attach { [streams = control.streams, id = connection.id] in streams.put(id) }

@@ -179,7 +179,7 @@ public final class Gateway: Sendable {
     if match.route == .keyspaces { return try await keyspaces(headers).serialized() }
     // A keyspace is named like a node: whatever else is asked for cannot exist.
     guard NodeID(match.keyspace) != nil else { throw .unknownKeyspace() }
-    var store = stores.store(match.keyspace)
+    var store: any KeyValueStore = OwnHistoryStore(store: stores.store(match.keyspace), node: node, probe: probe, limits: limits)
     if let caller, let state {
       store = CallersKeyspace(store: store, caller: caller, rules: state.rules, noteRefusal: noteRefusal)
     }

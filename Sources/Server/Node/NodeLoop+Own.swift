@@ -130,7 +130,7 @@ extension NodeLoop {
     facts.backup = backups?.pace.status(of: replicas.backupSources(at: now), at: now)
     facts.restored = record.restored
     facts.refusals = context.tls?.refusals ?? 0
-    let callers = replicas.callerUses(at: now) + (context.tls?.gatewayRefusals.uses(at: now) ?? [])
+    let callers = callerUses(at: now)
     facts.callers = callers
     for place in peers.indices where !peers[place].isConnected {
       let name = peers[place].node
@@ -156,6 +156,18 @@ extension NodeLoop {
       detail: detail)
   }
 
+  /// Status forgets these when they end, so the log keeps them.
+  func logShortages(at now: Moment) {
+    guard now - shortagesLogged >= .seconds(10) else { return }
+    shortagesLogged = now
+    for warning in NodeWarnings.shares(callerUses(at: now)) { context.log.warning(warning) }
+    if replicas.isLowOnSpace { context.log.warning("its disk is low on space: see 'Full disks' in RECOVERY.md") }
+  }
+
+  private func callerUses(at now: Moment) -> [CallerUse] {
+    replicas.callerUses(at: now) + (context.tls?.gatewayRefusals.uses(at: now) ?? [])
+  }
+
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     var warnings = (context.tls?.warnings ?? []) + addressWarnings
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
@@ -163,6 +175,7 @@ extension NodeLoop {
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }
     for (group, detail) in zip(groups, details) {
       if let warning = NodeWarnings.memory(of: group.keyspace, remembered: detail.remembered) { warnings.append(warning) }
+      if let warning = NodeWarnings.sessions(of: group.keyspace, count: group.sessions) { warnings.append(warning) }
     }
     warnings += NodeWarnings.rivals(replicas.rivals(at: reactor.now))
     return warnings + replicas.controlWarnings + replicas.setAside.map(NodeWarnings.setAside)

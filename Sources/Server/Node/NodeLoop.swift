@@ -44,6 +44,7 @@ final class NodeLoop: ReactorHandler {
   private var shownKeys = ShownKeys()
   /// It is nil without `[backup]`.
   var backups: BackupWork?
+  var shortagesLogged = Moment.zero
   var retentionProblem = ""
   var isFounding = false
   var waitingForGenesis: [ClientToken] = []
@@ -228,6 +229,7 @@ final class NodeLoop: ReactorHandler {
     carryOut(at: now)
     tendCertificates(at: now)
     tendBackups(at: now)
+    logShortages(at: now)
     peers.dial(reactor, options: Self.peerOptions.loopbackOnly(if: context.tls == nil), at: now) { callee in
       context.tls.map { context.peerCertificates.options($0.credentials, callee: callee) }
     }

@@ -65,10 +65,17 @@ enum NodeWarnings {
   static func shares(_ uses: [CallerUse]) -> [String] {
     let byName = Dictionary(grouping: uses.filter { !$0.met.isEmpty }, by: \.name)
     return byName.sorted { $0.key < $1.key }.prefix(8).map { name, uses in
-      let met = uses.map { "\($0.met.map(\.title).joined(separator: " and ")) in '\($0.keyspace)'" }
+      let met = uses.map { "\($0.met.map(\.title).joined(separator: ", ")) in '\($0.keyspace)'" }
       return "\(name) has met its share of \(met.joined(separator: ", and of ")) in the last five minutes: "
         + "run 'quartet cluster callers', and see 'A caller meets its share' in RECOVERY.md"
     }
+  }
+
+  static func sessions(of keyspace: String, count: UInt64) -> String? {
+    guard count >= Limits.sessionsMax / 2 else { return nil }
+    return
+      "'\(keyspace)' has half or more of its \(Limits.sessionsMax) sessions and leases, so new leases may be refused, "
+      + "and in the end new clients too: 'quartet cluster callers' shows who holds them"
   }
 
   static func setAside(_ history: SetAside) -> String {

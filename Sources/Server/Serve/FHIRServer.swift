@@ -30,6 +30,7 @@ package final class FHIRServer: Sendable {
   }
 
   private static let requestsMax: Int = 512
+  private static let requestsOfUnprovenMax: Int = 64
   private static let bytesMax: Int = 16 << 20
   private static let unfinishedBytesMax: Int = 128 << 20
 
@@ -42,6 +43,7 @@ package final class FHIRServer: Sendable {
   private let log: @Sendable (String) -> Void
   private let admission = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let answersByStatus = Mutex<[Int: Int]>([:])
+  private let waitingProbes = Mutex<[HTTPResponder]>([])
   private let running = Mutex<Running?>(nil)
 
   /// - Parameters:
@@ -106,7 +108,10 @@ package final class FHIRServer: Sendable {
 
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
     if request.path == "/livez" { return respond(.text(.ok, "ok\n"), by: responder) }
-    guard let ticket = admission.enter(for: callers?.nameWithShare(of: request), bytes: request.body.count) else {
+    if ["/readyz", "/readyz/"].contains(request.path) { return answerReadiness(responder) }
+    let name = callers?.nameWithShare(of: request)
+    let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
+    guard let ticket = admission.enter(for: name, atMost: places, bytes: request.body.count) else {
       return respond(
         Problem.overloaded("too many requests are under way: try again later").response(to: request), by: responder)
     }
@@ -130,7 +135,6 @@ package final class FHIRServer: Sendable {
     guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
     if path.last == "" { path.removeLast() }
     // Probes come by whatever address the machine has, and their answers hold nothing of patients.
-    if path == ["readyz"] { return await readiness() }
     if path == ["metrics"] {
       if request.isEncrypted { _ = try callers?.admit(request) }
       return metrics()
@@ -178,6 +182,19 @@ package final class FHIRServer: Sendable {
       })
     else { throw Problem(.forbidden, "foreign-origin", "pages of other sites may not call this server") }
     return origin
+  }
+
+  /// Probes need no proof, so they share one check. Otherwise anybody could crowd out those of a load balancer.
+  private func answerReadiness(_ responder: HTTPResponder) {
+    let isFirst = waitingProbes.withLock { waiting in
+      waiting.append(responder)
+      return waiting.count == 1
+    }
+    guard isFirst else { return }
+    Task {
+      let response = await readiness()
+      for responder in waitingProbes.withLock({ exchange(&$0, with: []) }) { respond(response, by: responder) }
+    }
   }
 
   private func readiness() async -> HTTPResponse {

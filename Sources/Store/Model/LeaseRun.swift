@@ -29,7 +29,9 @@ struct LeaseRun<View: StateView> {
     case nil: return try attach(transaction)
     case .grant(let timeToLive):
       // Clients need the other half for their sessions.
-      guard sessionCount < UInt64(Limits.sessionsMax / 2) + context.uncountedLeases else { return .refused(.tooManySessions) }
+      guard sessionCount < UInt64(Limits.sessionsMax / 2) + context.uncountedLeases else {
+        return .refused(.tooManySessions)
+      }
       var head = SessionHead(
         timeToLive: max(timeToLive, .zero), lastActive: context.logTime, lowestUnacknowledged: 1, highest: 0)
       (head.owner, head.leasedKeys) = (caller, [])

@@ -61,7 +61,9 @@ public struct AccessRules: Hashable, Sendable {
     }
     shares = roleNames.mapValues { names in
       let plainNames = names.map(Role.plainName)
-      return knownRoles.filter { plainNames.contains($0.name) }.reduce(into: ResourceAmounts()) { $0.raise(to: $1.share) }
+      return knownRoles.filter { plainNames.contains($0.name) }.reduce(into: ResourceAmounts()) {
+        $0.raise(to: $1.share)
+      }
     }
     isOpen = grants.isEmpty
     self.tokens = tokens
@@ -106,7 +108,7 @@ public struct AccessRules: Hashable, Sendable {
   /// Whether the name can do nothing at a node.
   package func lacksRole(_ principal: Principal) -> Bool {
     let needsNone = principal.kind == .node || isOpen && principal.kind != .token
-    return !needsNone && !hasRole(Caller(principal)) { _ in true }
+    return !needsNone && !hasRole(Caller(principal)) { !$0.rights.isEmpty }
   }
 
   /// Whether a grant makes the caller an administrator.
@@ -238,6 +240,6 @@ public struct AccessRules: Hashable, Sendable {
     let roles = caller.grantees.flatMap { granted[$0] ?? [] }
     let names = Set(roles.map(\.name)).sorted()
     if names.isEmpty { return "it has no role" }
-    return "it has only the role \(names.joined(separator: " and "))"
+    return "it has only the role\(names.count == 1 ? "" : "s") \(names.joined(separator: " and "))"
   }
 }

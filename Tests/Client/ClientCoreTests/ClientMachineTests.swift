@@ -470,6 +470,16 @@ struct ClientMachineTests {
     #expect(cluster.reply(3) != nil && cluster.executions(3) == 1)
   }
 
+  @Test("A write that waits for its session in vain tells the refusal of that session")
+  func refusedSession() {
+    let cluster = FakeCluster(seed: 1)
+    cluster.isOverRate = true
+    cluster.put(1, timeout: .seconds(2))
+    cluster.run(for: .seconds(3))
+    #expect(cluster.failure(1)?.message.contains("last heard from") == true)
+    #expect(cluster.failure(1)?.outcome == .notApplied)
+  }
+
   @Test("A write that the new leader was too busy for goes there again, though a copy waits at one that was removed")
   func busySuccessor() {
     let cluster = warm()

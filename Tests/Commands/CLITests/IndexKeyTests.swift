@@ -78,7 +78,8 @@ import Testing
     #expect(failure.message.contains("'quartet encounters seal --replace --nation wales --index-keys FILE'"))
     #expect(failure.message.contains("no index keys make it") == (seal.count != 26))
     #expect(try await shift.json(words: ["patient", "find", "9434765919"] + keys)["patients"]?.array?.count == 1)
-    #expect(try await shift.failure(words: ["patient", "find", "9434765870"] + keys).message == failure.message)
+    #expect(try await shift.failure(words: ["patient", "find", "9434765870"] + keys).message
+      == "nobody was found where the search works, so go on with a new or unknown patient. \(failure.message)")
 
     let replace = ["encounters", "seal", "--replace", "--nation", "Wales"] + keys
     var desk = shift
@@ -104,6 +105,20 @@ import Testing
     #expect(try await shift.json(words: replace + [wrong, "--force"])["replaced"] == true)
     #expect(try await shift.json(words: replace + [right])["replaced"] == true)
     #expect(try await shift.json("encounters", "check", "--index-keys", right)["clean"] == true)
+  }
+
+  @Test("A seal that the other nations share is not replaced by a stray file")
+  func sharedSeal() async throws {
+    let (shift, directory) = (Shift(), try TemporaryDirectory())
+    let (right, wrong) = ("\(directory.path)/right.json", "\(directory.path)/wrong.json")
+    try LocalFiles.replace(right, with: Self.file())
+    try LocalFiles.replace(wrong, with: Self.file { $0[0].value = .string(String(repeating: "ab", count: 32)) })
+    try await shift.json("encounters", "seal", "--index-keys", right)
+
+    let replace = ["encounters", "seal", "--replace", "--nation", "scotland", "--index-keys"]
+    #expect(try await shift.failure(words: replace + [wrong]).message.contains("'england' has the same one"))
+    #expect(try await shift.json(words: replace + [wrong, "--force"])["replaced"] == true)
+    #expect(try await shift.json(words: replace + [right])["replaced"] == true)
   }
 
   @Test("A command warns once if it seals the development keys, and only then")

@@ -29,7 +29,9 @@ struct UnfinishedBodyTests {
   private func serving(_ limits: HTTPLimits, _ body: (Address) throws -> Void) throws {
     let server = HTTPServer(
       address: .loopback(port: 0), limits: limits, proving: { $0.headers["x-name"].flatMap { Principal($0) } },
-      handler: { _, responder in responder.respond(HTTPResponse(.ok)) })
+      handler: { request, responder in
+        responder.respond(HTTPResponse(.ok, body: [UInt8](repeating: 0x20, count: Int(request.path.dropFirst()) ?? 0)))
+      })
     let address = try server.start()
     defer { server.stop() }
     try body(address)
@@ -77,6 +79,43 @@ struct UnfinishedBodyTests {
       try first.send(9_000)
       #expect(try first.status() == 200)
       #expect(try Upload(to: address, as: caller).status() == 100)
+    }
+  }
+
+  @Test("At the limit a new connection takes the place of an idle one, and never of an upload")
+  func idleConnections() throws {
+    var limits = HTTPLimits()
+    limits.connectionsMax = 3
+    try serving(limits) { address in
+      let deadline = Clock.now() + .seconds(20)
+      let upload = try Upload(to: address, as: "desk")
+      try #require(try upload.status() == 100)
+      let idle = try (0..<2).map { _ in try PlainSocket(port: address.port, until: deadline) }
+      #expect(
+        try RawConnection.exchange(address, "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").statuses == [200])
+      try upload.send(9_000)
+      #expect(try upload.status() == 200)
+      withExtendedLifetime(idle) {}
+    }
+  }
+
+  @Test(
+    "A caller that reads nothing leaves half of the room for answers to the others", arguments: ["keep-alive", "close"])
+  func unreadAnswers(connection: String) throws {
+    var limits = HTTPLimits()
+    limits.answerBytesMax = 100 << 20
+    try serving(limits) { address in
+      let deadline = Clock.now() + .seconds(20)
+      var sockets: [PlainSocket] = []
+      let statuses = try ["booking", "booking", "desk"].map { caller in
+        let socket = try PlainSocket(port: address.port, until: deadline)
+        sockets.append(socket)
+        let fields = "Connection: \(connection)\r\nX-Name: a/token/\(caller)\r\n"
+        try socket.send(Array("GET /\(40 << 20) HTTP/1.1\r\nHost: a\r\n\(fields)\r\n".utf8), until: deadline)
+        return String(decoding: (try socket.receive(until: deadline) ?? []).dropFirst(9).prefix(3), as: UTF8.self)
+      }
+      #expect(statuses == ["200", "503", "200"])
+      withExtendedLifetime(sockets) {}
     }
   }
 }

@@ -42,11 +42,13 @@ enum RoleCommands {
     })
 
   private static let set = CommandSpec(
-    "set", "Make a role, or replace its rights and its share",
+    "set", "Make a role, or change its rights or its share",
     discussion: """
       ACCESS is read, write, delete or delete-ranges, and each includes those before it. With delete, a request deletes \
       keys one by one. The keyspace * stands for all but 'system'. A prefix is no pattern: it stands for all keys \
       that begin with it, and an empty one for all keys. Give each right as an argument of its own.
+
+      Rights that you give replace all earlier ones. Without rights, and for amounts that you leave out, the role stays as it is.
 
       A share holds for each name in each keyspace. Where several roles of a name set an amount, the largest counts. To \
       change the share of a name with a built-in role, grant it a second role that has a share and no rights.
@@ -60,13 +62,22 @@ enum RoleCommands {
       let name = try roleName(invocation)
       let typed = try invocation.command.arguments.dropFirst().map(TypedRight.init)
       for warning in typed.compactMap(\.warning) { invocation.console.say("warning: \(warning)") }
-      let role = Role(name, typed.map(\.right), share: try TypedShare.read(from: invocation))
-      guard !role.rights.isEmpty || !role.share.isEmpty else {
+      let amounts = try TypedShare.read(from: invocation)
+      guard !typed.isEmpty || !amounts.isEmpty else {
         throw CommandFailure.usage("give at least one right, as in write:wales:rota/, or a share")
       }
-      let isChanged = try await invocation.changeAccess { try $0.set(role) }
-      return invocation.report(
-        ["role": .string(role.name), "changed": .bool(isChanged)], ["the role \(role.name) is set"])
+      // A leader of an older release would take the row, and ignore the share.
+      if !amounts.isEmpty, try await invocation.withClient({ try await ClusterRecord($0, $1).level }) < 3 {
+        throw OperatingError.refused(
+          "a share needs feature level 3: upgrade every node, then run 'quartet cluster upgrade --finish'")
+      }
+      let isChanged = try await invocation.changeAccess { access in
+        let before = access.roles.first { $0.name == name }
+        var share = before?.share ?? ResourceAmounts()
+        for (resource, amount) in amounts { share[resource] = amount }
+        return try access.set(Role(name, typed.isEmpty ? before?.rights ?? [] : typed.map(\.right), share: share))
+      }
+      return invocation.report(["role": .string(name), "changed": .bool(isChanged)], ["the role \(name) is set"])
     })
 
   private static let delete = CommandSpec(

@@ -5,21 +5,26 @@ import QuartetWire
 /// The options of `role set` that give a share.
 enum TypedShare {
   private static let kibibyte: Int = 1 << 10
+  private static let standardWord: String = "standard"
 
   static let options: [OptionSpec] = SharedResource.allCases.map { resource in
     let standard = Share.standard[resource] / unit(of: resource)
     let what = resource == .bytes ? "KiB written a second" : resource.title
-    return OptionSpec(option(for: resource), "N", "The share of \(what). The standard is \(standard).", .wholeNumber)
+    return OptionSpec(option(for: resource), "N", "The share of \(what), or '\(standardWord)' for \(standard).")
   }
 
-  static func read(from invocation: Invocation) throws(CommandFailure) -> ResourceAmounts {
-    var share = ResourceAmounts()
+  /// Returns the amounts that are given. Zero stands for the standard.
+  static func read(from invocation: Invocation) throws(CommandFailure) -> [SharedResource: Int] {
+    var amounts: [SharedResource: Int] = [:]
     for resource in SharedResource.allCases {
-      let (range, unit) = (Share.range(of: resource), unit(of: resource))
-      let typed = try invocation.integer(option(for: resource), in: range.lowerBound / unit...range.upperBound / unit)
-      share[resource] = (typed ?? 0) * unit
+      let (range, unit, option) = (Share.range(of: resource), unit(of: resource), option(for: resource))
+      if invocation.text(option)?.trimmed.lowercased() == standardWord {
+        amounts[resource] = 0
+      } else if let typed = try invocation.integer(option, in: range.lowerBound / unit...range.upperBound / unit) {
+        amounts[resource] = typed * unit
+      }
     }
-    return share
+    return amounts
   }
 
   /// Returns the options that set this share.

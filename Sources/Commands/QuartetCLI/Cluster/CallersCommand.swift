@@ -44,7 +44,8 @@ enum CallersCommand {
 
   private static func lines(of report: CallerReport) -> [String] {
     guard !report.uses.isEmpty else {
-      return ["No caller with a proven name has used the cluster lately. Only TLS proves names."]
+      let nobody = "No caller with a proven name has used the cluster lately. Only TLS proves names."
+      return [report.untold.isEmpty ? nobody : "No leader has told of a caller."]
     }
     var table = TextTable([
       "CALLER", "KEYSPACE", ">WRITES", ">SESSIONS", ">LEASES", ">WATCHERS", ">REMEMBERED", ">REFUSED", "MET",

@@ -34,7 +34,9 @@ enum UpgradeCommand {
     var list: [JSONValue] = []
     for node in view.nodes {
       let highest = node.status.map { $0.detail?.featureLevel ?? 1 }
-      let version = node.status.map { $0.detail.map { $0.facts == nil ? "2" : "3" } ?? "1" }
+      let version = node.status.map {
+        $0.detail.map { $0.facts == nil ? "2" : $0.facts?.callers == nil ? "3" : "4" } ?? "1"
+      }
       let mayStop = view.bearsLoss(of: node.name)
       table.add([
         node.name, node.status?.version ?? "unreachable", version ?? "-", highest.map { "\($0)" } ?? "-",
@@ -53,6 +55,9 @@ enum UpgradeCommand {
     }
     let end = isRaised ? " now." : invocation.has("--finish") ? ", the highest that the nodes know." : "."
     let head = ["The cluster is at feature level \(level)\(end)", "May be lost now without harm: \(view.marginLine)"]
-    for line in head + [""] + table.lines { invocation.console.line(line) }
+    let isUnfinished = (try? FeatureLevel.common(to: view.nodes)) ?? level > level
+    let advice =
+      isUnfinished ? ["", "All nodes know a higher level. 'quartet cluster upgrade --finish' raises it."] : []
+    for line in head + [""] + table.lines + advice { invocation.console.line(line) }
   }
 }

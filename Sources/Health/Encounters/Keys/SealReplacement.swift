@@ -22,6 +22,13 @@ extension EncounterStore {
           + "If they were stored under a false seal, add --force")
     }
 
+    if !isForced, let present = row?.value?.bytes, let twin = await twin(of: nation, sealed: present, clock) {
+      throw EncounterError(
+        .wrongIndexKeys,
+        "the seal stays, because '\(twin)' has the same one and no nation has that of these keys: your file is probably "
+          + "the wrong one. If all those seals are false, add --force")
+    }
+
     let replacement = Transaction(
       compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))],
       success: [.put(key: Keys.indexKeys, value: Value(secrets.seal), wantsPrevious: false)])
@@ -30,6 +37,17 @@ extension EncounterStore {
       throw EncounterError(.conflict, "the seal of '\(nation)' has changed meanwhile: repeat the command")
     }
     return true
+  }
+
+  /// Returns another nation that has this seal, unless one has the seal of this store's keys. Silent nations do not count.
+  private func twin(of nation: Nation, sealed present: [UInt8], _ clock: Deadline) async -> Nation? {
+    var twin: Nation?
+    for other in Nation.allCases where other != nation {
+      let seal = try? await sealRow(of: other, Deadline(clock.rest / 4))?.value?.bytes
+      if seal == secrets.seal { return nil }
+      if seal == present { twin = twin ?? other }
+    }
+    return twin
   }
 
   /// Looks at some rows that lead to patients. Returns true if there are any, and these keys make none of them.

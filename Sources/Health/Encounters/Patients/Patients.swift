@@ -213,7 +213,11 @@ extension PatientsFound {
   /// That nobody was found says nothing while a keyspace is silent.
   fileprivate func requireSomebody(_ seals: SealSurvey) throws(EncounterError) {
     guard patients.isEmpty, !silent.isEmpty else { return }
-    if let mismatch = seals.mismatches.first { throw mismatch.error }
+    if let mismatch = seals.mismatches.first {
+      var error = mismatch.error
+      error.message = "nobody was found where the search works, so go on with a new or unknown patient. \(error.message)"
+      throw error
+    }
     let names = silent.map { "'\($0)'" }.joined(separator: " and ")
     throw EncounterError(.unavailable, "nobody was found, and \(names) did not answer: ask again")
   }

@@ -61,8 +61,8 @@ extension Replicas {
       if reasons.contains(.removed) {
         "it was removed from the cluster. Stop it, and add it again with an empty data directory"
       } else if reasons.contains(.superseded) {
-        "a cluster that was founded later has taken the place of its cluster. Stop it, and see 'A disk of another "
-          + "cluster' in RECOVERY.md"
+        "a cluster that was founded later has taken the place of its cluster, unless that was only a trial of a "
+          + "restore. See 'A disk of another cluster' in RECOVERY.md before you stop a node"
       } else {
         "its certificate is revoked. Give it a new key and certificate, or undo the revocation"
       }

@@ -9,7 +9,8 @@ struct RepeatChecks: Sendable {
   struct Check: Sendable {
     let client: ClientToken
     let name: String
-    let resource: SharedResource
+    /// The share that is met, if that is the cause.
+    let resource: SharedResource?
     let bodyChecksum: UInt64
     /// The answer if it is no repeat.
     let refusal: Failure

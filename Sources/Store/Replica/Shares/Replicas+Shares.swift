@@ -25,7 +25,7 @@ extension Replicas {
     }
 
     let shortage: Shortage?
-    if isUsedUp, !keepsOrFrees(slot, command, by: caller) {
+    if isUsedUp, !passesAsUpkeep(slot, command, by: caller, share, at: now) {
       shortage = .share(.bytes, rate)
     } else {
       // What is refused below is paid for too, so that asking in vain has a rate.
@@ -35,7 +35,7 @@ extension Replicas {
     guard let shortage else { return true }
 
     let check = RepeatChecks.Check(
-      client: token, name: share.name, resource: shortage.resource, bodyChecksum: command.bodyChecksum,
+      client: token, name: share.name, resource: shortage.metShare, bodyChecksum: command.bodyChecksum,
       refusal: shortage.failure(of: share.name, in: groups[slot].keyspace))
     if let names = namesOfEarlierTry(slot, command.envelope, by: caller), groups[slot].repeats.add(check, as: nextJob) {
       effects.append(.read(ReadJob(id: nextJob, group: groups[slot].group, work: .remembered(names))))
@@ -46,18 +46,14 @@ extension Replicas {
     return false
   }
 
-  /// Whether the command renews or ends something that its caller holds.
-  private func keepsOrFrees(_ slot: Int, _ command: Command, by caller: Caller) -> Bool {
-    let held = groups[slot].holdings.held
-    switch command.body {
-    case .closeSession: return held[command.envelope.session]?.owner == caller.writer.sender
-    case .compact, .openSession: return false
-    case .transaction(let transaction):
-      switch transaction.leaseStep {
-      case .renew(let id), .revoke(let id): return held[id.rawValue]?.owner == caller.writer.name
-      case .grant, .inspect, .list, .expire, nil: return false
-      }
-    }
+  /// Whether the command renews or ends something that its caller holds, and has not just done so.
+  private mutating func passesAsUpkeep(
+    _ slot: Int, _ command: Command, by caller: Caller, _ share: Share, at now: Moment
+  ) -> Bool {
+    guard let upkeep = command.upkeep, let held = groups[slot].holdings.held[upkeep.id],
+      held.owner == (held.resource == .leases ? caller.writer.name : caller.writer.sender)
+    else { return false }
+    return groups[slot].spending[share.name, default: Spending()].letPass(upkeep, at: now)
   }
 
   private func lackOfMemory(_ slot: Int, _ command: Command, _ share: Share) -> Shortage? {
@@ -148,23 +144,21 @@ private enum Shortage {
   /// All names together have used what is not kept for administrators.
   case keyspace(SharedResource)
 
-  var resource: SharedResource {
-    switch self {
-    case .share(let resource, _), .keyspace(let resource): resource
-    }
+  var metShare: SharedResource? {
+    if case .share(let resource, _) = self { resource } else { nil }
   }
 
   func failure(of name: String, in keyspace: String) -> Failure {
     let reason =
       switch self {
-      case .share(_, let amount):
+      case .share(let resource, let amount):
         "\(name) has met its share of \(resource.title) in '\(keyspace)' (\(resource.text(of: amount)))"
-      case .keyspace: "'\(keyspace)' has no room for more \(resource.title)"
+      case .keyspace(let resource): "'\(keyspace)' has no room for more \(resource.title)"
       }
     var failure = Failure(
       code: .overloaded, outcome: .notApplied,
       message: "\(reason): try again later. 'quartet cluster callers' shows who uses how much")
-    failure.isOverRate = resource == .bytes
+    failure.isOverRate = metShare == .bytes
     return failure
   }
 }
@@ -174,5 +168,17 @@ extension CommandBody {
     if case .openSession = self { return .sessions }
     guard case .transaction(let transaction) = self, case .grant? = transaction.leaseStep else { return nil }
     return .leases
+  }
+}
+
+extension Command {
+  fileprivate var upkeep: Spending.Upkeep? {
+    if case .closeSession = body { return Spending.Upkeep(id: envelope.session, ends: true) }
+    guard case .transaction(let transaction) = body else { return nil }
+    switch transaction.leaseStep {
+    case .renew(let id): return Spending.Upkeep(id: id.rawValue, ends: false)
+    case .revoke(let id): return Spending.Upkeep(id: id.rawValue, ends: true)
+    case .grant, .inspect, .list, .expire, nil: return nil
+    }
   }
 }

@@ -4,6 +4,14 @@ import QuartetWire
 
 /// What one name has written lately at one leader, and which shares it has met there.
 struct Spending: Sendable {
+  /// A command that renews or ends a session or a lease.
+  struct Upkeep: Hashable, Sendable {
+    let id: UInt64
+    let ends: Bool
+  }
+
+  /// The shortest lease lasts four times as long.
+  private static let upkeepPause: Interval = .milliseconds(500)
   /// A name may write the bytes of so much time at once.
   private static let advance: Interval = .seconds(2)
   /// Whatever a name has written, it may write again after this time.
@@ -16,6 +24,9 @@ struct Spending: Sendable {
   private var bytesOfWindow: Int = 0
   private var bytesOfWindowBefore: Int = 0
   private var lastMet: [SharedResource: Moment] = [:]
+  /// What has passed although the bytes were used up, and since when that is counted.
+  private var passed: Set<Upkeep> = []
+  private var passedSince: Moment = .zero
   private(set) var refusals: UInt64 = 0
   private(set) var lastActive: Moment = .zero
 
@@ -50,9 +61,19 @@ struct Spending: Sendable {
     return bytes * 1_000 / Int(time.milliseconds)
   }
 
-  mutating func noteRefusal(for resource: SharedResource, at now: Moment) {
+  /// Returns false if the same has only just passed. So no lease lapses, and yet renewals cannot flood the log.
+  mutating func letPass(_ upkeep: Upkeep, at now: Moment) -> Bool {
+    if now - passedSince >= Self.upkeepPause {
+      passed = []
+      passedSince = now
+    }
+    return passed.insert(upkeep).inserted
+  }
+
+  /// - Parameter resource: nil if the name is within its share, and others have taken the room.
+  mutating func noteRefusal(for resource: SharedResource?, at now: Moment) {
     refusals += 1
-    lastMet[resource] = now
+    if let resource { lastMet[resource] = now }
     lastActive = now
   }
 

@@ -11,7 +11,9 @@ extension Replicas {
     into effects: inout [ReplicaEffect]
   ) {
     guard let slot = serving(token, keyspace, into: &effects) else { return }
-    if let refusal = inadmissible(asked.range, limit: 0) ?? whyNoWatches(slot) ?? refusalOfWatcher(slot, by: caller, at: now) {
+    if let refusal = inadmissible(asked.range, limit: 0) ?? whyNoWatches(slot)
+      ?? refusalOfWatcher(slot, by: caller, at: now)
+    {
       return reply(slot, token, refusal, into: &effects)
     }
     var query = ChangeQuery(range: asked.range, after: asked.after)

@@ -206,7 +206,7 @@ extension Replicas {
       case .acknowledgedBefore: (.acknowledgedBefore, "the session waits for this request no longer, and whether it was applied is forgotten")
       case .sessionWindowFull:
         (.memoryFull, "more than \(Limits.sessionWindowMax) requests of the session are without acknowledgement")
-      case .tooManySessions: (.memoryFull, "the keyspace has its \(Limits.sessionsMax) sessions, or half as many for a lease; end some")
+      case .tooManySessions: (.memoryFull, "the keyspace has its \(Limits.sessionsMax) sessions, or half as many for a lease; 'quartet cluster callers' shows who holds them")
       case .requestReused: (.requestReused, "the request id was used before with another body")
       case .requestMemoryFull: (.memoryFull, "the memory for request ids is full; some must expire first")
       case .compacted(let oldest): (.compacted, "that revision is compacted; the oldest that can be read is \(oldest)")

@@ -35,7 +35,8 @@ extension Replicas {
 
   mutating func proposeOwn(_ slot: Int, _ payload: [UInt8]) {
     groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
-    groups[slot].queuedProposals.append(Proposal(payload: payload, wallTime: clusterTime(slot), token: Self.ownProposal))
+    groups[slot].queuedProposals.append(
+      Proposal(payload: payload, wallTime: clusterTime(slot), token: Self.ownProposal))
   }
 
   /// The token of a proposal whose fate nobody waits for.

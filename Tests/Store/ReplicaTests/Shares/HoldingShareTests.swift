@@ -43,6 +43,7 @@ struct HoldingShareTests {
 
   private static let shuttingOut: [ControlRows.Change] = [
     .deletion(.grant("b/service/booking")),
+    .grant("b/service/booking", roles: ["own"]),
     .revokedName(ShareBench.booking.principal, RevokedRow(name: "", by: "", at: "", reason: "")),
     .supplier(SupplierRow(name: "B", by: "", at: .zero, reason: "", former: [])),
   ]
@@ -91,6 +92,7 @@ struct HoldingShareTests {
       #expect(leader.header.sessions == (caller == booking ? 9_900 : 10_000))
     }
     #expect(try leader.run(.session, by: dispatch).failure?.message.contains("no room for more sessions") == true)
+    #expect(leader.use(of: dispatch)?.met == [] && leader.use(of: booking)?.met == [])
     #expect(try leader.run(.session, by: ShareBench.administrator).failure == nil)
     #expect(leader.header.sessions == 10_000)
   }

@@ -82,11 +82,15 @@ struct RateShareTests {
     #expect(leader.lastIndex == last)
   }
 
-  @Test("What renews or frees the caller's own is never refused")
+  @Test("What renews or frees the caller's own passes, each twice a second")
   func renewals() throws {
     let leader = try slowLeader()
     let (own, others) = (LeaseID(try leader.open(.lease, by: booking)), LeaseID(try leader.open(.lease, by: dispatch)))
     let session = try leader.open(.session, by: booking)
+    try #require(try flood(leader, by: booking) != nil)
+    #expect(try leader.run(.transaction(Transaction(.renew(own))), by: booking).failure == nil)
+    #expect(try leader.run(.transaction(Transaction(.renew(own))), by: booking).failure?.code == .overloaded)
+    leader.wait(.milliseconds(500))
     try #require(try flood(leader, by: booking) != nil)
     #expect(try leader.run(.transaction(Transaction(.renew(own))), by: booking).failure == nil)
     #expect(try leader.run(.transaction(Transaction(.renew(others))), by: booking).failure?.code == .overloaded)
