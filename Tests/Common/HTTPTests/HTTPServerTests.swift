@@ -9,7 +9,7 @@ private typealias Part = RawConnection.Part
 
 extension RawConnection.Record {
   /// The status codes of all answers, in order.
-  fileprivate var statuses: [Int] {
+  var statuses: [Int] {
     text.split(separator: "HTTP/1.1 ").dropFirst(text.hasPrefix("HTTP/1.1 ") ? 0 : 1).compactMap { Int($0.prefix(3)) }
   }
 }

@@ -68,7 +68,8 @@ enum RoleCommands {
       }
       // A leader of an older release would take the row, and ignore the share.
       if !amounts.isEmpty, try await invocation.withClient({ try await ClusterRecord($0, $1).level }) < 3 {
-        throw OperatingError.refused(
+        throw CommandFailure(
+          .notApplied, "refused",
           "a share needs feature level 3: upgrade every node, then run 'quartet cluster upgrade --finish'")
       }
       let isChanged = try await invocation.changeAccess { access in
