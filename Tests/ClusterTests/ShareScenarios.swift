@@ -16,8 +16,9 @@ extension ClusterScenarios {
       try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
         let files = try #require(lab.certificates).issue("b", "service/booking")
         try await lab.untilCaughtUp()
-        try await lab.does("role", "set", "small", "read:wales:x/", "--kib-per-second", "256", "--leases", "4")
-        try await lab.does("role", "set", "small", "--sessions", "2", "--leases", "standard")
+        try await lab.does("role", "set", "small", "read:wales:x/", "--leases", "4")
+        try await lab.does("role", "set", "small", "--standard-share", "--kib-per-second", "256")
+        try await lab.does("role", "set", "small", "--sessions", "2")
         #expect(try await lab.does("role", "show", "small") == "read:wales:x/\n--kib-per-second 256\n--sessions 2\n")
         try await lab.does(
           "grant", "health/person/operator", "administrator", "b/service/booking", "booking", "b/service/booking",

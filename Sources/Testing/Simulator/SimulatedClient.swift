@@ -11,12 +11,21 @@ final class SimulatedClient {
   let keyspace: String
   /// The node asked next.
   var target: Int
+  /// The last node that named no leader, and how often in a row the client has ended there.
+  private var deadEnd: (node: Int, visits: Int)?
   var session: UInt64 = 0
   var sequence: UInt64 = 0
   var current: Current?
   var nextNumber: UInt64 = 1
   /// nil: a simple client.
   var machine: MachineClient?
+
+  /// The next node may send the client straight back, so each return goes one node further.
+  func nextAfterDeadEnd() -> Int {
+    let visits = deadEnd.flatMap { $0.node == target ? $0.visits + 1 : nil } ?? 1
+    deadEnd = (target, visits)
+    return target + visits
+  }
   var memory = ClientMemory()
   /// At the end: it has read everything once more.
   var hasReadAll = false

@@ -154,8 +154,8 @@ extension World {
       clients[position].target = hinted
     } else {
       // A healed cluster owes an answer to a client that goes round, not to one that never asks the only node that can give it.
-      clients[position].target =
-        healed == nil ? random.below(everyone.count) : (clients[position].target + 1) % everyone.count
+      let client = clients[position]
+      client.target = healed == nil ? random.below(everyone.count) : client.nextAfterDeadEnd() % everyone.count
       count(.clientMoved)
     }
   }

@@ -74,7 +74,7 @@ struct ProtocolVersionTests {
 
   @Test(
     "Each client is answered in the highest version that it knows: a status has its detail from version 2 on, its facts from 3 on",
-    arguments: [(1...1, 1), (1...2, 2), (2...9, 3)] as [(ClosedRange<UInt16>, UInt16)])
+    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (2...9, 4)] as [(ClosedRange<UInt16>, UInt16)])
   func status(_ offered: ClosedRange<UInt16>, _ agreed: UInt16) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {
@@ -94,6 +94,7 @@ struct ProtocolVersionTests {
     #expect(status.node == "solo")
     #expect((status.detail != nil) == (agreed >= 2))
     #expect((status.detail?.facts != nil) == (agreed >= 3))
+    #expect((status.detail?.facts?.callers != nil) == (agreed >= 4))
   }
 
   @Test("Who has no version in common is told which ones there are")
@@ -110,6 +111,6 @@ struct ProtocolVersionTests {
       return
     }
     #expect(failure.code == .unsupported)
-    #expect(failure.message.contains("1 to 3"))
+    #expect(failure.message.contains("1 to 4"))
   }
 }

@@ -5,23 +5,23 @@ import QuartetWire
 /// The options of `role set` that give a share.
 enum TypedShare {
   private static let kibibyte: Int = 1 << 10
-  private static let standardWord: String = "standard"
 
-  static let options: [OptionSpec] = SharedResource.allCases.map { resource in
-    let standard = Share.standard[resource] / unit(of: resource)
-    let what = resource == .bytes ? "KiB written a second" : resource.title
-    return OptionSpec(option(for: resource), "N", "The share of \(what), or '\(standardWord)' for \(standard).")
-  }
+  static let options: [OptionSpec] =
+    SharedResource.allCases.map { resource in
+      let standard = Share.standard[resource] / unit(of: resource)
+      let what = resource == .bytes ? "KiB written a second" : resource.title
+      return OptionSpec(option(for: resource), "N", "The share of \(what). The standard is \(standard).", .wholeNumber)
+    } + [OptionSpec("--standard-share", nil, "Forget the amounts that the role has set before.")]
 
-  /// Returns the amounts that are given. Zero stands for the standard.
+  /// Returns the amounts that change. Zero stands for the standard.
   static func read(from invocation: Invocation) throws(CommandFailure) -> [SharedResource: Int] {
     var amounts: [SharedResource: Int] = [:]
     for resource in SharedResource.allCases {
       let (range, unit, option) = (Share.range(of: resource), unit(of: resource), option(for: resource))
-      if invocation.text(option)?.trimmed.lowercased() == standardWord {
-        amounts[resource] = 0
-      } else if let typed = try invocation.integer(option, in: range.lowerBound / unit...range.upperBound / unit) {
+      if let typed = try invocation.integer(option, in: range.lowerBound / unit...range.upperBound / unit) {
         amounts[resource] = typed * unit
+      } else if invocation.has("--standard-share") {
+        amounts[resource] = 0
       }
     }
     return amounts

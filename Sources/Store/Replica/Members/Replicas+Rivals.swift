@@ -137,9 +137,15 @@ extension Replicas {
   }
 
   private func kinship(_ slot: Int, _ standing: Standing, _ term: Term) -> Lineage.Kinship {
-    groups[slot].lineage.kinship(
+    let kinship = groups[slot].lineage.kinship(
       of: standing, in: term, isBeginning: isBeginning(slot, standing.last), departed: control.departed,
       wanted: groups[slot].goal?.members ?? [])
+    // A learner guards no acknowledged write, and the departed voter is removed only when the learner has caught up.
+    guard kinship == .keepsDeparted,
+      let there = standing.configurations.first?.configuration.member(on: configuration.node), there.role == .learner,
+      groups[slot].raft.configuration.member(there.replica)?.role ?? .learner == .learner
+    else { return kinship }
+    return .holds(term)
   }
 
   /// Whether this history is not in force, because it could elect no leader without its rivals.
