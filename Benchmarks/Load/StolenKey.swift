@@ -24,7 +24,7 @@ struct StolenKey {
         for _ in 0..<32 {
           group.addTask {
             do throws(QuartetError) {
-              while true { _ = try await england.write(command, options: WriteOptions()) }
+              while true { _ = try await england.write(command, options: WriteOptions(resending: .once)) }
             } catch {
               guard error.code == .overloaded else { throw error }
             }
@@ -64,8 +64,8 @@ struct StolenKey {
   private static func write(_ number: Int, in keyspace: Keyspace) async throws {
     let key = Key("r/Slot/\(number)")
     switch number % 8 {
-    case 0: _ = try await keyspace.write(session, options: WriteOptions())
-    case 1: _ = try await keyspace.write(lease, options: WriteOptions())
+    case 0: _ = try await keyspace.write(session, options: WriteOptions(resending: .once))
+    case 1: _ = try await keyspace.write(lease, options: WriteOptions(resending: .once))
     case 2, 3: try await keyspace.put(key, [1], options: WriteOptions(request: .random(), keepFor: week))
     case 4: try await keyspace.put(key, [UInt8](repeating: 1, count: 256 << 10))
     default: try await keyspace.put(key, [UInt8](repeating: 1, count: 1 << 10))
