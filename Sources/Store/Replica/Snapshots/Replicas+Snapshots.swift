@@ -107,6 +107,7 @@ extension Replicas {
     guard let slot = slot(group), let position = groups[slot].sending?.peer(transfer),
       let peer = groups[slot].sending?.peers[position]
     else { return }
+    groups[slot].sending?.peers[position].chunksBeingRead -= 1
     send(slot, to: peer.replica, transfer: transfer, .chunk(offset: offset, bytes: bytes), into: &effects)
   }
 
@@ -120,6 +121,7 @@ extension Replicas {
           .readChunk(
             groups[slot].group, transfer: peer.transfer, name: sending.name, offset: peer.next, count: Int(count))))
       peer.next += count
+      peer.chunksBeingRead += 1
     }
     groups[slot].sending?.peers[position] = peer
   }
@@ -164,8 +166,8 @@ extension Replicas {
       guard offset <= bytes, var peer = groups[slot].sending?.peers[position] else { return }
       peer.received = offset
       if offset > 0 { groups[slot].holds.note(frame.from, takes: true) }
-      // What was under way when nothing more was heard may never have come.
-      peer.next = peer.offeredAgain == nil ? max(peer.next, offset) : offset
+      // What was under way when nothing more was heard may never have come. But to ask a slow disk again makes it slower.
+      peer.next = peer.offeredAgain == nil || peer.chunksBeingRead > 0 ? max(peer.next, offset) : offset
       peer.offeredAgain = nil
       peer.lastProgress = now
       groups[slot].sending?.peers[position] = peer
@@ -202,7 +204,10 @@ extension Replicas {
     reviewHistory(slot, at: now, into: &effects)
     guard let receiving = groups[slot].receiving else { return }
     if receiving.phase == .chunks {
-      if now - receiving.lastProgress > configuration.snapshotPatience { giveUpReceiving(slot, into: &effects) }
+      // A sender that still offers may only be slow to read, and a new transfer would wait behind the same reads.
+      let isOffered = receiving.offeredAgain.map { now - $0 <= configuration.snapshotPatience } ?? false
+      let patience = configuration.snapshotPatience * (isOffered ? 10 : 1)
+      if now - receiving.lastProgress > patience { giveUpReceiving(slot, into: &effects) }
       return
     }
     if now - receiving.lastProgress >= min(Self.reassureEvery, configuration.snapshotPatience / 4) {
@@ -246,6 +251,7 @@ extension Replicas {
     into effects: inout [ReplicaEffect]
   ) {
     if let receiving = groups[slot].receiving, receiving.transfer == frame.transfer {
+      groups[slot].receiving?.offeredAgain = now
       return send(
         slot, to: frame.from, transfer: frame.transfer, .received(offset: receiving.written), into: &effects)
     }

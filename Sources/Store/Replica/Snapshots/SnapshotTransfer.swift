@@ -23,6 +23,7 @@ struct SnapshotSending: Sendable {
     var isOffered = false
     /// When it was offered once more, for want of a word; nil once one has come.
     var offeredAgain: Moment?
+    var chunksBeingRead = 0
   }
 
   var index: LogIndex? { description?.mark.mark.index }
@@ -43,6 +44,8 @@ struct SnapshotReceiving: Sendable {
   var phase = Phase.chunks
   /// When the last chunk came or, once all are here, when the listener was last told so.
   var lastProgress: Moment
+  /// When the sender last repeated its offer.
+  var offeredAgain: Moment?
   /// What the state through `applied` has that the file lacks; nil until they were compared.
   var comparison: (applied: LogIndex, difference: HistoryDifference?)?
   var isComparing = false
