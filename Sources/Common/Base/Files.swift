@@ -28,9 +28,14 @@ public protocol Files: AnyObject, Sendable {
   /// Takes the data directory for this holder alone until ``DirectoryLock/release()`` or the end of the process.
   /// - Throws: `.locked` with the holder's pid where it is known.
   func lockDirectory(_ path: String) throws(StorageError) -> any DirectoryLock
+  /// Opens `path`, and the directories between it and `root`, to the other users who may use `root`. It changes only
+  /// what belongs to this process's user, and nothing on storage that has no modes.
+  func share(_ path: String, below root: String)
 }
 
 extension Files {
+  public func share(_ path: String, below root: String) {}
+
   /// Opens a file that is not SQLite's.
   public func open(_ path: String, _ mode: FileMode) throws(StorageError) -> any File {
     try open(path, mode, use: .plain)
@@ -66,9 +71,13 @@ public protocol File: AnyObject, Sendable {
   func size() throws(StorageError) -> Int64
   /// Gives the handle back; no error of it matters, because durability comes from ``sync()`` alone.
   func close()
+  /// Closes a file that was written to other storage than a node's disk. Some mounts report a failed write only now.
+  func closeAndCheck() throws(StorageError)
 }
 
 extension File {
+  public func closeAndCheck() throws(StorageError) { close() }
+
   public func startWriteback() throws(StorageError) {}
 
   /// Writes all of `bytes` at `offset`.

@@ -66,12 +66,10 @@ package enum LocalFiles {
       unlink(beside)
       throw FileProblem("write", beside, code: failure)
     }
-    let isDurable = fsync(descriptor) == 0
-    let problem = FileProblem("sync", beside)
-    close(descriptor)
-    guard isDurable else {
+    let code = syncAndClose(descriptor)
+    guard code == 0 else {
       unlink(beside)
-      throw problem
+      throw FileProblem("sync", beside, code: code)
     }
     guard rename(beside, path) == 0 else {
       let problem = FileProblem("replace", path)
@@ -79,6 +77,13 @@ package enum LocalFiles {
       throw problem
     }
     try syncDirectory(directory(of: path))
+  }
+
+  /// Returns the first error, or 0. Some mounts report a failed write only when the file is closed.
+  static func syncAndClose(_ descriptor: Int32) -> Int32 {
+    let syncError = fsync(descriptor) == 0 ? 0 : errno
+    let closeError = close(descriptor) == 0 ? 0 : errno
+    return syncError != 0 ? syncError : closeError
   }
 
   /// Writes all bytes, and waits where the descriptor would block. Returns the error that ended it early, or 0.

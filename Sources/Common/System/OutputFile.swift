@@ -9,6 +9,7 @@ package final class OutputFile {
   /// Where it is written until it takes the place of what `path` names; nil of what is no regular file.
   private let beside: String?
   private var isFinished = false
+  private var isClosed = false
   private var buffer: [UInt8] = []
   private static let bufferBytes = 256 << 10
 
@@ -45,7 +46,7 @@ package final class OutputFile {
   }
 
   deinit {
-    if descriptor != 1 { close(descriptor) }
+    if descriptor != 1, !isClosed { close(descriptor) }
     if let beside, !isFinished { unlink(beside) }
   }
 
@@ -61,7 +62,9 @@ package final class OutputFile {
   package func finish() throws(FileProblem) {
     try flush()
     guard let beside else { return }
-    guard fsync(descriptor) == 0 else { throw FileProblem("sync", path) }
+    isClosed = true
+    let failure = LocalFiles.syncAndClose(descriptor)
+    guard failure == 0 else { throw FileProblem("sync", path, code: failure) }
     guard rename(beside, path) == 0 else { throw FileProblem("replace", path) }
     isFinished = true
     try LocalFiles.syncDirectory(LocalFiles.directory(of: path))

@@ -7,6 +7,8 @@ public enum Library {
   public static var version: Int { Int(sqlite3_libversion_number()) }
   /// As `3.40.1`.
   public static var versionText: String { String(cString: sqlite3_libversion()) }
+  /// Backups need `sqlite3_serialize`, which libraries before 3.36.0 may lack.
+  package static let versionForBackups: (number: Int, text: String) = (3_036_000, "3.36.0")
   /// Whether a checkpoint may run beside a commit of the same file: false from 3.7.0 to 3.51.2, where the two together
   /// can damage a WAL that is being reset (sqlite.org/wal.html, "The WAL-reset bug"). 3.44.6 and 3.50.7 have the fix too.
   public static var hasWALResetFix: Bool { hasWALResetFix(version: version) }

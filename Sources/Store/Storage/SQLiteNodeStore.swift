@@ -71,6 +71,9 @@ public final class SQLiteNodeStore: NodeStore {
       // After damage the log may name an older file than it did: what looks unnamed may be the better one.
       if record.damage.isEmpty { try store.removeAllBut(record.groups.map(\.stateFile)) }
       if record.genesis == nil { record.restored = try RestoredStateFile.all(in: directory, files: files, vfs: vfs) }
+      if !record.restored.isEmpty {
+        record.restoredSuppliers = try RestoredStateFile.supplierRows(in: directory, files: files, vfs: vfs)
+      }
       _ = try store.reserve.take()
       return (record, store)
     } catch {

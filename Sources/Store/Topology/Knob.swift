@@ -123,7 +123,7 @@ public struct Knob: Hashable, Sendable {
 
   private func hint(for value: SettingsValue) -> String {
     switch form {
-    case .duration: return "write a whole number with ms, s, m, h or d"
+    case .duration: return "write a whole number with ms, s, m, h, d, w, mo or y"
     case .size:
       let upper = value.description.uppercased()
       let unit = upper.drop { $0.isNumber || $0 == " " }

@@ -32,6 +32,10 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     ("ns", 1), ("us", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000), ("h", 3_600_000_000_000),
     ("d", 86_400_000_000_000),
   ]
+  /// These units are read, but never printed. A year is 365 days, and a month is a twelfth of that.
+  private static let calendarUnits: [(name: String, factor: Int64)] = [
+    ("w", 168 * 3_600_000_000_000), ("mo", 730 * 3_600_000_000_000), ("y", 8_760 * 3_600_000_000_000),
+  ]
   static let sizeUnits: [(name: String, factor: Int64)] = [
     ("B", 1), ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("TiB", 1 << 40),
   ]
@@ -109,7 +113,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
       let (product, overflow) = number.multipliedReportingOverflow(by: factor)
       return overflow ? nil : product
     }
-    if let nanoseconds = scaled(durationUnits) { return .duration(Interval(nanoseconds: nanoseconds)) }
+    if let nanoseconds = scaled(durationUnits + calendarUnits) { return .duration(Interval(nanoseconds: nanoseconds)) }
     return scaled(sizeUnits).map { .size($0) }
   }
 }

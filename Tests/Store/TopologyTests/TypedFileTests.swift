@@ -50,7 +50,7 @@ import Testing
       ("\"wales\"", "wales", "put the value in double quotes, such as `nation = \"england\"`"),
       ("1MiB", "64MB", "did you mean 64MiB?"), ("1MiB", "\"2g\"", "did you mean 2GiB?"),
       ("1MiB", "1.5GiB", "a whole number with B, KiB"), ("1MiB", "99999999999999TiB", "line 8: 'reserve' takes a size"),
-      ("1MiB", "1MiB\n[raft]\nelection-min = 300", "with ms, s, m, h or d, such as `election-min = 300ms`"),
+      ("1MiB", "1MiB\n[raft]\nelection-min = 300", "with ms, s, m, h, d, w, mo or y, such as `election-min = 300ms`"),
       ("1MiB", "1MiB\n[raft]\nelection-min = \"30ms\"", "line 10: election-min is under three heartbeats"),
       ("[storage]\n", "storage.", "write `reserve = …` below the line [storage]"),
       ("1MiB", "1MiB\n[listen]\npeer = '10.0.0.1:1'", "line 10: the peer address is not on loopback"),

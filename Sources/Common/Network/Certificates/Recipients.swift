@@ -65,6 +65,7 @@ extension PrivateKey {
 
   /// Returns nil unless the whole message has passed its check. OpenSSL hands out bytes before that.
   package func decrypt(_ encrypted: [UInt8]) -> [UInt8]? {
+    guard EnvelopeCheck.hasExpectedCipher(encrypted) else { return nil }
     let message = OpenSSL.reading(encrypted) { d2i_CMS_bio($0, nil) }
     defer {
       CMS_ContentInfo_free(message)

@@ -51,6 +51,8 @@ public struct NodeRecord: Sendable {
   public var control = ControlCopy()
   /// The restored states that wait in the directory of a blank store, ascending by name.
   package var restored: [Restoration.Start] = []
+  /// Their control rows about suppliers, so that no cluster is founded with the nodes of one that is isolated.
+  package var restoredSuppliers: [ControlCopy.Row] = []
   public init(
     store: Identifier, bootCount: UInt64, nonce: Identifier, genesis: Genesis?, peers: [PeerRecord],
     groups: [GroupRecord], damage: String

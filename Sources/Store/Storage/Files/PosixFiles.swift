@@ -16,7 +16,8 @@ public final class PosixFiles: Files {
   public func open(_ path: String, _ mode: FileMode, use: FileUse) throws(StorageError) -> any File {
     let flags =
       switch mode {
-      case .readOnly: O_RDONLY
+      // A pipe in a file's place would block the call for ever.
+      case .readOnly: O_RDONLY | O_NONBLOCK
       case .readWrite: O_RDWR
       case .create: O_RDWR | O_CREAT
       }
@@ -202,10 +203,12 @@ final class PosixFile: File {
     return Int64(status.st_size)
   }
 
-  func close() {
+  func close() { try? closeAndCheck() }
+
+  func closeAndCheck() throws(StorageError) {
     guard isOpen.exchange(false, ordering: .relaxed) else { return }
+    defer { onClose?() }
     // Not tried again after a signal: Linux has let go of the descriptor by then.
-    _ = Glibc.close(descriptor)
-    onClose?()
+    if Glibc.close(descriptor) != 0 { throw .io(code: errno, what: "close") }
   }
 }

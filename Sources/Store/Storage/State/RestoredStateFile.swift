@@ -131,6 +131,17 @@ package final class RestoredStateFile {
     return starts
   }
 
+  /// Returns the control rows about suppliers, if the directory has a restored state of `system`.
+  static func supplierRows(in directory: String, files: any Files, vfs: VFS) throws(StorageError) -> [ControlCopy.Row] {
+    let path = "\(directory)/\(name("system"))"
+    guard try files.exists(path) else { return [] }
+    let state = try SQLiteStateStore.open(path: path, files: files, vfs: vfs)
+    defer { state.close() }
+    let rows = try state.rows(
+      KeyRange(prefix: "c/supplier/"), asOf: nil, limit: Limits.rangeKeysMax, keysOnly: false, reverse: false)
+    return rows.map { ControlCopy.Row(key: $0.key, value: $0.value?.bytes ?? []) }
+  }
+
   /// Makes the file the beginning of the log of `record`. It keeps its name and digest, so this may be repeated.
   static func bind(
     _ start: Restoration.Start, to record: GroupRecord, in directory: String, files: any Files, vfs: VFS

@@ -48,6 +48,13 @@ package struct RowExport {
     package var checksum: UInt64 = 0
 
     package init() {}
+
+    package init(_ row: StateRow) {
+      var sum = Checksum(seed: 0)
+      sum.update(row)
+      id = row.id
+      checksum = sum.value
+    }
   }
 
   package var batch: RowBatch
@@ -96,13 +103,8 @@ extension SQLiteStateReader: RowExporter {
   private func anchor(at revision: Revision) throws(SQLiteError) -> RowExport.Anchor {
     let newest = try connection.prepare("SELECT id FROM rows WHERE id <= ?1 ORDER BY id DESC LIMIT 1")
     try newest.bind(1, RowID(lastOf: revision).rawValue)
-    var anchor = RowExport.Anchor()
-    guard try newest.step() else { return anchor }
-    anchor.id = RowID(rawValue: newest.int64(0))
-    var checksum = Checksum(seed: 0)
-    checksum.update(try rows.row(anchor.id))
-    anchor.checksum = checksum.value
-    return anchor
+    guard try newest.step() else { return RowExport.Anchor() }
+    return RowExport.Anchor(try rows.row(RowID(rawValue: newest.int64(0))))
   }
 
   /// SQLite gives a new row a higher number than all others, so the table is in the order of revisions.
