@@ -220,9 +220,11 @@ extension ClusterScenarios {
       try await lab.refuses(
         "restore", place + "/backups", "--key", place + "/backup.key", "--into", place + "/x",
         saying: "several clusters")
-      #expect(
-        try await lab.does("backup", "verify", place + "/backups", "--key", place + "/backup.key").contains(
-          "A trial has restored"))
+      // The former cluster's writers were killed, so its last file may be unfinished.
+      let cluster = try #require(await lab.status("england-1")).cluster.hex
+      let verdict = try await lab.does(
+        "backup", "verify", "\(place)/backups/\(cluster)", "--key", place + "/backup.key")
+      #expect(verdict.contains("A trial has restored"))
     }
 
     @Test("Storage that is away or hangs disturbs no node, and compaction by rule waits for it")

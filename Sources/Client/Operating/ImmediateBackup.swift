@@ -10,6 +10,7 @@ package struct ImmediateBackup: Sendable {
   /// The writers that have them, and why the others do not.
   package private(set) var done: [String] = []
   package private(set) var failed: [(node: String, reason: String)] = []
+  private let begun = Clock.now()
 
   /// - Parameter patience: a writer that gets no further for so long has failed. A full copy may take any time.
   package init(
@@ -43,8 +44,11 @@ package struct ImmediateBackup: Sendable {
     var (seen, deadline): ([Revision], Moment) = ([], Clock.now() + patience)
     while true {
       try await Task.sleep(nanoseconds: 200_000_000)
+      let waited = Clock.now() - begun
       let backup = try await client.status(at: address).facts.backup ?? BackupStatus()
-      let isReached = revisions.allSatisfy { backup[$0.keyspace]?.revision ?? .zero >= $0.revision }
+      // A step from before the command does not count, because the storage may have lost its files since.
+      let isChecked = backup.problem.isEmpty && backup.lag <= waited
+      let isReached = isChecked && revisions.allSatisfy { backup[$0.keyspace]?.revision ?? .zero >= $0.revision }
       if isReached, !(wantsBase && backup.keyspaces.contains(where: \.isCopying)) { return }
       if case let copied = backup.keyspaces.map(\.copied), copied != seen {
         (seen, deadline) = (copied, Clock.now() + patience)

@@ -129,6 +129,7 @@ extension NodeLoop {
     facts.diskFullIn = usage.fullIn
     facts.backup = backups?.pace.status(of: replicas.backupSources(at: now), at: now)
     facts.restored = record.restored
+    if record.genesis == nil, !record.restored.isEmpty { facts.rows.rows = record.restoredSuppliers }
     facts.refusals = context.tls?.refusals ?? 0
     let callers = callerUses(at: now)
     facts.callers = callers
@@ -171,6 +172,7 @@ extension NodeLoop {
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     var warnings = (context.tls?.warnings ?? []) + addressWarnings
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
+    if let warning = backups?.lossWarning { warnings.append(warning) }
     if !retentionProblem.isEmpty { warnings.append("[retention] compacts nothing: \(retentionProblem)") }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }
     for (group, detail) in zip(groups, details) {

@@ -301,7 +301,7 @@ final class NodeLoop: ReactorHandler {
           if case .applied(let report) = done { backups?.pace.note(report) }
           replicas.handle(.stateDone(done), at: now, into: &effects)
         }
-      case .backedUp(let progress, let problem): backedUp(progress, problem: problem)
+      case .backedUp(let progress, let problem, let loss): backedUp(progress, problem: problem, lossNoticed: loss)
       case .compact(let keyspace, let revision): compactByRule(keyspace, through: revision)
       case .retention(let problem): retentionProblem = problem
       case .readDone(let done): replicas.handle(.readDone(done), at: now, into: &effects)

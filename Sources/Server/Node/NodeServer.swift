@@ -214,7 +214,8 @@ public final class NodeServer: Sendable {
       if let settings = context.configuration.backup {
         let thread = BackupThread(
           settings: settings, name: SeriesName.writer(context.configuration.node.id.name, store: record.store),
-          queue: context.backupQueue, mailbox: mailbox, readers: context.readers, log: context.log)
+          dataDirectory: context.configuration.dataDirectory, queue: context.backupQueue, mailbox: mailbox,
+          readers: context.readers, log: context.log)
         _ = try WorkerThread(name: "backup") { thread.run() }
       }
       workers.append(try startUsageThread())

@@ -15,7 +15,7 @@ enum ReactorMessage: Sendable {
   case founded(Founding)
   case foundingFailed(StorageError)
   case status(StatusQuestion)
-  case backedUp([GroupID: BackupPace.Progress], problem: String)
+  case backedUp([GroupID: BackupPace.Progress], problem: String, lossNoticed: WallTime?)
   case compact(String, through: Revision)
   /// Why `[retention]` compacts nothing. It is empty if it works.
   case retention(problem: String)

@@ -6,6 +6,11 @@ import QuartetWire
 
 /// What an administrator should look at on a node that serves all the same, a plain sentence each.
 enum NodeWarnings {
+  static func lostBackups(noticed: WallTime) -> String {
+    "its backup repository was wiped or replaced, or has lost files, as it noticed at \(UTCText.time(noticed)). "
+      + "Earlier moments may not be restorable from it: see 'The storage was replaced' in BACKUP.md"
+  }
+
   /// Of a listener that others than this machine can reach.
   static func plaintext(_ http: Address) -> String? {
     guard !http.isLoopback else { return nil }

@@ -56,10 +56,13 @@ package final class BackupWriter {
   private let files: any Files
   private var keyspaces: [String: Keyspace] = [:]
   private var lastMark: WrittenMark?
+  /// The node keeps this on its own disk, and gives it back after a restart.
+  package private(set) var memory: WriterMemory
 
-  package init(_ setting: Setting, files: any Files) {
+  package init(_ setting: Setting, files: any Files, memory: WriterMemory = WriterMemory()) {
     self.setting = setting
     self.files = files
+    self.memory = memory
   }
 
   private var directory: String { "\(setting.repository)/\(setting.cluster.hex)" }
@@ -71,6 +74,8 @@ package final class BackupWriter {
   ) -> (progress: [GroupID: BackupPace.Progress], problem: String) {
     var progress: [GroupID: BackupPace.Progress] = [:]
     var firstFailure: (any Error)?
+    // An administrator who asks for new full copies has dealt with an earlier loss.
+    if tasks.contains(where: { $0.renewal == .wanted }) { memory.lossNoticed = nil }
 
     for task in tasks {
       var keyspace = keyspaces[task.source.keyspace] ?? Keyspace()
@@ -112,7 +117,7 @@ package final class BackupWriter {
     try files.require(repository: setting.repository)
     let keyspaceDirectory = "\(directory)/\(task.source.keyspace)"
     let clock = setting.clock()
-    var series = try keyspace.series ?? resume(in: keyspaceDirectory, &keyspace.lastNumber)
+    var series = try openSeries(of: task.source.keyspace, in: keyspaceDirectory, &keyspace)
 
     if keyspace.renewal == .needed {
       keyspace.lastWrongNumber = keyspace.lastNumber
@@ -137,6 +142,27 @@ package final class BackupWriter {
     if series.last?.hasCaughtUp == true { series = series.suffix(1) }
     keyspace.series = series
     Self.update(&keyspace.progress, from: series)
+    if let newest = series.last, newest.lastFile != nil {
+      memory.ends[task.source.keyspace] = WriterMemory.End(series: newest.name.number, revision: newest.position)
+    }
+  }
+
+  /// Returns the series that can go on. If the repository has less than this writer has put there,
+  /// it records the loss, and nothing relies on the missing files any longer.
+  private func openSeries(of name: String, in directory: String, _ keyspace: inout Keyspace) throws -> [SeriesWriter] {
+    if let open = keyspace.series, try open.allSatisfy({ try $0.isInPlace() }) { return open }
+
+    let series = try resume(in: directory, &keyspace.lastNumber)
+    guard let end = memory.ends[name] else { return series }
+    // A number is not used again, so that a copy of the old storage can be merged with the new one.
+    keyspace.lastNumber = max(keyspace.lastNumber, end.series)
+
+    let isAllThere = series.contains { ($0.name.number, $0.position) >= (end.series, end.revision) }
+    if !isAllThere {
+      if memory.lossNoticed == nil { memory.lossNoticed = setting.clock().wall }
+      Self.update(&keyspace.progress, from: series)
+    }
+    return series
   }
 
   /// Opens this writer's newest series in the repository, and the one before it if that is the
@@ -144,11 +170,12 @@ package final class BackupWriter {
   private func resume(in directory: String, _ lastNumber: inout Int) throws -> [SeriesWriter] {
     let names = try files.names(in: directory).compactMap { SeriesName($0) }
     let ownNames = names.filter { $0.writer == setting.writer }.sorted()
-    lastNumber = ownNames.last?.number ?? 0
+    lastNumber = max(lastNumber, ownNames.last?.number ?? 0)
 
-    let series = try ownNames.suffix(Self.openSeriesMax).map { name in
+    let opened = try ownNames.suffix(Self.openSeriesMax).map { name in
       try SeriesWriter(name, in: directory, files, at: setting.clock().now)
     }
+    let series = opened.filter { !$0.hasLostBeginning }
     guard let newest = series.last else { return [] }
 
     return series.filter { candidate in

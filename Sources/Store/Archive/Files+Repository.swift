@@ -19,14 +19,29 @@ extension Files {
     }
   }
 
+  /// Returns the folders of a series or of a writer's marks. They are named by a number or a day.
+  /// Other folders are those of a file server, such as `@eaDir`, and may not even be readable.
+  package func folders(in directory: String) throws(StorageError) -> [String] {
+    let own = try names(in: directory).filter { name in
+      name.allSatisfy { $0.isASCII && ($0.isNumber || $0 == "-") }
+    }
+    return own.map { "\(directory)/\($0)" }
+  }
+
+  /// Leaves out hidden files, because macOS puts one named `._NAME` beside each file that it copies.
+  package func labelledFiles(in folder: String, suffix: String) throws(StorageError) -> [LabelledFile] {
+    let own = try names(in: folder).filter { $0.hasSuffix(suffix) && !$0.hasPrefix(".") }
+    return own.map { LabelledFile("\(folder)/\($0)", self) }
+  }
+
   /// Passes the files in the folders of `directory` to `visit`, until it returns false. Their names
   /// begin with a number or a time, so descending order puts the newest first.
   package func visitNewestFirst(
     in directory: String, suffix: String, _ visit: (LabelledFile) throws -> Bool
   ) throws {
-    for folder in try names(in: directory).reversed() {
-      for name in try names(in: "\(directory)/\(folder)").reversed() where name.hasSuffix(suffix) {
-        let goesOn = try visit(LabelledFile("\(directory)/\(folder)/\(name)", self))
+    for folder in try folders(in: directory).reversed() {
+      for file in try labelledFiles(in: folder, suffix: suffix).reversed() {
+        let goesOn = try visit(file)
         guard goesOn else { return }
       }
     }

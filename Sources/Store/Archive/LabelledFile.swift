@@ -45,17 +45,19 @@ package struct LabelledFile {
 
   // MARK: Writing
 
-  /// Makes the file and its directory, and syncs them. It refuses a file that is already there.
+  /// Makes the file and its directory, syncs them, and reads the file back. It refuses a file that
+  /// is already there.
   /// - Parameter repository: it is never made, because its storage may have just been unmounted.
   package func write(
     _ body: [UInt8] = [], in repository: String, label: (inout ByteWriter) -> Void
   ) throws {
-    let trailer = Self.trailer(for: body, label: label)
+    let bytes = body + Self.trailer(for: body, label: label)
 
     let directory = parentDirectory(of: path)
     if try !files.exists(directory) {
       try files.require(repository: repository)
       try files.createDirectory(directory)
+      files.share(directory, below: repository)
     }
     guard try !files.exists(path) else {
       throw ArchiveError(.refused, "another process has written '\(path)'")
@@ -63,9 +65,17 @@ package struct LabelledFile {
 
     let file = try files.open(path, .create)
     defer { file.close() }
-    try file.write(body + trailer, at: 0)
+    // Write-once storage may refuse a change of mode after the file is closed.
+    files.share(path, below: repository)
+    try file.write(bytes, at: 0)
     try file.sync()
+    try file.closeAndCheck()
     try files.syncDirectory(directory)
+
+    guard try files.contents(of: path, limit: Self.bytesMax) == bytes else {
+      throw ArchiveError(
+        .damaged, "a file does not read back from '\(repository)' as it was written: is the storage full?")
+    }
   }
 
   /// Returns everything that follows the body.

@@ -37,12 +37,22 @@ package struct RowFile {
     bytes = found.bytes
   }
 
+  /// The process would die when it first calls a function that the library lacks.
+  package static func checkLibrary(version: Int = Library.version) throws(ArchiveError) {
+    let oldest = Library.versionForBackups
+    guard version < oldest.number else { return }
+    throw ArchiveError(
+      .refused,
+      "backups need SQLite \(oldest.text) or later, and this machine has \(Library.versionText): upgrade libsqlite3")
+  }
+
   // MARK: Writing
 
   static func write(
     _ batch: RowBatch, _ label: RowLabel, to file: LabelledFile, in repository: String,
     for recipients: Recipients
   ) throws {
+    try checkLibrary()
     let image = try image(of: batch, files: file.files)
 
     var label = label
@@ -117,6 +127,7 @@ package struct RowFile {
 
   /// Reads the whole file. It returns no row unless all of them have passed the checks.
   package func batch(_ keys: [PrivateKey]) throws(ArchiveError) -> RowBatch {
+    try Self.checkLibrary()
     let key = try key(among: keys)
     guard let packed = key.decrypt(try file.body()) else { throw file.damaged }
     guard let image = Gzip.expand(packed, bytes: Int(label.imageBytes)) else { throw file.damaged }

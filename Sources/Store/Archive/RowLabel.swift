@@ -23,10 +23,11 @@ package struct RowLabel: Sendable {
   /// Compaction had deleted rows through this one when they were read.
   package var swept: RowID
   /// Identifies the newest row through `through`, so that the writer notices another history.
-  var anchor: RowExport.Anchor
+  package var anchor: RowExport.Anchor
   /// The state's header when the last rows were read. It may be of a later revision.
   package var header: StateHeader
-  /// When the series began, and when this file was written, by the writer's clock.
+  /// When the series began, and when this file was written, by the writer's clock. That clock may
+  /// be wrong, so `began` only tells two series of one name apart.
   package var began = WallTime.zero
   package var written = WallTime.zero
   /// The time of the last row. It is nil without rows, and below feature level 2.

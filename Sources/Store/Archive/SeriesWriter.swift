@@ -10,7 +10,7 @@ struct SeriesWriter {
   /// Why a series cannot go on.
   enum Break: String, Error {
     case compacted = "compaction has deleted rows that were not backed up"
-    case otherHistory = "the node has another history than its backup"
+    case otherHistory = "the node has another history than its backup. A restore will ask which is right"
   }
 
   struct WrittenFile {
@@ -22,6 +22,8 @@ struct SeriesWriter {
   private let directory: String
   private let files: any Files
   private var nextNumber = 0
+  /// The file that the full copy begins with.
+  private var firstFile: WrittenFile?
   private(set) var lastFile: WrittenFile?
   /// When the last file was known to exist. A state that was confirmed later must have its
   /// revisions.
@@ -32,8 +34,10 @@ struct SeriesWriter {
 
   var position: Revision { lastFile?.label.through ?? .zero }
   var hasCaughtUp: Bool { lastFile?.label.hasCaughtUp == true }
+  /// Storage that removes files by their age takes the full copy first.
+  var hasLostBeginning: Bool { lastFile != nil && firstFile == nil }
 
-  /// Finds the last whole file, if the series has one.
+  /// Finds the first and the last whole file, if the series has any.
   init(
     _ name: SeriesName, in keyspaceDirectory: String, _ files: any Files, at now: Moment
   ) throws {
@@ -56,6 +60,17 @@ struct SeriesWriter {
       lastFile = WrittenFile(path: file.path, label: label)
       return false
     }
+    firstFile = try findFirstFile()
+  }
+
+  private func findFirstFile() throws(StorageError) -> WrittenFile? {
+    for folder in try files.folders(in: directory) {
+      for file in try files.labelledFiles(in: folder, suffix: ".rows") {
+        guard let rowFile = try? RowFile(file) else { continue }
+        return rowFile.label.after == .zero ? WrittenFile(path: file.path, label: rowFile.label) : nil
+      }
+    }
+    return nil
   }
 
   private static func labelIfWhole(_ file: LabelledFile) -> RowLabel? {
@@ -68,8 +83,6 @@ struct SeriesWriter {
   mutating func step(
     _ task: BackupPace.Task, from state: any RowExporter, _ setting: BackupWriter.Setting
   ) throws {
-    try checkLastFileExists()
-
     var export = try state.export(after: position)
     let isStateBehindBackup = export.header.revision < position
     if isStateBehindBackup {
@@ -88,12 +101,11 @@ struct SeriesWriter {
     if isAtEnd { asOf = task.source.asOf ?? asOf }
   }
 
-  private func checkLastFileExists() throws {
-    guard let lastFile else { return }
-    guard try files.exists(lastFile.path) else {
-      throw ArchiveError(
-        .gap, "the file that was written last is gone: is the storage still mounted?")
-    }
+  /// Returns false if the storage has lost the beginning or the end of the series.
+  func isInPlace() throws(StorageError) -> Bool {
+    guard let firstFile, let lastFile else { return true }
+    guard try files.exists(firstFile.path) else { return false }
+    return (try? RowFile(LabelledFile(lastFile.path, files))) != nil
   }
 
   /// Checks that `export` goes on from the last file, with no rows lost and in the same history.
@@ -147,6 +159,7 @@ struct SeriesWriter {
     try RowFile.write(export.batch, label, to: file, in: setting.repository, for: recipients)
 
     lastFile = WrittenFile(path: file.path, label: label)
+    if label.after == .zero { firstFile = lastFile }
     knownSince = setting.clock().now
   }
 
@@ -155,7 +168,7 @@ struct SeriesWriter {
   ) -> RowLabel {
     var label = RowLabel(cluster: setting.cluster, keyspace: task.source.keyspace, export)
     label.written = setting.clock().wall
-    label.began = lastFile?.label.began ?? label.written
+    label.began = (lastFile ?? firstFile)?.label.began ?? label.written
     label.hasCaughtUp = hasCaughtUp || isAtEnd
 
     label.digests = task.digests.filter { label.holds($0.revision) }

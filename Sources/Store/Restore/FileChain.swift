@@ -24,6 +24,12 @@ struct FileChain: RowSource {
 
   var rowCount: Int { links.reduce(0) { $0 + Int($1.file.label.rowCount) } }
 
+  /// Whether the keys open all files that the chain can restore from.
+  var hasKeys: Bool {
+    let hashes = Set(keys.map(\.keyHash))
+    return links[..<gaplessCount].allSatisfy { !hashes.isDisjoint(with: $0.file.label.recipients) }
+  }
+
   init(_ series: Series, standIns: [Series], keys: [PrivateKey]) {
     self.series = series
     self.keys = keys
@@ -39,8 +45,9 @@ struct FileChain: RowSource {
     outline.reach = reach
     outline.end = links.map(\.file.label.through).max() ?? .zero
     outline.header = links.last?.file.label.header
-    outline.time = links.reversed().lazy.compactMap(\.file.label.stamped).first ?? .zero
-    outline.digests = series.digests
+    let lastTimed = links.last { $0.file.label.stamped != nil }?.file.label
+    outline.time = lastTimed?.stamped ?? .zero
+    outline.timedRevision = lastTimed?.anchor.id.revision ?? .zero
 
     // A backup holds only committed entries.
     outline.certain = reach
@@ -51,25 +58,47 @@ struct FileChain: RowSource {
   /// Follows the files from the first revision until none has the next. At each step it prefers
   /// the series' own file.
   private static func gaplessLinks(of series: Series, standIns: [Series]) -> [Link] {
+    let candidates = [series] + standIns
     var links: [Link] = []
     var position = Revision.zero
-    var hasUsedStandIn = false
+    // Compaction had thinned all files so far through this row. It is nil if they differ in that.
+    var commonThinning: RowID?
 
-    func nextLink(in candidate: Series) -> Link? {
-      guard let file = candidate.file(after: position) else { return nil }
-      // The rows of two writers fit together only where compaction had not thinned them.
-      let continuesOwnFiles = candidate === series && !hasUsedStandIn
-      let hasAllLaterRows = file.label.swept <= RowID(lastOf: position)
-      guard continuesOwnFiles || hasAllLaterRows else { return nil }
-      return Link(file: file, series: candidate)
+    func nextLink(where fits: (RowLabel) -> Bool) -> Link? {
+      for candidate in candidates {
+        if let file = candidate.file(after: position), fits(file.label) { return Link(file: file, series: candidate) }
+      }
+      return nil
     }
 
-    while let link = nextLink(in: series) ?? standIns.lazy.compactMap(nextLink).first {
+    // A thinned file lacks deletions, so it fits only behind files that lack the deleted rows too.
+    func nextLink() -> Link? {
+      if links.isEmpty { return nextLink { _ in true } }
+      let last = RowID(lastOf: position)
+      if let commonThinning, commonThinning > last, let link = nextLink(where: { $0.swept == commonThinning }) {
+        return link
+      }
+      return nextLink { $0.swept <= last }
+    }
+
+    while let link = nextLink() {
+      let label = link.file.label
+      commonThinning = links.isEmpty || label.swept == commonThinning ? label.swept : nil
       links.append(link)
-      position = link.file.label.through
-      if link.series.name != series.name { hasUsedStandIn = true }
+      position = label.through
     }
     return links
+  }
+
+  func rows(at revision: Revision) throws -> [StateRow] {
+    guard let link = links.first(where: { $0.file.label.through >= revision }) else { return [] }
+    return try link.file.batch(keys).rows.filter { $0.revision == revision }
+  }
+
+  /// Returns where reading must begin to meet the last row at or before `point`.
+  func start(beforeLastRowThrough point: Revision) -> Revision {
+    let labels = links[..<gaplessCount].map(\.file.label)
+    return labels.last { $0.rowCount > 0 && $0.through <= point }?.after ?? .zero
   }
 
   func read(after position: Revision, _ take: (RowBatch, StateHeader) throws -> Void) throws {

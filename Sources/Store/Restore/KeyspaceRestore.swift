@@ -7,13 +7,17 @@ import QuartetStorage
 
 /// Writes the restored state of one keyspace. It keeps the rows through the point. From the time
 /// after the point it records the requests that are undone, and the changes to the control rows.
+///
+/// For a plan it writes no state, and reads only what the report needs.
 final class KeyspaceRestore {
   /// The first revision of a restored cluster lies above a multiple of this.
   private static let revisionStep: UInt64 = 1 << 32
 
   private let restoring: Restoring
   private let sources: KeyspaceSources
-  private let file: RestoredStateFile
+  /// It is nil for a plan.
+  private let file: RestoredStateFile?
+  private let logTime: LogTime
   private(set) var report: Restoring.Report
 
   /// The revisions after the point through this one are never used.
@@ -27,11 +31,8 @@ final class KeyspaceRestore {
   private var floor = Revision.zero
   /// The digests that are still to be compared, ascending by revision.
   private var witnesses: ArraySlice<KeyspaceSources.Witness> = []
-  /// The revision at which a witness had another state, if that has stopped the restore.
-  private(set) var contradictedAt: Revision?
 
-  private var controlAtPoint: RestoredControl.Rows = [:]
-  private var newestControl: RestoredControl.Rows = [:]
+  private var control: ControlHistory
   private var leasedKeys: Set<Key> = []
 
   private var isSystem: Bool { sources.keyspace == ControlKey.keyspace }
@@ -39,7 +40,8 @@ final class KeyspaceRestore {
   init(_ sources: KeyspaceSources, in directory: String, _ restoring: Restoring) throws {
     self.sources = sources
     self.restoring = restoring
-    file = try RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files)
+    file = try restoring.isPlan ? nil : RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files)
+    control = ControlHistory(distrusting: restoring.distrusted)
     report = Restoring.Report(keyspace: sources.keyspace)
 
     ownRevision = Self.newBase(above: sources.known)
@@ -48,7 +50,9 @@ final class KeyspaceRestore {
     let outlines = sources.ranked.map(\.outline)
     let time = outlines.map(\.time).latest ?? .zero
     ownStamp = Stamp(time: time, writer: ProvenWriter(name: "restore"))
-    file.header.logTime = outlines.compactMap(\.header?.logTime).max() ?? .zero
+    logTime = outlines.compactMap(\.header?.logTime).max() ?? .zero
+    file?.header.logTime = logTime
+    report.lastKnownChange = time
   }
 
   /// Returns the next multiple of the step that lies more than half a step above `known`. The old
@@ -61,19 +65,20 @@ final class KeyspaceRestore {
   // MARK: Reading the sources
 
   /// Reads the chosen source to its end, and then every other source that goes further.
+  /// - Throws: ``Disagreement`` before anything after the point is passed on.
   func restore(_ choice: KeyspaceSources.Choice) throws {
     prepare(for: choice)
     let rowsInAll = (choice.source as? FileChain)?.rowCount
     var rowsRead = 0
 
     for source in [choice.source] + sources.ranked where source.outline.end > position {
-      let isCompactedAhead = position > .zero && source.outline.floor > position
+      let isCompactedAhead = position >= choice.revision && source.outline.floor > position
       if isCompactedAhead { warnOfGap(through: source.outline.floor) }
 
       try source.read(after: position) { batch, header in
-        try take(batch, header, point: choice.revision)
+        try take(batch, header, choice)
         rowsRead += batch.rows.count
-        restoring.progress(sources.keyspace, rowsRead, rowsInAll)
+        restoring.progress(sources.keyspace, rowsRead, file == nil ? nil : rowsInAll)
       }
     }
 
@@ -89,9 +94,15 @@ final class KeyspaceRestore {
     report.series = (choice.source as? FileChain)?.series.name
     report.revision = point
     report.known = sources.known
+    report.seen = sources.seen
     report.certain = min(point, outlines.map(\.certain).max() ?? point)
     report.completeUntil = outlines.compactMap(\.asOf).latest
 
+    guard let file else {
+      // The control rows need the whole history of `system`.
+      if !isSystem, let chain = choice.source as? FileChain { position = chain.start(beforeLastRowThrough: point) }
+      return
+    }
     witnesses = sources.witnesses(for: choice.source).filter { $0.digest.revision <= point }[...]
 
     floor = outline.floor
@@ -100,11 +111,12 @@ final class KeyspaceRestore {
   }
 
   /// Keeps the part of `batch` through the point, and undoes the rest.
-  private func take(_ batch: RowBatch, _ header: StateHeader, point: Revision) throws {
+  private func take(_ batch: RowBatch, _ header: StateHeader, _ choice: KeyspaceSources.Choice) throws {
+    let point = choice.revision
     if batch.after > position { warnOfGap(through: batch.after) }
 
-    if position < point { try keep(batch.part(after: position, through: point)) }
-    if header.revision <= point {
+    if position < point { try keep(batch.part(after: position, through: point), from: choice.source) }
+    if let file, header.revision <= point {
       file.header.compacted = max(file.header.compacted, header.compacted)
     }
     if batch.through > point { try undo(batch.part(after: point, through: batch.through)) }
@@ -123,9 +135,18 @@ final class KeyspaceRestore {
 
   // MARK: Through the point
 
-  private func keep(_ batch: RowBatch) throws {
-    for row in batch.rows { try keep(row) }
-    try compareWithWitnesses(through: batch.through)
+  private func keep(_ batch: RowBatch, from source: any RowSource) throws {
+    report.rows += batch.rows.count
+    if let stamp = batch.rows.last?.stamp { report.time = stamp.time }
+    if isSystem { control.takeThroughPoint(batch.rows) }
+    guard let file else { return }
+
+    for row in batch.rows {
+      // The digest of an earlier revision must be compared before this row changes the state.
+      try compare(file, from: source, through: Revision(row.revision.rawValue - 1))
+      try keep(row, in: file)
+    }
+    try compare(file, from: source, through: batch.through)
 
     for (id, remembered) in batch.requests where isWorthKeeping(remembered) {
       try file.remember(id, remembered)
@@ -134,16 +155,9 @@ final class KeyspaceRestore {
       try file.record(compaction)
       file.header.compacted = max(file.header.compacted, compaction.target)
     }
-
-    report.rows += batch.rows.count
-    if let stamp = batch.rows.last?.stamp { report.time = stamp.time }
   }
 
-  private func keep(_ row: StateRow) throws {
-    // The digest of an earlier revision must be compared before this row changes the state.
-    if let next = witnesses.first, next.digest.revision < row.revision {
-      try compareWithWitnesses(through: Revision(row.revision.rawValue - 1))
-    }
+  private func keep(_ row: StateRow, in file: RestoredStateFile) throws {
     try file.add(row)
 
     if row.lease != nil {
@@ -151,30 +165,21 @@ final class KeyspaceRestore {
     } else if !leasedKeys.isEmpty {
       leasedKeys.remove(row.key)
     }
-
-    if isSystem, let key = ControlKey(row.key) {
-      controlAtPoint[key] = row.value
-      newestControl[key] = row.value
-    }
   }
 
   /// Sessions end with a restore, so the requests that opened them go too.
   private func isWorthKeeping(_ remembered: Remembered) -> Bool {
     if case .session? = try? remembered.answer() { return false }
-    return remembered.keepUntil >= file.header.logTime
+    return remembered.keepUntil >= logTime
   }
 
-  private func compareWithWitnesses(through revision: Revision) throws(ArchiveError) {
+  private func compare(_ file: RestoredStateFile, from source: any RowSource, through revision: Revision) throws {
     while let witness = witnesses.first, witness.digest.revision <= revision {
       let digest = witness.digest
       guard digest.setHash == file.header.setHash else {
-        contradictedAt = digest.revision
         file.abandon()
-        throw ArchiveError(
-          .contradiction,
-          "the rows of \(sources.keyspace) from \(report.source) do not give the state that "
-            + "\(witness.name) had at revision \(digest.revision). "
-            + "One of them was wrong: try each writer alone with --writer, or an earlier point")
+        let differing = [witness.series].compactMap(\.self)
+        throw sources.disagreement(of: differing, andSurvivors: differing.isEmpty, with: source, at: digest.revision)
       }
       report.confirmed[witness.name] = digest.revision
       witnesses.removeFirst()
@@ -192,7 +197,7 @@ final class KeyspaceRestore {
     }
 
     for (id, remembered) in batch.requests where isWorthKeeping(remembered) {
-      try file.remember(id, remembered.undone)
+      try file?.remember(id, remembered.undone)
       try restoring.undoRequest(sources.keyspace, id, remembered.revision)
     }
   }
@@ -200,20 +205,16 @@ final class KeyspaceRestore {
   private func undoRevision(_ rows: [StateRow]) throws {
     report.undoneRevisions += 1
 
-    if isSystem {
-      for row in rows {
-        if let key = ControlKey(row.key) { newestControl[key] = row.value }
-      }
-    }
+    if isSystem { control.takeAfterPoint(rows) }
 
     // The marker keeps the request from running again. It never replaces a restored row.
-    guard let marker = try restoring.undoRows(sources.keyspace, rows) else { return }
+    guard let marker = try restoring.undoRows(sources.keyspace, rows), let file else { return }
     let isKeyFree = try file.head(marker.key) == nil
-    if isKeyFree { try write(marker.key, marker.value) }
+    if isKeyFree { try write(marker.key, marker.value, in: file) }
   }
 
   /// Adds a row of the restore's own, in a new revision. A nil value deletes the key.
-  private func write(_ key: Key, _ value: Value?) throws(StorageError) {
+  private func write(_ key: Key, _ value: Value?, in file: RestoredStateFile) throws(StorageError) {
     ownRevision = Revision(ownRevision.rawValue + 1)
     let previous = try file.head(key)
 
@@ -235,9 +236,12 @@ final class KeyspaceRestore {
   /// Completes the state file. A keyspace that was left out needs this too: it begins empty, but
   /// its revisions do not go back.
   func finish() throws {
+    let controlChanges = try decideControlRows()
+    guard let file else { return }
+
     // Backups hold no leases, so nothing else would ever delete their keys.
-    for key in leasedKeys.sorted() { try write(key, nil) }
-    try writeControlRows()
+    for key in leasedKeys.sorted() { try write(key, nil, in: file) }
+    for change in controlChanges { try write(change.key, change.value, in: file) }
 
     file.header.skipped.append(Revision(report.revision.rawValue + 1)...lastSkippedRevision)
     file.header.base = ownRevision.rawValue
@@ -247,14 +251,15 @@ final class KeyspaceRestore {
     report.goesOnAfter = ownRevision
   }
 
-  /// Changes the control rows of the point into those that the new cluster begins with.
-  private func writeControlRows() throws(StorageError) {
-    let wanted = RestoredControl(atPoint: controlAtPoint, newest: newestControl)
-    let keys = Set(controlAtPoint.keys).union(wanted.rows.keys).sorted { $0.key < $1.key }
-
-    for key in keys where wanted.rows[key] != controlAtPoint[key] {
-      try write(key.key, wanted.rows[key])
-    }
+  /// Returns what changes the control rows of the point into those that the new cluster begins with.
+  private func decideControlRows() throws(ArchiveError) -> [(key: Key, value: Value?)] {
+    guard isSystem else { return [] }
+    let wanted = RestoredControl(control, administrators: restoring.administrators)
+    if let refusal = wanted.refusal { throw refusal }
     report.warnings += wanted.notes
+    report.access = wanted.access
+
+    let keys = Set(control.atPoint.keys).union(wanted.rows.keys).sorted { $0.key < $1.key }
+    return keys.filter { wanted.rows[$0] != control.atPoint[$0] }.map { ($0.key, wanted.rows[$0]) }
   }
 }

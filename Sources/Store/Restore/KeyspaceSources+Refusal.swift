@@ -49,12 +49,12 @@ extension KeyspaceSources {
   /// Names the file that is damaged or missing where the sources end.
   private func refusalForGap(after coverage: Coverage) -> ArchiveError {
     let reach = coverage.reach
-    let fault = series.flatMap(\.faults).last { Series.lastRevision(inName: $0.path) > reach }
+    let fault = series.flatMap(\.faults).first { Series.lastRevision(inName: $0.path) > reach }
 
     let cause: String
     if let fault {
       cause = fault.error.description
-    } else if series.current.isEmpty {
+    } else if !series.contains(where: \.hasCaughtUp) {
       cause = "its first full copy is not complete"
     } else {
       cause = "the file with revision \(reach.rawValue + 1) is missing"

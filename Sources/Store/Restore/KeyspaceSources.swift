@@ -8,7 +8,7 @@ import QuartetReplica
 ///
 /// The sources are ranked by how far they reach without a gap. Each in turn translates the point
 /// into a revision, and the first that can restore its revision is chosen. If none can, the restore
-/// is refused with the reason.
+/// is refused with the reason. Neither the number of a series nor a writer's clock decides.
 struct KeyspaceSources {
   struct Choice {
     let source: any RowSource
@@ -19,11 +19,13 @@ struct KeyspaceSources {
   struct Witness {
     let name: String
     let digest: StateDigest
+    /// It is nil for the survivors.
+    let series: Series?
   }
 
   let keyspace: String
   let series: [Series]
-  private let survivors: (any RowSource)?
+  let survivors: (any RowSource)?
   private let keys: [PrivateKey]
   /// The sources in the order in which they are tried.
   private(set) var ranked: [any RowSource] = []
@@ -36,51 +38,43 @@ struct KeyspaceSources {
     rank()
   }
 
-  /// The last revision that any source knows of, even if the file with its rows is lost. A series
-  /// that is taken to be abandoned is no source.
+  /// The last revision that any source has had, even if the file with its rows is lost.
   var known: Revision {
-    let current = series.current
-    var revisions = current.map(\.end) + ranked.map(\.outline.end)
-    if current.isEmpty {
+    let complete = series.filter(\.hasCaughtUp)
+    var revisions = complete.map(\.end) + ranked.map(\.outline.end)
+    if complete.isEmpty {
       // No full copy is complete, but the labels still show how far the writers' states were.
       revisions += series.compactMap { $0.files.last?.label.header.revision }
     }
     return revisions.max() ?? .zero
   }
 
+  /// The last revision that the old cluster is seen to have reached. It is above `known` if a writer
+  /// had begun to back up more.
+  var seen: Revision {
+    let ofStates = series.compactMap { $0.files.last?.label.header.revision }
+    let ofNames = series.flatMap(\.faults).map { Series.lastRevision(inName: $0.path) }
+    return ([known] + series.map(\.end) + ofStates + ofNames).max() ?? .zero
+  }
+
   // MARK: Ranking the sources
 
-  /// Puts the source that reaches furthest first. Among equals the survivors come first, and then
-  /// the series with the higher number.
+  /// Puts the source that reaches furthest first, and among equals the survivors.
   private mutating func rank() {
-    let current = series.current
-    let usable = series.filter { !Self.isAbandoned($0, current: current) }
-
-    var sources: [any RowSource] = []
-    if let survivors { sources.append(survivors) }
-    for candidate in usable.sorted(by: { $0.name.number > $1.name.number }) {
-      let standIns = Self.standIns(for: candidate, among: current)
-      sources.append(FileChain(candidate, standIns: standIns, keys: keys))
+    let chains = series.map { candidate in
+      FileChain(candidate, standIns: series.filter { $0 !== candidate }, keys: keys)
     }
+    let ordered = chains.map { (chain: $0, merit: Self.merit(of: $0)) }.sorted { $0.merit > $1.merit }
+
+    var sources: [any RowSource] = ordered.map(\.chain)
+    if let survivors { sources.insert(survivors, at: 0) }
     ranked = sources.sorted { $0.outline.reach > $1.outline.reach }
   }
 
-  /// A series that goes further than its writer's current one, but has a lower number, is taken to
-  /// hold a history that the node gave up.
-  private static func isAbandoned(_ candidate: Series, current: [Series]) -> Bool {
-    current.contains { successor in
-      successor.follows(candidate) && successor.end < candidate.end
-    }
-  }
-
-  /// Returns the current series whose files may fill a gap in `candidate`: those of other writers,
-  /// and those of the same name, of which another repository may hold a copy.
-  private static func standIns(for candidate: Series, among current: [Series]) -> [Series] {
-    current.filter { other in
-      let isOfAnotherWriter = other.name.writer != candidate.name.writer
-      let isSameSeries = other.name == candidate.name
-      return isOfAnotherWriter || isSameSeries
-    }
+  /// Chains that reach equally far hold the same state. The better one opens with the keys, needs
+  /// fewer stand-ins, and has less compacted history. The name only makes the choice repeatable.
+  private static func merit(of chain: FileChain) -> (Int, Revision, Revision, SeriesName) {
+    (chain.hasKeys ? 1 : 0, chain.series.reach, chain.outline.floor, chain.series.name)
   }
 
   // MARK: Choosing
@@ -166,21 +160,14 @@ struct KeyspaceSources {
 
   // MARK: Witnesses
 
-  /// Returns the digests that the rows of `source` are checked against, ascending by revision: its
-  /// own, the survivors', and those of the other writers' current series.
+  /// Returns the digests of all sources that the rows of `source` can be checked against, ascending
+  /// by revision.
   func witnesses(for source: any RowSource) -> [Witness] {
-    var witnesses: [Witness] = []
-    func add(_ digests: [StateDigest], of name: String) {
-      witnesses += digests.map { Witness(name: name, digest: $0) }
+    var witnesses = series.flatMap { one in
+      one.digests.map { Witness(name: one.name.node, digest: $0, series: one) }
     }
-
-    let ownWriter = (source as? FileChain)?.series.name.writer
-    let isBackup = ownWriter != nil
-
-    add(source.outline.digests, of: source.outline.name)
-    if isBackup, let survivors { add(survivors.outline.digests, of: survivors.outline.name) }
-    for other in series.current where other.name.writer != ownWriter {
-      add(other.digests, of: other.name.node)
+    if let outline = survivors?.outline {
+      witnesses += outline.digests.map { Witness(name: outline.name, digest: $0, series: nil) }
     }
 
     // Below the floor compaction has removed rows, so no digest can match there.

@@ -6,10 +6,13 @@ import QuartetSystem
 package struct Pruning {
   private static let secondsPerDay: Int64 = 86_400
   package static let proofAgeMax = Interval.seconds(7 * secondsPerDay)
+  /// The machine that has made a proof may be this far ahead of the one that prunes.
+  private static let clockTolerance = Interval.seconds(60)
 
   private let repository: Repository
+  private let now: WallTime
   /// Every moment from this time on must stay restorable.
-  private let cutoff: WallTime
+  package let cutoff: WallTime
   /// The series to remove.
   package private(set) var series: [Series] = []
   /// The keyspaces that no trial has restored lately. All their series stay.
@@ -18,66 +21,89 @@ package struct Pruning {
   /// - Parameter keep: how far back from `now` every moment stays restorable.
   package init(_ repository: Repository, keep: Interval, at now: WallTime) throws {
     self.repository = repository
-    cutoff = WallTime(milliseconds: now.milliseconds - keep.milliseconds)
+    self.now = now
+    cutoff = WallTime(milliseconds: max(0, now.milliseconds - keep.milliseconds))
 
-    let proofs = try recentProofs(at: now)
+    let proofs = try recentProofs()
     for keyspace in repository.keyspaces {
       let all = repository.series[keyspace] ?? []
-      guard let proof = proofs.first(where: { $0.keyspace == keyspace }),
-        let proven = Self.series(provenBy: proof, among: all)
-      else {
+      let proven = proofs.filter { $0.keyspace == keyspace }.compactMap { proof in
+        series(provenBy: proof, among: all).map { (series: $0, revision: proof.revision) }
+      }
+      guard let best = proven.max(by: { ($0.revision, $0.series.name) < ($1.revision, $1.series.name) }) else {
         unproven.append(keyspace)
         continue
       }
-      series += removable(among: all, proven: proven, through: proof.revision)
+      series += removable(among: all, proven: best.series, through: best.revision)
     }
   }
 
   // MARK: Planning
 
-  /// Returns the entries of the proofs that are recent enough, the newest first.
-  private func recentProofs(at now: WallTime) throws -> [BackupMark.Entry] {
+  /// Returns the entries of the proofs that are recent enough, the newest first. A proof from the
+  /// future was dated by a wrong clock, so its age is not known.
+  private func recentProofs() throws -> [BackupMark.Entry] {
     var entries: [BackupMark.Entry] = []
     try repository.files.visitNewestFirst(in: repository.proofsDirectory, suffix: ".mark") { file in
       guard let proof = try? BackupMark(file) else { return true }
       let age = now.milliseconds - proof.written.milliseconds
       guard age <= Self.proofAgeMax.milliseconds else { return false }
-      entries += proof.entries
+      if age >= -Self.clockTolerance.milliseconds { entries += proof.entries }
       return true
     }
     return entries
   }
 
-  /// Returns nil if the series is gone, or has lost files since the proof.
-  private static func series(provenBy proof: BackupMark.Entry, among all: [Series]) -> Series? {
-    guard let series = all.first(where: { $0.name == proof.series }) else { return nil }
+  /// Returns nil if the series is gone, has lost files since the proof, or shows the proof to be old.
+  private func series(provenBy proof: BackupMark.Entry, among all: [Series]) -> Series? {
+    guard let series = all.last(where: { $0.name == proof.series }) else { return nil }
     let isStillWhole = series.gaps.isEmpty && series.reach >= proof.revision
-    return isStillWhole ? series : nil
+
+    // The proof was made before the next rows were backed up, whatever date it bears.
+    let later = series.files.filter { $0.label.after >= proof.revision }
+    let madeBy = later.lazy.compactMap(\.label.stamped).first ?? now
+    let isRecent = now.milliseconds - madeBy.milliseconds <= Self.proofAgeMax.milliseconds
+    return isStillWhole && isRecent ? series : nil
   }
 
   private func removable(
     among all: [Series], proven: Series, through provenRevision: Revision
   ) -> [Series] {
-    let older = all.filter { $0.began < proven.began }
+    let covered = all.filter { $0 !== proven && $0.end <= provenRevision }
     // A restore that is under way may be reading the generation before the proven one.
-    let previous = older.filter(\.hasCaughtUp).max { $0.began < $1.began }
+    func order(_ series: Series) -> (Int, Revision, SeriesName) {
+      (series.name.writer == proven.name.writer ? 1 : 0, series.end, series.name)
+    }
+    let idle = covered.filter { !isInUse($0, among: all) }
+    let previous = idle.filter(\.hasCaughtUp).max { order($0) < order($1) }
 
-    return older.filter { candidate in
-      guard candidate !== previous else { return false }
-
-      let isCoveredByProof = candidate.end <= provenRevision
-      let endedBeforeCutoff = candidate.files.allSatisfy { isBeforeCutoff($0.label.written) }
-      let hasDamagedFile = candidate.faults.contains { $0.error.code == .damaged }
-      return isCoveredByProof && endedBeforeCutoff && !hasDamagedFile && !isInUse(candidate)
+    let obsolete = idle.filter { $0 !== previous && hasEndedBeforeCutoff($0) && isReadable($0) }
+    // Two series of one name share a directory, which goes as a whole.
+    return obsolete.filter { candidate in
+      let namesakes = all.filter { $0.name == candidate.name }
+      return namesakes.allSatisfy { namesake in obsolete.contains { $0 === namesake } }
     }
   }
 
-  /// Returns true if a writer has named the series in a mark since the cutoff.
-  private func isInUse(_ series: Series) -> Bool {
-    let recentMarks = repository.marks.filter { !isBeforeCutoff($0.written) }
-    return recentMarks.flatMap(\.entries).contains { entry in
-      entry.keyspace == series.keyspace && entry.series == series.name
-    }
+  /// Returns true if the series stands in its writer's last mark, and that writer may still be at work.
+  private func isInUse(_ series: Series, among all: [Series]) -> Bool {
+    guard let written = series.mark?.mark.written.milliseconds else { return false }
+    let siblings = all.filter { $0.name.writer == series.name.writer }
+    let isInLastMark = siblings.allSatisfy { $0.mark?.mark.written.milliseconds ?? 0 <= written }
+    return isInLastMark && now.milliseconds - written < Self.secondsPerDay * 1_000
+  }
+
+  /// A writer's clock may be slow, so the cluster's time of the rows counts too.
+  private func hasEndedBeforeCutoff(_ series: Series) -> Bool {
+    let fileTimes = series.files.flatMap { [$0.label.written, $0.label.time] }
+    let markTimes = [series.mark?.mark.written, series.markedAsOf].compactMap(\.self)
+    return (fileTimes + markTimes).allSatisfy(isBeforeCutoff)
+  }
+
+  /// Nobody knows how far a series goes if a part of it cannot be read.
+  private func isReadable(_ series: Series) -> Bool {
+    let hasDamagedFile = series.faults.contains { $0.error.code == .damaged }
+    return !hasDamagedFile && !repository.unreadable.contains { $0.path.hasPrefix(series.directory) }
   }
 
   private func isBeforeCutoff(_ time: WallTime) -> Bool { time.milliseconds < cutoff.milliseconds }
@@ -86,7 +112,7 @@ package struct Pruning {
 
   package func run() throws {
     for obsolete in series { try remove(obsolete) }
-    for writer in try repository.files.names(in: repository.marksDirectory) {
+    for writer in try repository.files.names(in: repository.marksDirectory) where !VolumeClutter.includes(writer) {
       try removeOldMarks(of: writer)
     }
   }
@@ -97,23 +123,25 @@ package struct Pruning {
       try LocalFiles.remove(file.path)
       return true
     }
-    try LocalFiles.remove(series.directory)
+    // A file server's own folder may stay behind. It holds no backups.
+    try? LocalFiles.remove(series.directory)
   }
 
-  /// Removes the days before the cutoff, but keeps the newest day. If the newest mark names a
-  /// series that was removed here, all days go, because that series would look lost.
+  /// Removes the days before the cutoff, but keeps the newest day. If the writer's furthest series
+  /// of a keyspace was removed here, all days go, because that series would look lost.
   private func removeOldMarks(of writer: String) throws {
     let directory = "\(repository.marksDirectory)/\(writer)"
-    let days = try repository.files.names(in: directory)
+    let days = try repository.files.folders(in: directory)
 
-    let firstKeptDay = UTCText.parts(milliseconds: cutoff.milliseconds).day.description
-    let isRetired = series.contains { $0.name.writer == writer && $0.mark != nil }
-    let obsoleteDays = isRetired ? days : days.dropLast().filter { $0 < firstKeptDay }
+    let firstKept = "\(directory)/\(UTCText.parts(milliseconds: cutoff.milliseconds).day)"
+    let isRetired = series.contains { $0.name.writer == writer && !hasKeptSuccessor($0) }
+    let obsoleteDays = isRetired ? days : days.dropLast().filter { $0 < firstKept }
 
-    for day in obsoleteDays { try LocalFiles.remove("\(directory)/\(day)") }
+    for day in obsoleteDays { try LocalFiles.remove(day) }
   }
-}
 
-extension Series {
-  fileprivate var began: Int64 { files.first?.label.began.milliseconds ?? 0 }
+  private func hasKeptSuccessor(_ removed: Series) -> Bool {
+    let kept = (repository.series[removed.keyspace] ?? []).filter { one in !series.contains { $0 === one } }
+    return kept.contains { $0.name.writer == removed.name.writer && $0.end >= removed.end }
+  }
 }

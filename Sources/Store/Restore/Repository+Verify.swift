@@ -19,10 +19,12 @@ extension Repository {
     _ keyspaces: [String], keys: [PrivateKey], progress: (Int) -> Void
   ) throws -> Verdict {
     var verdict = Verdict()
+    verdict.faults = unreadable.map(\.error)
+    verdict.notes = nestedWarnings
 
     for keyspace in keyspaces {
       let all = series[keyspace] ?? []
-      if all.current.isEmpty {
+      if !all.contains(where: \.hasCaughtUp) {
         verdict.faults.append(ArchiveError(.gap, "\(keyspace) has no complete copy"))
       }
 
@@ -32,31 +34,34 @@ extension Repository {
           verdict.fileCount += 1
           progress(verdict.fileCount)
         }
-        judgeUnusableFiles(of: series, &verdict)
+        judgeUnusableFiles(of: series, among: all, &verdict)
         reportGaps(of: series, &verdict)
         checkKeys(keys, fit: series, &verdict)
       }
-      compareWriters(all.current, &verdict)
+      compareWriters(all, &verdict)
     }
 
-    try checkMarks(&verdict)
+    var walk = FolderWalk(files)
+    for file in walk.marks(in: marksDirectory) { checkMark(file, &verdict) }
     return verdict
   }
 
-  /// A damaged file is always a fault. An unfinished one is not, if its write was repeated or was
-  /// still under way.
-  private func judgeUnusableFiles(of series: Series, _ verdict: inout Verdict) {
+  /// A damaged file is always a fault. An unfinished one is not, if its write was repeated, also by
+  /// another writer, or was still under way.
+  private func judgeUnusableFiles(of series: Series, among all: [Series], _ verdict: inout Verdict) {
     let hasGaps = !series.gaps.isEmpty
-    let reach = series.reach
+    let reach = hasGaps ? series.reach : all.map(\.reach).max() ?? .zero
 
-    for (path, error) in series.faults.reversed() {
+    for fault in series.faults {
+      let path = fault.path
+      let error = fault.error
       let isUnfinished = error.code == .unfinished
       let wasRepeated = Series.lastRevision(inName: path) <= reach
 
       if !isUnfinished {
         verdict.faults.append(error)
       } else if wasRepeated {
-        verdict.notes.append("\(error); later files have its revisions")
+        verdict.notes.append("\(error); other files have its revisions")
       } else if hasGaps {
         verdict.faults.append(error)
       } else if !isFinishedNow(path) {
@@ -99,14 +104,13 @@ extension Repository {
   }
 
   /// Reports the first revision that it finds with two different digests.
-  private func compareWriters(_ current: [Series], _ verdict: inout Verdict) {
-    var firstSeen: [Revision: KeyspaceSources.Witness] = [:]
+  private func compareWriters(_ all: [Series], _ verdict: inout Verdict) {
+    var firstSeen: [Revision: (series: Series, digest: StateDigest)] = [:]
 
-    for series in current {
-      let node = series.name.node
+    for series in all {
       for digest in series.digests {
         guard let other = firstSeen[digest.revision] else {
-          firstSeen[digest.revision] = KeyspaceSources.Witness(name: node, digest: digest)
+          firstSeen[digest.revision] = (series, digest)
           continue
         }
         if other.digest == digest { continue }
@@ -114,19 +118,9 @@ extension Repository {
         verdict.faults.append(
           ArchiveError(
             .contradiction,
-            "\(other.name) and \(node) had different states of \(series.keyspace) "
-              + "at revision \(digest.revision). "
-              + "Run 'quartet cluster verify', and then 'quartet backup create --base'"))
+            "\(other.series.title(among: all)) and \(series.title(among: all)) have different states "
+              + "at revision \(digest.revision). See 'Sources that disagree' in BACKUP.md"))
         return
-      }
-    }
-  }
-
-  private func checkMarks(_ verdict: inout Verdict) throws {
-    for writer in try files.names(in: marksDirectory) {
-      try files.visitNewestFirst(in: "\(marksDirectory)/\(writer)", suffix: ".mark") { file in
-        checkMark(file, &verdict)
-        return true
       }
     }
   }
@@ -148,8 +142,8 @@ extension Repository {
   /// were whole.
   package func recordProof(of reports: [Restoring.Report], at now: WallTime) throws {
     let entries = reports.flatMap { report in
-      let restored = (series[report.keyspace] ?? []).filter { $0.name == report.series }
-      return restored.map {
+      let named = (series[report.keyspace] ?? []).filter { $0.name == report.series }
+      return named.suffix(1).map {
         BackupMark.Entry(keyspace: report.keyspace, series: $0.name, revision: $0.reach, asOf: now)
       }
     }

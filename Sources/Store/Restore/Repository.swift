@@ -1,7 +1,6 @@
 import QuartetArchive
 package import QuartetBase
 import QuartetStorage
-import QuartetSystem
 
 /// The backups of one cluster in a repository, as the labels of their files describe them.
 package struct Repository {
@@ -14,85 +13,78 @@ package struct Repository {
   let files: any Files
   /// The series of each keyspace, ascending by name.
   package private(set) var series: [String: [Series]] = [:]
-  /// The newest readable mark of each writer.
-  private(set) var marks: [BackupMark] = []
+  /// The folders that cannot be read. What they hold counts as missing.
+  package private(set) var unreadable: [FileFault] = []
+  /// Other repositories that lie inside this one. They are not read.
+  package internal(set) var nested: [String] = []
+  private var lastMarkWritten = WallTime.zero
 
   var marksDirectory: String { "\(directory)/\(Self.marksFolder)" }
   var proofsDirectory: String { "\(directory)/\(Self.proofsFolder)" }
 
-  /// Reads every cluster under `path`, or the one cluster whose directory it is. The one that was
-  /// written last comes last.
-  package static func all(in path: String, files: any Files = PosixFiles()) throws -> [Repository] {
-    let path = try LocalFiles.absolute(path)
-    do {
-      let all = try clusters(in: path, files).filter { !$0.series.isEmpty }
-      guard !all.isEmpty else { throw ArchiveError(.notThere, "'\(path)' holds no backups") }
-      return all.sorted { $0.written.milliseconds < $1.written.milliseconds }
-    } catch let error as StorageError {
-      throw ArchiveError(.notThere, "'\(path)' cannot be read: \(error.systemText)")
-    }
-  }
-
-  private static func clusters(in path: String, _ files: any Files) throws -> [Repository] {
-    var found: [Repository] = []
-    for name in try files.list(path) {
-      guard let cluster = Identifier(name) else { continue }
-      found.append(try Repository(cluster, in: "\(path)/\(name)", files))
-    }
-    guard found.isEmpty else { return found }
-
-    // The path may itself be the directory of a cluster.
-    guard let ownName = path.split(separator: "/").last else { return [] }
-    guard let cluster = Identifier(String(ownName)) else { return [] }
-    return [try Repository(cluster, in: path, files)]
-  }
-
-  private init(_ cluster: Identifier, in directory: String, _ files: any Files) throws {
+  init(_ cluster: Identifier, in directory: String, _ files: any Files) {
     self.cluster = cluster
     self.directory = directory
     self.files = files
 
     // A writer may be at work. The marks are read first, so that they name no file that is written
     // after the listing.
-    marks = try readNewestMarks()
-    let entries = marks.flatMap(\.entries)
+    var walk = FolderWalk(files)
+    let marks = SeriesMarks(in: marksDirectory, &walk)
+    lastMarkWritten = marks.lastWritten
 
-    let names = Set(try files.list(directory) + entries.map(\.keyspace))
-    for keyspace in names.subtracting([Self.marksFolder, Self.proofsFolder]) {
+    let names = Set(walk.names(in: directory)).union(marks.keyspaces)
+    for keyspace in names.subtracting([Self.marksFolder, Self.proofsFolder]).sorted() {
       let isValidName = NodeID(keyspace) != nil
       guard isValidName else { continue }
 
-      let found = try readSeries(of: keyspace, marked: entries.filter { $0.keyspace == keyspace })
+      let found = readSeries(of: keyspace, marks, &walk)
       if !found.isEmpty { series[keyspace] = found }
     }
+    unreadable = walk.unreadable
+
+    for one in series.values.joined() { one.markedAsOf = provenTime(of: one.mark) }
   }
 
-  private func readNewestMarks() throws -> [BackupMark] {
-    var marks: [BackupMark] = []
-    for writer in try files.names(in: marksDirectory) {
-      try files.visitNewestFirst(in: "\(marksDirectory)/\(writer)", suffix: ".mark") { file in
-        guard let mark = try? BackupMark(file) else { return true }
-        marks.append(mark)
-        return false
-      }
+  /// Includes a series that only a mark names, if its writer has nothing that goes as far. So the
+  /// loss of its directory shows.
+  private func readSeries(of keyspace: String, _ marks: SeriesMarks, _ walk: inout FolderWalk) -> [Series] {
+    func read(_ name: SeriesName, _ walk: inout FolderWalk) -> [Series] {
+      Series.all(named: name, of: keyspace, in: self, mark: marks[keyspace, name], &walk)
     }
-    return marks
-  }
 
-  /// Includes a series that only a mark names, so that the loss of its directory shows.
-  private func readSeries(of keyspace: String, marked: [BackupMark.Entry]) throws -> [Series] {
-    let listedNames = try files.names(in: "\(directory)/\(keyspace)").compactMap { SeriesName($0) }
-    let markedNames = marked.filter { $0.revision > .zero }.map(\.series)
-
-    return try Set(listedNames + markedNames).sorted().map { name in
-      try Series(name, of: keyspace, in: self, mark: marked.first { $0.series == name })
+    var found: [Series] = []
+    for name in walk.names(in: "\(directory)/\(keyspace)").compactMap({ SeriesName($0) }) {
+      found += read(name, &walk)
     }
+    for entry in marks.furthestFirst(of: keyspace) where entry.revision > .zero {
+      let isCovered = found.contains { $0.name.writer == entry.series.writer && $0.end >= entry.revision }
+      if !isCovered { found += read(entry.series, &walk) }
+    }
+    return found.sorted { ($0.name, $0.end) < ($1.name, $1.end) }
   }
 
-  /// The time at which a mark or a row file was last written.
+  /// Returns a time before which the marked series has everything, even if its writer's clock was
+  /// fast. A mark is written after the rows that it counts, and those have the cluster's time. Of
+  /// the writer's clock only the lag is used.
+  private func provenTime(of marked: SeriesMarks.Marked?) -> WallTime? {
+    guard let marked, marked.entry.asOf != .zero else { return nil }
+
+    let rowTimes = marked.mark.entries.flatMap { entry in
+      let named = (series[entry.keyspace] ?? []).filter { $0.name == entry.series }
+      return named.compactMap { $0.lastRowTime(through: entry.revision) }
+    }
+    // Below feature level 2 the writers' clocks are all that there is.
+    guard let lastRowTime = rowTimes.latest else { return marked.entry.asOf }
+
+    let unproven = max(0, marked.mark.written.milliseconds - lastRowTime.milliseconds)
+    return WallTime(milliseconds: marked.entry.asOf.milliseconds - unproven)
+  }
+
+  /// The time at which a mark or a row file was last written, by the writers' clocks.
   package var written: WallTime {
     let fileTimes = series.values.joined().compactMap { $0.files.last?.label.written }
-    return (marks.map(\.written) + fileTimes).latest ?? .zero
+    return ([lastMarkWritten] + fileTimes).latest ?? .zero
   }
 
   /// The nations come first, as in other commands.
@@ -100,5 +92,12 @@ package struct Repository {
     let usual = Restoring.keyspaces.filter { series[$0] != nil }
     let others = series.keys.filter { !Restoring.keyspaces.contains($0) }
     return usual + others.sorted()
+  }
+
+  /// Names what lies in the repository and was not read.
+  package var unreadWarnings: [String] { unreadable.map(\.error.description) + nestedWarnings }
+
+  var nestedWarnings: [String] {
+    nested.map { "'\($0)' holds backups too, and was not read: name it as a repository of its own" }
   }
 }

@@ -1,4 +1,5 @@
 import QuartetAdministration
+import QuartetArchive
 import QuartetBase
 import QuartetModel
 import QuartetRights
@@ -11,9 +12,12 @@ struct RestoredControl {
   private(set) var rows: Rows = [:]
   /// Warnings for the restore's report.
   private(set) var notes: [String] = []
+  /// It is set if the administrators that were asked for could not get in.
+  private(set) var refusal: ArchiveError?
 
-  private let atPoint: Rows
-  private let newest: Rows
+  private let history: ControlHistory
+  private var atPoint: Rows { history.atPoint }
+  private var newest: Rows { history.newest }
   private let parsedAtPoint: ControlRows
   private let parsedNewest: ControlRows
 
@@ -22,26 +26,34 @@ struct RestoredControl {
   private var wasOpenAtPoint: Bool { parsedAtPoint.grants.isEmpty }
   private var isOpenAtEnd: Bool { parsedNewest.grants.isEmpty }
 
-  init(atPoint: Rows, newest: Rows) {
-    self.atPoint = atPoint
-    self.newest = newest
-    parsedAtPoint = Self.parsed(atPoint)
-    parsedNewest = Self.parsed(newest)
+  /// - Parameter administrators: if there are any, they alone get that role.
+  init(_ history: ControlHistory, administrators: [Principal] = []) {
+    self.history = history
+    parsedAtPoint = Self.parsed(history.atPoint)
+    parsedNewest = Self.parsed(history.newest)
 
     for key in Set(atPoint.keys).union(newest.keys) { decide(key) }
+    for name in history.distrusted { revoke(distrusted: name) }
 
-    let kept = Self.parsed(rows)
-    ensureAdministrator(kept)
+    if administrators.isEmpty {
+      ensureAdministrator()
+    } else {
+      appoint(administrators)
+    }
 
     let grantsBeganLater = wasOpenAtPoint && !isOpenAtEnd
     if grantsBeganLater {
       notes.append("there were no grants at the point, so the newest ones hold")
     }
-    for supplier in kept.suppliers.values where supplier.state == .isolated {
+    for supplier in Self.parsed(rows).suppliers.values where supplier.state == .isolated {
       notes.append(
         "supplier \(supplier.name) stays isolated: found the new cluster without its nodes")
     }
     notes.sort()
+  }
+
+  var access: RestoredAccess {
+    RestoredAccess(atPoint: parsedAtPoint, newest: parsedNewest, kept: Self.parsed(rows), writers: history.writers)
   }
 
   // MARK: One row
@@ -91,8 +103,9 @@ struct RestoredControl {
     }
 
     rows[key] = atPoint[key]
-    let wasChangedLater = atPoint[key] != nil && atPoint[key] != newest[key]
-    if wasChangedLater {
+    if atPoint[key] == nil {
+      notes.append("the role \(name) was defined after the point, and is dropped")
+    } else if atPoint[key] != newest[key] {
       notes.append("the role \(name) is as it was at the point, but was changed or removed later")
     }
   }
@@ -109,6 +122,7 @@ struct RestoredControl {
   }
 
   private mutating func grant(_ grantee: String, _ roles: [String]) {
+    rows[.grant(grantee)] = nil
     guard !roles.isEmpty else { return }
 
     // The transaction is never run. It only encodes the row.
@@ -119,26 +133,72 @@ struct RestoredControl {
 
   // MARK: Administrators
 
+  private mutating func revoke(distrusted name: Principal) {
+    let row = RevokedRow(name: name.description, by: "restore", at: "", reason: "distrusted at a restore")
+    rows[.revokedName(name)] = Value(row.bytes)
+
+    let ignored = history.ignored[name] ?? []
+    if ignored.isEmpty {
+      notes.append("\(name) is revoked, but has changed no control row after the point: check the name and the point")
+    } else {
+      let keys = ignored.map { String(decoding: $0.key.bytes, as: UTF8.self) }.sorted().joined(separator: ", ")
+      notes.append("\(name) is revoked, and its changes after the point are ignored: \(keys)")
+    }
+  }
+
   /// Gives the role to the newest administrators if the kept rows have none.
-  private mutating func ensureAdministrator(_ kept: ControlRows) {
-    let lacksAdministrator = !isOpenAtEnd && Self.administrators(of: kept).isEmpty
+  private mutating func ensureAdministrator() {
+    let kept = Self.parsed(rows)
+    let lost = parsedAtPoint.administrators.filter { !kept.administrators.contains($0) }
+    let distrusted = history.distrusted.map(\.description)
+    for grantee in lost where !distrusted.contains(grantee) {
+      notes.append(
+        "\(grantee) was an administrator at the point, and was shut out later. "
+          + "If a thief did that, see 'An administrator's key is stolen' in RECOVERY.md")
+    }
+
+    let lacksAdministrator = !isOpenAtEnd && kept.administrators.isEmpty
     guard lacksAdministrator else { return }
 
-    for grantee in Self.administrators(of: parsedNewest) {
+    let heirs = parsedNewest.administrators.filter { !kept.shutsOut($0) }
+    for grantee in heirs {
       grant(grantee, (kept.grants[grantee] ?? []) + [Role.administrator.name])
       notes.append(
         "no administrator of the point is left, so \(grantee) keeps that role from later")
     }
+    if heirs.isEmpty, !distrusted.isEmpty {
+      refusal = ArchiveError(.refused, "nobody would be left to administer the new cluster: add --administrator NAME")
+    }
   }
 
-  private static func administrators(of rows: ControlRows) -> [String] {
-    let grants = rows.grants.filter { grantee, roles in
-      let supplier = String(grantee.prefix { $0 != "/" })
-      // An empty list of exceptions shuts out every certificate of that name.
-      let isShutOut = [grantee, supplier].contains { rows.revocations.names[$0] == [] }
-      return roles.contains(Role.administrator.name) && !isShutOut
+  /// Gives the role to `names`, and takes it from every other name and token.
+  private mutating func appoint(_ names: [Principal]) {
+    let kept = Self.parsed(rows)
+    let role = Role.administrator.name
+    let wanted = Set(names.map(\.description))
+
+    for grantee in wanted.union(kept.grants.keys) {
+      let roles = kept.grants[grantee] ?? []
+      guard roles.contains(role) != wanted.contains(grantee) else { continue }
+      grant(grantee, wanted.contains(grantee) ? roles + [role] : roles.filter { $0 != role })
     }
-    return grants.keys.sorted()
+    for (hash, token) in kept.tokens where token.roles.contains(role) { rows[.token(hash)] = nil }
+
+    if kept.grants.isEmpty {
+      notes.append("there were no grants, so every service needs one now: see 'quartet grant'")
+    }
+    for name in wanted.sorted() {
+      if parsedAtPoint.grants[name] == nil, parsedNewest.grants[name] == nil {
+        notes.append("\(name) had no grant before. It needs a certificate of exactly that name")
+      }
+      // The revocation may be a thief's work, or that of somebody who has shut a thief out.
+      guard kept.shutsOut(name) else { continue }
+      refusal = ArchiveError(
+        .refused,
+        "\(name) is revoked or isolated, so it could not administer the new cluster. If a thief did that after "
+          + "the point, add --distrust with the thief's name, which a plan without --administrator shows. "
+          + "Otherwise name another person")
+    }
   }
 
   // MARK: Parsing

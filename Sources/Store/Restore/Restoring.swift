@@ -40,8 +40,12 @@ package struct Restoring {
     package var certain = Revision.zero
     /// The last revision that the sources know.
     package var known = Revision.zero
-    /// The sources claim to have every write from before this time, by their own clocks.
+    /// The old cluster had reached this revision. No whole file has those after `known`.
+    package var seen = Revision.zero
+    /// The sources have every write from before this time.
     package var completeUntil: WallTime?
+    /// The cluster's time of the last row in any source, or zero.
+    var lastKnownChange = WallTime.zero
     /// The revisions of the new cluster begin after this one.
     package var goesOnAfter = Revision.zero
     package var rows = 0
@@ -50,6 +54,15 @@ package struct Restoring {
     /// For each writer, the last revision at which its digest matched the restored rows.
     package var confirmed: [String: Revision] = [:]
     package var warnings: [String] = []
+    /// Only `system` has this.
+    package var access: RestoredAccess?
+  }
+
+  package struct Outcome {
+    package let cluster: Identifier
+    package let reports: [Report]
+    /// These name the backups that were not read.
+    package let warnings: [String]
   }
 
   /// `system` comes last, as in other commands.
@@ -62,6 +75,14 @@ package struct Restoring {
   package var points: [String: Point] = [:]
   /// If this is set, only the backups of that node are used.
   package var writer: String?
+  /// The series that are not used, by the names that a refusal gives.
+  package var leftOut: [String] = []
+  /// If there are any, they alone administer the new cluster.
+  package var administrators: [Principal] = []
+  /// These names are revoked, and their changes to control rows after the point do not count.
+  package var distrusted: [Principal] = []
+  /// A plan writes no states. Its reports lack the counts of rows and keys, and the witnesses.
+  package var isPlan = false
   package var files: any Files = PosixFiles()
   /// Receives the keyspace, the number of rows read so far, and their total if that is known.
   package var progress: (String, Int, Int?) -> Void = { _, _, _ in }
@@ -84,23 +105,42 @@ package struct Restoring {
   }
 
   /// Writes a state for every keyspace into `directory`, which the caller removes if this throws.
-  package func run(in directory: String) throws -> (cluster: Identifier, reports: [Report]) {
+  /// A plan needs the directory only for copies of the survivors' files.
+  package func run(in directory: String) throws -> Outcome {
     let survivors = try nodeDirectories.enumerated().map { number, path in
       try Survivor(path, copy: "\(directory)/nodes/\(number)", files: files)
     }
     let cluster = try cluster(of: survivors)
+    let unread = repositories.filter { $0.cluster == cluster }.flatMap(\.unreadWarnings)
 
-    try checkWriterHasBackups(of: cluster)
-    if survivors.isEmpty { try checkPointsAndKeys(in: cluster) }
-
-    var reports: [Report] = []
-    for keyspace in Self.keyspaces {
-      let series = selectedSeries(of: keyspace, in: cluster)
-      var report = try restore(keyspace, series, survivors, in: directory)
-      warnIfAnotherWriterIsAhead(&report, in: cluster)
-      reports.append(report)
+    do {
+      try checkNames(in: cluster)
+      if survivors.isEmpty { try checkSources(in: cluster) }
+      let reports = try restoreAll(of: cluster, survivors, in: directory)
+      return Outcome(cluster: cluster, reports: reports, warnings: unread + warningsOfClusters(otherThan: cluster))
+    } catch let disagreement as Disagreement {
+      throw Disagreement.refusal(of: [disagreement])
+    } catch let error as ArchiveError where [.gap, .notThere].contains(error.code) {
+      throw ArchiveError(error.code, ([error.description] + unread).joined(separator: "\n"))
     }
-    return (cluster, reports)
+  }
+
+  private func restoreAll(of cluster: Identifier, _ survivors: [Survivor], in directory: String) throws -> [Report] {
+    // `system` is small and comes first, so that a refusal of the administrators comes at once.
+    var reports: [Report] = []
+    for keyspace in Self.keyspaces.reversed() {
+      var report = try restore(keyspace, selectedSeries(of: keyspace, in: cluster), survivors, in: directory)
+      warnOfSeriesLeftOut(&report, in: cluster)
+      reports.insert(report, at: 0)
+    }
+
+    // A node's clock may have been fast, so no source counts as later than the cluster's last write.
+    guard let lastChange = reports.map(\.lastKnownChange).latest, lastChange != .zero else { return reports }
+    for index in reports.indices {
+      guard let claimed = reports[index].completeUntil else { continue }
+      reports[index].completeUntil = [claimed, lastChange].earliest
+    }
+    return reports
   }
 
   // MARK: Gathering the sources
@@ -139,26 +179,33 @@ package struct Restoring {
     repositories.filter { $0.cluster == cluster }.flatMap { $0.series[keyspace] ?? [] }
   }
 
-  /// Returns the series that the restore may use: all of them, or those of `--writer`.
   private func selectedSeries(of keyspace: String, in cluster: Identifier) -> [Series] {
-    let all = allSeries(of: keyspace, in: cluster)
-    guard let writer else { return all }
-    return all.filter { $0.name.node == writer }
+    allSeries(of: keyspace, in: cluster).filter(isSelected)
   }
 
-  private func checkWriterHasBackups(of cluster: Identifier) throws(ArchiveError) {
-    guard let writer else { return }
-    let hasBackups = Self.keyspaces.contains { !selectedSeries(of: $0, in: cluster).isEmpty }
-    guard hasBackups else {
+  private func isSelected(_ series: Series) -> Bool {
+    let isOfWriter = writer == nil || series.name.node == writer
+    return isOfWriter && !leftOut.contains(where: series.hasTitle)
+  }
+
+  private func checkNames(in cluster: Identifier) throws(ArchiveError) {
+    let all = Self.keyspaces.flatMap { allSeries(of: $0, in: cluster) }
+    if let writer, !all.contains(where: { $0.name.node == writer }) {
       throw ArchiveError(
         .notThere,
         "\(writer) has written no backups there; 'quartet backup list' shows the writers")
     }
+    for title in leftOut where !all.contains(where: { $0.hasTitle(title) }) {
+      throw ArchiveError(
+        .notThere, "there is no series '\(title)': --without takes KEYSPACE/SERIES, as 'quartet backup list' shows them"
+      )
+    }
   }
 
-  /// Refuses a point that the backups lack, or a wrong key, before hours are spent on the first
-  /// keyspace.
-  private func checkPointsAndKeys(in cluster: Identifier) throws {
+  /// Refuses a point that the backups lack, a wrong key, or sources that disagree, before hours are
+  /// spent on the first keyspace.
+  private func checkSources(in cluster: Identifier) throws {
+    var disagreements: [Disagreement] = []
     for (keyspace, point) in points.sorted(by: { $0.key < $1.key }) {
       let series = selectedSeries(of: keyspace, in: cluster)
       var sources = KeyspaceSources(keyspace, series: series, survivors: nil, keys: keys)
@@ -166,7 +213,9 @@ package struct Restoring {
 
       guard let chain = choice.source as? FileChain else { continue }
       for link in chain.links { _ = try link.file.key(among: keys) }
+      if let found = try sources.disagreement(with: chain, through: choice.revision) { disagreements.append(found) }
     }
+    guard disagreements.isEmpty else { throw Disagreement.refusal(of: disagreements) }
   }
 
   // MARK: Restoring one keyspace
@@ -176,39 +225,52 @@ package struct Restoring {
   ) throws -> Report {
     var warnings: [String] = []
     let history = try SurvivingHistory(of: keyspace, among: survivors) { warnings.append($0) }
-    var sources = KeyspaceSources(keyspace, series: series, survivors: history, keys: keys)
 
-    guard let point = points[keyspace] else {
-      let empty = try KeyspaceRestore(sources, in: directory, self)
-      try empty.finish()
-      var report = empty.report
-      report.warnings += warnings
-      return report
+    func attempt() throws -> Report {
+      let sources = KeyspaceSources(keyspace, series: series, survivors: history, keys: keys)
+      return try restore(from: sources, in: directory)
     }
 
-    let choice = try sources.choose(point)
-    var attempt = try KeyspaceRestore(sources, in: directory, self)
+    var report: Report
     do {
-      try attempt.restore(choice)
-    } catch {
-      guard let history, let contradicted = attempt.contradictedAt else { throw error }
-      let isInUncertainTail = contradicted > history.outline.certain
-      guard isInUncertainTail else { throw error }
+      report = try attempt()
+    } catch let disagreement as Disagreement {
+      guard let history, disagreement.chosen.hasSurvivors else { throw disagreement }
+      let isInUncertainTail = disagreement.revision > history.outline.certain
+      guard isInUncertainTail else { throw disagreement }
 
       // A backup holds only committed entries, so it wins against the uncertain end of a log.
       history.keepOnlyCertain()
-      sources = KeyspaceSources(keyspace, series: series, survivors: history, keys: keys)
-      let secondChoice = try sources.choose(point)
-      attempt = try KeyspaceRestore(sources, in: directory, self)
-      try attempt.restore(secondChoice)
+      report = try attempt()
       warnings.append(
         "the survivors' logs of \(keyspace) end with entries that were never committed; "
           + "they are left out")
     }
-    try attempt.finish()
+    report.warnings += warnings
+    return report
+  }
 
-    var report = attempt.report
-    report.warnings += warnings + warningsOfUnusedFiles(in: series, known: report.known)
+  private func restore(from sources: KeyspaceSources, in directory: String) throws -> Report {
+    guard let point = points[sources.keyspace] else {
+      let empty = try KeyspaceRestore(sources, in: directory, self)
+      try empty.finish()
+      return empty.report
+    }
+
+    var sources = sources
+    let choice = try sources.choose(point)
+    if let found = try sources.disagreement(with: choice.source, through: choice.revision) { throw found }
+
+    let work = try KeyspaceRestore(sources, in: directory, self)
+    try work.restore(choice)
+    try work.finish()
+
+    var report = work.report
+    let reach = choice.source.outline.reach
+    if choice.revision < reach, let found = try sources.disagreement(with: choice.source, through: reach) {
+      report.warnings.append(found.warning)
+    }
+    report.warnings += warningsOfUnusedFiles(in: sources.series, known: report.known)
     return report
   }
 
@@ -223,16 +285,24 @@ package struct Restoring {
     }
   }
 
-  /// `--writer` can leave out a series that goes further than the sources that were used.
-  private func warnIfAnotherWriterIsAhead(_ report: inout Report, in cluster: Identifier) {
-    let keyspace = report.keyspace
-    let known = report.known
-    guard points[keyspace] != nil else { return }
+  /// Names the series of `--without`, and those that `--writer` leaves out although they go further.
+  private func warnOfSeriesLeftOut(_ report: inout Report, in cluster: Identifier) {
+    guard points[report.keyspace] != nil else { return }
+    let all = allSeries(of: report.keyspace, in: cluster)
 
-    let isAhead = allSeries(of: keyspace, in: cluster).current.contains { $0.end > known }
-    guard isAhead else { return }
-    report.warnings.append(
-      "another writer has \(keyspace) beyond revision \(known): "
-        + "its later requests and revocations are not known here")
+    for series in all where !isSelected(series) {
+      let isNamed = leftOut.contains(where: series.hasTitle)
+      guard isNamed || series.end > report.known else { continue }
+      report.warnings.append(
+        "\(series.title(among: all)) goes through revision \(series.end), and is left out: "
+          + "the requests and revocations that only it has are not known here")
+    }
+  }
+
+  private func warningsOfClusters(otherThan cluster: Identifier) -> [String] {
+    repositories.filter { $0.cluster != cluster }.map {
+      "'\($0.directory)' is of another cluster than the survivors, and was not used. "
+        + "It was last written at \(UTCText.time($0.written))"
+    }
   }
 }

@@ -10,6 +10,9 @@ protocol RowSource {
   /// Returns the last revision at or before `time`, or nil if the times on record do not show it.
   func revision(at time: WallTime) throws -> Revision?
 
+  /// Returns the rows of one revision.
+  func rows(at revision: Revision) throws -> [StateRow]
+
   /// Passes on all batches after `position`, in order. Each comes with the header that the state
   /// had when the batch was read from it.
   func read(after position: Revision, _ take: (RowBatch, StateHeader) throws -> Void) throws
@@ -32,13 +35,16 @@ struct SourceOutline {
   var end = Revision.zero
   /// The newest header that the source knows.
   var header: StateHeader?
-  /// The time of the last row. It is zero if that is not known.
+  /// The cluster's time of the last row, and that row's revision. They are zero if that is not known.
   var time = WallTime.zero
+  var timedRevision = Revision.zero
   /// The source holds all writes that were acknowledged through this revision.
   var certain = Revision.zero
   /// The source claims to hold all writes from before this time.
   var asOf: WallTime?
+  /// Only the survivors have these. A series has its digests and last rows in its labels.
   var digests: [StateDigest] = []
+  var lastCertainRow: StateRow?
 
   var canRestoreAnything: Bool { floor <= reach && reach > .zero }
 

@@ -6,7 +6,7 @@ import QuartetStorage
 
 /// One full copy of a keyspace by one writer, and the files that go on from it.
 package final class Series {
-  private static let fileSuffix = ".rows"
+  static let fileSuffix = ".rows"
   /// No checksum covers a file's name, so the revision in it is capped.
   private static let revisionInNameMax: UInt64 = 1 << 47
   /// Files overlap only where a write was repeated, so a search looks back over this many.
@@ -17,12 +17,15 @@ package final class Series {
   package let name: SeriesName
   package let keyspace: String
   package let directory: String
-  /// The entry for this series in its writer's newest mark.
-  package let mark: BackupMark.Entry?
+  /// It tells two series of one name apart, and says nothing of their order.
+  let began: Int64
+  private(set) var mark: SeriesMarks.Marked?
+  /// By its mark, the series has everything from before this time.
+  var markedAsOf: WallTime?
   /// The files, ascending by their first revision.
   package private(set) var files: [RowFile] = []
   /// The files that cannot be used.
-  package private(set) var faults: [(path: String, error: ArchiveError)] = []
+  package private(set) var faults: [FileFault] = []
   private var checkedPaths: Set<String> = []
   /// The last revision that the series once had, by its labels, its mark and the names of its
   /// damaged files.
@@ -30,41 +33,33 @@ package final class Series {
   /// The full copy was complete once.
   package private(set) var hasCaughtUp = false
 
-  /// Reads the labels of the series' files.
-  init(
-    _ name: SeriesName, of keyspace: String, in repository: Repository, mark: BackupMark.Entry?
-  ) throws {
+  init(_ name: SeriesName, of keyspace: String, began: Int64, in directory: String, files: [RowFile]) {
     self.name = name
     self.keyspace = keyspace
-    self.mark = mark
-    directory = "\(repository.directory)/\(keyspace)/\(name)"
-
-    try repository.files.visitNewestFirst(in: directory, suffix: Self.fileSuffix) { file in
-      add(file, cluster: repository.cluster)
-      return true
-    }
-    files.sort { ($0.label.after, $0.label.through) < ($1.label.after, $1.label.through) }
-
-    let endOfFiles = files.map(\.label.through).max() ?? .zero
-    end = max(end, mark?.revision ?? .zero, endOfFiles)
-
-    let isMarkedAsCaughtUp = mark != nil && mark?.asOf != .zero
-    hasCaughtUp = isMarkedAsCaughtUp || files.contains(where: \.label.hasCaughtUp)
+    self.began = began
+    self.directory = directory
+    add(files)
   }
 
-  private func add(_ file: LabelledFile, cluster: Identifier) {
-    do throws(ArchiveError) {
-      let rowFile = try RowFile(file)
-      let belongsHere = rowFile.label.cluster == cluster && rowFile.label.keyspace == keyspace
-      guard belongsHere else {
-        throw ArchiveError(.damaged, "'\(file.path)' belongs to another cluster or keyspace")
-      }
-      files.append(rowFile)
-    } catch {
-      faults.append((file.path, error))
-      // A damaged file was whole once. An unfinished one may never have been.
-      if error.code == .damaged { end = max(end, Self.lastRevision(inName: file.path)) }
+  func add(_ more: [RowFile]) {
+    files += more
+    files.sort { ($0.label.after, $0.label.through) < ($1.label.after, $1.label.through) }
+    end = max(end, files.map(\.label.through).max() ?? .zero)
+    if files.contains(where: \.label.hasCaughtUp) { hasCaughtUp = true }
+  }
+
+  /// Takes what shows how far the series once went, besides its files.
+  func take(_ mark: SeriesMarks.Marked?, _ faults: [FileFault]) {
+    self.mark = mark
+    self.faults = faults
+
+    // A damaged file was whole once. An unfinished one may never have been.
+    for fault in faults where fault.error.code == .damaged {
+      end = max(end, Self.lastRevision(inName: fault.path))
     }
+    guard let entry = mark?.entry else { return }
+    end = max(end, entry.revision)
+    if entry.asOf != .zero { hasCaughtUp = true }
   }
 
   // MARK: Files
@@ -87,7 +82,7 @@ package final class Series {
       try file.file.body()
       return false
     } catch {
-      faults.append((file.path, error))
+      faults.append(FileFault(path: file.path, error: error))
       files.removeAll { $0.path == file.path }
       return true
     }
@@ -151,34 +146,33 @@ package final class Series {
     return files.lazy.compactMap { $0.label.time(reaching: floor) }.first
   }
 
-  /// The series claims to hold everything that was committed before this time. It is the time of
-  /// the last row before any gap, or the mark's time if that is later. Neither clock is checked.
+  /// The series holds everything that was committed before this time. It is the time of the last
+  /// row before any gap, or the mark's time if that is later.
   package var asOf: WallTime? {
     let reach = reach
-    let lastTimedFile = files.last { $0.label.through <= reach && $0.label.stamped != nil }
-    let lastRowTime = lastTimedFile?.label.stamped
+    let isMarkReached = (mark?.entry.revision ?? .zero) <= reach
+    let times = [lastRowTime(through: reach), isMarkReached ? markedAsOf : nil]
+    return times.compactMap(\.self).latest
+  }
 
-    guard let mark, mark.revision <= reach else { return lastRowTime }
-    let isMarkLater = mark.asOf.milliseconds > (lastRowTime ?? .zero).milliseconds
-    return isMarkLater ? mark.asOf : lastRowTime
+  /// Returns the cluster's time of the last row in the files through `revision`.
+  func lastRowTime(through revision: Revision) -> WallTime? {
+    files.last { $0.label.through <= revision && $0.label.stamped != nil }?.label.stamped
   }
 
   // MARK: Among other series
 
-  /// Returns true if this series has the same writer as `other`, and a higher number.
-  func follows(_ other: Series) -> Bool {
-    name.writer == other.name.writer && name > other.name
-  }
-}
+  /// Two repositories may each hold files of one series.
+  func isCopy(of other: Series) -> Bool { name == other.name && began == other.began }
 
-extension [Series] {
-  /// Each writer's complete series with the highest number. One with a lower number may hold a
-  /// history that its node has given up.
-  var current: [Series] {
-    let complete = filter(\.hasCaughtUp)
-    return complete.filter { candidate in
-      let isReplaced = complete.contains { $0.follows(candidate) }
-      return !isReplaced
-    }
+  private var plainTitle: String { "\(keyspace)/\(name)" }
+  private var fullTitle: String { "\(plainTitle)@\(began)" }
+
+  /// Returns a name that no other series has.
+  func title(among all: [Series]) -> String {
+    let hasNamesake = all.contains { $0.name == name && !$0.isCopy(of: self) }
+    return hasNamesake ? fullTitle : plainTitle
   }
+
+  func hasTitle(_ title: String) -> Bool { title == plainTitle || title == fullTitle }
 }

@@ -32,8 +32,9 @@ final class SurvivingHistory: RowSource {
 
     let certain = state.header
     outline.certain = certain.revision
-    outline.asOf = try timeOfCertainty(certain, replicas)
-    outline.time = outline.asOf ?? .zero
+    outline.time = try timeOfLastCommand(through: LogIndex(certain.applied))
+    outline.timedRevision = certain.revision
+    outline.asOf = timeOfCertainty(certain, replicas)
     outline.digests = states.digests
 
     let keptLogs = try applyBestLogs(of: replicas)
@@ -50,7 +51,10 @@ final class SurvivingHistory: RowSource {
     outline.header = header
     outline.reach = header.revision
     outline.end = header.revision
-    outline.floor = try reader?.export(after: header.revision).swept.revision ?? .zero
+    guard let export = try export(after: certain.revision) else { return }
+    outline.floor = export.swept.revision
+    let lastRevision = export.start.id.revision
+    if lastRevision > .zero { outline.lastCertainRow = try rows(at: lastRevision).last }
   }
 
   deinit {
@@ -66,12 +70,12 @@ final class SurvivingHistory: RowSource {
 
   // MARK: The certain state
 
-  /// Returns the latest time at which the certain state is known to have been up to date.
-  private func timeOfCertainty(_ certain: StateHeader, _ replicas: [Replica]) throws -> WallTime? {
+  /// Returns the latest time at which the certain state is known to have been up to date. Each node
+  /// dates its confirmation by its own clock, so the earliest counts.
+  private func timeOfCertainty(_ certain: StateHeader, _ replicas: [Replica]) -> WallTime? {
     let confirmations = replicas.compactMap(\.group.confirmation)
-    let confirmed = confirmations.filter { $0.index.rawValue <= certain.applied }.map(\.date)
-    let written = try timeOfLastCommand(through: LogIndex(certain.applied))
-    return (confirmed + [written]).filter { $0 != .zero }.latest
+    let confirmed = confirmations.filter { $0.index.rawValue <= certain.applied }.map(\.date).earliest
+    return [confirmed ?? .zero, outline.time].filter { $0 != .zero }.latest
   }
 
   /// Searches the log backwards, because only commands have a time. Returns zero if it finds none.
@@ -167,20 +171,24 @@ final class SurvivingHistory: RowSource {
     }
   }
 
-  func read(after position: Revision, _ take: (RowBatch, StateHeader) throws -> Void) throws {
-    guard let reader else { return }
+  func rows(at revision: Revision) throws -> [StateRow] {
+    let rows = try export(after: Revision(revision.rawValue - 1))?.batch.rows ?? []
+    return rows.filter { $0.revision == revision }
+  }
 
+  func read(after position: Revision, _ take: (RowBatch, StateHeader) throws -> Void) throws {
     var position = position
-    while position < outline.end {
-      let export: RowExport
-      do throws(ReadError) {
-        export = try reader.export(after: position)
-      } catch {
-        throw ArchiveError(
-          .damaged, "a state in '\(owner.node.path)' is damaged: leave that directory out")
-      }
+    while position < outline.end, let export = try export(after: position) {
       try take(export.batch.part(after: position, through: outline.end), export.header)
       position = export.batch.through
+    }
+  }
+
+  private func export(after position: Revision) throws(ArchiveError) -> RowExport? {
+    do throws(ReadError) {
+      return try reader?.export(after: position)
+    } catch {
+      throw ArchiveError(.damaged, "a state in '\(owner.node.path)' is damaged: leave that directory out")
     }
   }
 }

@@ -3,6 +3,7 @@ import QuartetModel
 
 extension [WallTime] {
   var latest: WallTime? { self.max { $0.milliseconds < $1.milliseconds } }
+  var earliest: WallTime? { self.min { $0.milliseconds < $1.milliseconds } }
 }
 
 extension StateRow {

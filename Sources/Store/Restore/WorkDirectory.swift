@@ -17,14 +17,14 @@ package final class WorkDirectory {
   private let files = PosixFiles()
   private var lock: (any DirectoryLock)?
 
-  /// - Parameter target: a directory that is empty or missing. It gets the results.
+  /// - Parameter target: a directory that is missing, or empty but for ``VolumeClutter``. It gets the results.
   package init(for target: String) throws {
     self.target = try LocalFiles.absolute(target)
     path = "\(self.target)/\(Self.name)"
     leftovers = LocalFiles.exists(self.target) ? path : self.target
 
     do throws(StorageError) {
-      let isEmpty = try files.names(in: self.target).allSatisfy { $0 == Self.name }
+      let isEmpty = try files.names(in: self.target).allSatisfy(VolumeClutter.includes)
       guard isEmpty else { throw .io(code: ENOTEMPTY, what: "") }
       try files.createDirectory(path)
       lock = try files.lockDirectory(path)

@@ -1,21 +1,29 @@
+import QuartetAdministration
 import QuartetBase
-import QuartetOperating
+import QuartetModel
 import QuartetWire
 import Testing
 
 @testable import QuartetCLI
+@testable import QuartetOperating
 
 @Suite("Founding on restored states, and the list of undone requests")
 struct RestoreCommandTests {
   private static let keyspaces = ["england", "northern-ireland", "scotland", "system", "wales"]
 
   /// Each founder has the states of the restore with that number; 0 stands for none.
-  private func restoration(_ restores: UInt8..., partial: Int? = nil) throws(OperatingError) -> Restoration? {
+  private func restoration(_ restores: UInt8..., partial: Int? = nil, isolated: String? = nil) throws(OperatingError)
+    -> Restoration?
+  {
     let statuses = zip(MadeUpCluster().view.nodes.compactMap(\.status), restores).enumerated().map { place, pair in
       var status = pair.0
       var facts = NodeStatus.Facts()
       facts.restored = Self.keyspaces.prefix(pair.1 == 0 ? 0 : place == partial ? 4 : 5).map {
         Restoration.Start(keyspace: $0, base: 1 << 32, logTime: .zero, digest: Digest(of: [pair.1]))
+      }
+      let row = isolated.map { SupplierRow(name: $0, by: "", at: .zero, reason: "", former: []) }
+      if let row, case .put(let key, let value, _)? = ControlRows().transaction([.supplier(row)]).success.first {
+        facts.rows.rows = [ControlCopy.Row(key: key, value: value.bytes)]
       }
       status.detail = NodeStatus.Detail(warnings: [], groups: [])
       status.detail?.facts = facts
@@ -35,6 +43,43 @@ struct RestoreCommandTests {
     for (refusal, words) in zip(refusals, ["a majority must", "another restored state", "not of all keyspaces"]) {
       #expect(refusal?.message.contains(words) == true)
     }
+  }
+
+  @Test("No cluster is founded with the nodes of a supplier that is isolated in the restored data")
+  func isolatedFounders() throws {
+    let refusal = #expect(throws: OperatingError.self) { try restoration(1, 1, 1, 1, 1, isolated: "B") }
+    #expect(refusal?.message.contains("without scotland-1 and wales-1") == true)
+    #expect(try restoration(1, 1, 1, 1, 1, isolated: "D") != nil)
+  }
+
+  @Test("Status warns if all writers of backups are one supplier's")
+  func loneWriter() {
+    func warning(_ writers: String...) -> String? {
+      let view = MadeUpCluster().view { status, facts in
+        guard writers.contains(status.node) else { return }
+        facts.backup = BackupStatus()
+        facts.backup?.keyspaces = [BackupStatus.Keyspace(name: "wales")]
+      }
+      return view.warnings.first { $0.contains("writes backups") }
+    }
+    #expect(warning("england-1", "england-2")?.hasPrefix("only supplier A writes backups") == true)
+    #expect(warning("england-1", "wales-1") == nil && warning() == nil)
+  }
+
+  @Test("A time is taken as people type it")
+  func times() async throws {
+    // The UK's clocks show 00:30 on 1 July 2026.
+    let now = WallTime(milliseconds: 1_782_862_200_000)
+    #expect(WrittenMoment.withDates("Yesterday at 23:50", now: now) == "2026-06-30 23:50")
+    #expect(WrittenMoment.withDates("00:10 today", now: now) == "00:10 2026-07-01")
+
+    func failure(_ time: String) async throws -> String {
+      try await run("restore", "/no/such/repository", "--plan", "--time", time).errors
+    }
+    for time in ["2h ago", "2 hours AGO", "1 week", "yesterday 14:00"] {
+      #expect(try await failure(time).contains("cannot be read"), "\(time)")
+    }
+    #expect(try await failure("3M ago").contains("minutes or months"))
   }
 
   @Test("A user's text stays one cell of text")

@@ -13,7 +13,8 @@ import Testing
 
   /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
   private static let free: Set<String> = [
-    "--at", "--backup", "--into", "--key", "--restored", "--scratch", "--time", "--writer",
+    "--at", "--backup", "--into", "--key", "--restored", "--scratch", "--time", "--writer", "--administrator",
+    "--distrust",
     "--since", "--until", "--operations", "--accept",
     "--accept-loss-of", "--address", "--advice", "--answers", "--authority", "--by", "--cluster", "--config", "--data",
     "--defect", "--display", "--disposition", "--disposition-system", "--dns", "--dos-service", "--dosage",
@@ -186,8 +187,10 @@ import Testing
     (.moment, ["25/10/2026 00:59"], "2026-10-24T23:59:00Z"), (.moment, ["25/10/2026 02:00"], "2026-10-25T02:00:00Z"),
     (.moment, ["25/10/2026 01:30 BST"], "2026-10-25T00:30:00Z"),
     (.duration, ["90s"], "90s"), (.duration, ["1.5s", " 1.5s "], "1.5s"), (.duration, ["250ms"], "250ms"),
-    (.duration, ["5 min", "5 minutes", "5M", "5 m", "4 mins 60 secs"], "5m"),
+    (.duration, ["5 min", "5 minutes", "5 MIN", "5 m", "4 mins 60 secs"], "5m"),
     (.duration, ["1h 30m", "1.5 hours"], "90m"),
+    (.duration, ["5 weeks", "5W", "5 wks"], "35d"), (.duration, ["6 months", "6 mo", "6MTHS"], "4380h"),
+    (.duration, ["1 year", "1Y", "12 months", "11 months, and 730 hours"], "365d"), (.duration, ["6mo"], "6mo"),
     (.duration, ["7 days"], "7d"), (.wholeNumber, ["1000", "1,000", " 1000 "], "1000"), (.wholeNumber, ["-5"], "-5"),
     (.word(["in-progress", "arrived"]), ["in-progress", "In Progress", "IN_PROGRESS", "inprogress"], "in-progress"),
     (.gender, ["female", "Female", "F", " f "], "female"), (.gender, ["M", "MALE"], "male"),
@@ -231,7 +234,8 @@ import Testing
       ),
       (.moment, ["10/1/26 09:30"], "four digits"), (.moment, ["1/13/2026 09:30"], "the day before the month"),
       (.moment, ["29/3/2026 01:30", "25/10/2026 01:30", "25/10/1995 12:00", "1/1/1970 12:00"], "GMT or BST"),
-      (.duration, ["10", "5 apples", "s", "-5s", "1h 5"], "with its unit"),
+      (.duration, ["10", "5 apples", "s", "-5s", "1h 5", "1,5h", "1000 years"], "with its unit"),
+      (.duration, ["6M", "6 M", "1Y6M", "1.5M"], "minutes or months"),
       (.wholeNumber, ["1.5", "1,00", "0x10", "1e3", "ten", "1,,000"], "whole number"),
       (.postcode, ["123", "M1 1AE1", "M?"], "M1 1AE"),
       (.service, ["X26", "england", "france/X26", "england/X"], "NATION/ODS"),

@@ -10,6 +10,7 @@ import QuartetSQLite
 import QuartetStorage
 import QuartetSystem
 import QuartetTestSupport
+import Synchronization
 import Testing
 
 /// A real state of `wales`, a repository on a disk that can fail, and a key.
@@ -20,7 +21,11 @@ final class Bench {
 
   let directory: TemporaryDirectory
   let key: PrivateKey
-  var disk = MemoryFiles()
+  let mount = Mount()
+  var disk: MemoryFiles {
+    get { mount.disk }
+    set { mount.state.withLock { $0.disk = newValue } }
+  }
   /// It moves on by a second with every entry.
   var time: Int64 = 1_800_000_000_000
   var notes: [String] = []
@@ -49,6 +54,10 @@ final class Bench {
     var writer: BackupWriter?
     var progress = BackupPace.Progress()
     var problem = ""
+    /// The writer's clock is so many milliseconds fast.
+    var clockError: Int64 = 0
+    /// What the next writer begins with.
+    private var memory = WriterMemory()
     /// The set hash at each revision.
     var hashes: [Revision: Digest] = [:]
 
@@ -79,9 +88,12 @@ final class Bench {
         [path = bench.directory.path] _ in [path + "/backup.pem"]
       }
       setting.fileBytes = 1
-      setting.clock = { [unowned bench] in (Moment(nanoseconds: bench.time), WallTime(milliseconds: bench.time)) }
+      setting.clock = { [unowned self] in
+        (Moment(nanoseconds: bench.time), WallTime(milliseconds: bench.time + clockError))
+      }
       setting.note = { [unowned bench] in bench.notes.append($0) }
-      let writer = writer ?? BackupWriter(setting, files: bench.disk)
+      let writer = writer ?? BackupWriter(setting, files: bench.mount, memory: memory)
+      memory = WriterMemory()
       self.writer = writer
       var task = BackupPace.Task(BackupPace.Source(group: Bench.group, keyspace: "wales"))
       (task.renewal, task.isDue) = (renewal, isDue)
@@ -94,6 +106,18 @@ final class Bench {
       }
     }
 
+    /// The next writer gets this one's memory through a file. If `writer` is only set to nil, it gets none.
+    func restart() {
+      guard let writer else { return }
+      let disk = MemoryFiles()
+      #expect(throws: Never.self) {
+        try disk.createDirectory("/data")
+        try writer.memory.write(to: "/data", disk)
+      }
+      memory = WriterMemory(readFrom: "/data", disk)
+      self.writer = nil
+    }
+
     func sweep(through limit: Revision = Revision(.max)) throws { while try store.deleteCompacted(through: limit) {} }
   }
 
@@ -104,7 +128,7 @@ final class Bench {
     for node in nodes { try node.apply(Command(envelope: envelope, body: body)) }
   }
 
-  func open() throws -> Repository { try #require(try Repository.all(in: Self.repository, files: disk).first) }
+  func open() throws -> Repository { try #require(try Repository.all(in: Self.repository, files: mount).first) }
   func verify(keys: [PrivateKey] = []) throws -> Repository.Verdict {
     try open().verify(["wales"], keys: keys) { _ in }
   }

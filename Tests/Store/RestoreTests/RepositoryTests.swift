@@ -96,17 +96,6 @@ struct RepositoryTests {
     #expect(try bench.verify().faults.isEmpty && bench.restore().state.header.setHash == node.store.header.setHash)
   }
 
-  @Test("A new series begins if the node has another history, be it shorter or longer", arguments: [1, 3, 6])
-  func otherHistory(length: Int) throws {
-    let bench = try Bench()
-    try threeFiles(bench, try Bench.Node("wales-1", bench))
-    let node = try Bench.Node("wales-1", bench)
-    for step in 0..<length { try bench.write(.put("other\(step)"), on: node) }
-    for _ in 0..<2 { node.backUp() }
-    #expect(bench.notes.contains { $0.contains("another history") })
-    #expect(try bench.verify().faults.isEmpty && bench.restore().state.header.setHash == node.store.header.setHash)
-  }
-
   @Test(
     "A new full copy is not forgotten when its first file fails", arguments: [.wanted, .needed] as [BackupPace.Renewal])
   func failedRenewal(_ renewal: BackupPace.Renewal) throws {
@@ -135,6 +124,7 @@ struct RepositoryTests {
     node.backUp(.wanted, steps: 1, isDue: false)
     #expect(node.progress.isCopying && node.progress.revision == Revision(61))
     #expect(try bench.restore().report.revision == Revision(61) && bench.verify().faults.isEmpty)
+    #expect(try bench.restore().report.seen == Revision(62))
   }
 
   enum Damage: CaseIterable { case flipped, missing, cut }

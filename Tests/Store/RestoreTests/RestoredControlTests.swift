@@ -1,9 +1,30 @@
 import QuartetAdministration
+import QuartetArchive
 import QuartetBase
 import QuartetModel
+import QuartetRights
 import Testing
 
 @testable import QuartetRestore
+
+extension RestoredControl {
+  /// - Parameter writer: it has made all changes after the point.
+  fileprivate init(
+    atPoint: Rows, newest: Rows, by writer: String = "", administrators: [String] = [], distrusting: [String] = []
+  ) {
+    func rows(_ keys: some Sequence<ControlKey>, _ values: Rows) -> [StateRow] {
+      keys.map {
+        StateRow(
+          revision: Revision(1), ordinal: 0, key: $0.key, value: values[$0], createRevision: .zero, version: 1,
+          stamp: Stamp(time: .zero, writer: ProvenWriter(name: writer)))
+      }
+    }
+    var history = ControlHistory(distrusting: distrusting.compactMap { Principal($0) })
+    history.takeThroughPoint(rows(atPoint.keys, atPoint))
+    history.takeAfterPoint(rows(Set(atPoint.keys).union(newest.keys).filter { atPoint[$0] != newest[$0] }, newest))
+    self.init(history, administrators: administrators.compactMap { Principal($0) })
+  }
+}
 
 @Suite("Nobody who was shut out comes back by a restore")
 struct RestoredControlTests {
@@ -56,10 +77,51 @@ struct RestoredControlTests {
     let newest = grants(["h/person/new": ["administrator"], "b/": ["booking"]])
     #expect(RestoredControl(atPoint: [:], newest: newest).rows == newest)
     let replaced = RestoredControl(atPoint: grants(["h/person/old": ["administrator"]]), newest: newest)
-    #expect(replaced.rows == grants(["h/person/new": ["administrator"]]) && replaced.notes.count == 1)
+    #expect(replaced.rows == grants(["h/person/new": ["administrator"]]) && replaced.notes.count == 2)
     var revoked = grants(["h/person/old": ["administrator"], "h/person/new": ["administrator"]])
     revoked[.revokedName(try #require(Principal("h/person/old")))] = Value(
       RevokedRow(name: "", by: "", at: "", reason: "").bytes)
     #expect(RestoredControl(atPoint: grants(["h/person/old": ["administrator"]]), newest: revoked).rows == revoked)
+  }
+
+  @Test("What is dropped is named, with who has changed it")
+  func dropped() throws {
+    let token = AccessRules.Token(
+      principal: try #require(Principal("h/token/board")), roles: ["dispatch"], expires: .zero)
+    var newest = grants(["h/person/thief": ["administrator"], "x/": ["records"]])
+    if case .put(_, let value, _)? = ControlRows().transaction([.token(.zero, token)]).success.first {
+      newest[.token(.zero)] = value
+    }
+    let atPoint = grants(["h/person/a": ["administrator"], "h/person/thief": ["administrator"]])
+
+    let access = RestoredControl(atPoint: atPoint, newest: newest, by: "h/person/thief").access
+    #expect(access.administrators == ["h/person/thief"] && access.droppedTokens.map(\.name) == ["h/token/board"])
+    #expect(
+      access.droppedGrants.map { "\($0.name) \($0.cause) \($0.by)" } == [
+        "h/person/a withdrawnLater h/person/thief", "x/ givenLater h/person/thief",
+      ])
+  }
+
+  @Test("The named administrators are the only ones, and others keep their other roles")
+  func appointed() {
+    let rows = grants(["h/person/": ["administrator", "auditor"], "h/person/thief": ["administrator"]])
+    let control = RestoredControl(atPoint: rows, newest: rows, administrators: ["h/person/a"])
+    #expect(control.rows == grants(["h/person/": ["auditor"], "h/person/a": ["administrator"]]))
+    #expect(control.refusal == nil && control.access.droppedGrants.map(\.cause) == [.replaced, .replaced])
+  }
+
+  @Test("A revocation after the point is lifted only if its writer is distrusted")
+  func distrusted() throws {
+    let atPoint = grants(["h/person/a": ["administrator"], "h/person/thief": ["administrator"], "b/": ["booking"]])
+    var newest = grants(["h/person/thief": ["administrator"]])
+    let revocation = Value(RevokedRow(name: "", by: "", at: "", reason: "").bytes)
+    newest[.revokedName(try #require(Principal("h/person/a")))] = revocation
+    #expect(RestoredControl(atPoint: atPoint, newest: newest, administrators: ["h/person/a"]).refusal != nil)
+
+    let control = RestoredControl(
+      atPoint: atPoint, newest: newest, by: "h/person/thief", distrusting: ["h/person/thief"])
+    #expect(control.refusal == nil && control.access.administrators == ["h/person/a"])
+    #expect(control.access.droppedGrants.isEmpty && control.access.revoked.map(\.name) == ["h/person/thief"])
+    #expect(RestoredControl(atPoint: newest, newest: newest, distrusting: ["h/person/thief"]).refusal != nil)
   }
 }

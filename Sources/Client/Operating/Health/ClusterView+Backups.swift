@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 package import QuartetWire
 
@@ -25,7 +26,19 @@ extension ClusterView {
     return ["Backups: \(lags.joined(separator: ", "))."]
   }
 
-  var backupWarnings: [String] {
+  var backupWarnings: [String] { writerWarnings + [loneWriterWarning].compactMap(\.self) }
+
+  /// Ransomware at that supplier would take all backups with it.
+  var loneWriterWarning: String? {
+    let members = writers.map(\.node).filter { ($0.row?.state ?? .member) == .member }
+    let suppliers = Set(members.map(\.file.supplier))
+    guard suppliers.count == 1, let supplier = suppliers.first else { return nil }
+    let scope = nodes.allSatisfy { $0.status != nil } ? "" : "of the nodes that answer, "
+    return "\(scope)only supplier \(supplier) writes backups (\(WriteProblem.list(members.map(\.name)))). "
+      + "Keep a writer at a second supplier: see 'Set up backups' in BACKUP.md"
+  }
+
+  private var writerWarnings: [String] {
     writers.compactMap { node, backup in
       if !backup.problem.isEmpty { return "\(node.name) cannot write its backups: \(backup.problem)" }
       guard backup.lag > Self.lagMax else { return nil }

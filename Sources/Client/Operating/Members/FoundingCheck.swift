@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetBase
 package import QuartetClient
 package import QuartetWire
@@ -55,6 +56,13 @@ package enum FoundingCheck {
     }
     if let older = founders.first(where: { $0.detail?.featureLevel ?? 1 < 2 }) {
       throw refuse("the program of \(older.node) is too old for a restored cluster")
+    }
+    let suppliers = holders.flatMap(\.controlRows.suppliers).filter { $0.value.state == .isolated }.map(\.key)
+    let isolated = founders.filter { suppliers.contains(Principal.label(ofSupplier: $0.supplier)) }
+    if let one = isolated.first {
+      throw refuse(
+        "supplier \(one.supplier) is isolated in the restored data. Found the cluster without "
+          + "\(WriteProblem.list(isolated.map(\.node))); 'quartet cluster readmit' with --nodes adds them later")
     }
     return Restoration(holders: holders.map(\.store), starts: first.facts.restored)
   }

@@ -130,6 +130,9 @@ package struct SupplierIsolation {
   /// If these nodes have really lost entries, the isolation may give up acknowledged writes.
   package var nodesLackingEntries: [String] { Self.nodesLackingEntries(in: view) }
 
+  /// It is nil if the nodes that stay have writers of backups at two suppliers, or at none.
+  package var backupWarning: String? { view.loneWriterWarning }
+
   package var brokenGoals: [SurvivalGoal] { view.rows.goals.filter { !electorate.shortfalls(of: $0).isEmpty } }
 
   // MARK: Carrying it out

@@ -95,6 +95,9 @@ package struct SupplierReadmission {
         + "made with --new-key")
   }
 
+  /// The supplier's nodes after the change. A restored cluster has no record of the earlier ones.
+  package var nodes: [String] { learning.roster.members.filter { $0.node.supplier.label == label }.map(\.node.id.name) }
+
   /// The supplier's nodes that do not vote yet.
   package var learners: [String] {
     let voters = learning.roster.voters

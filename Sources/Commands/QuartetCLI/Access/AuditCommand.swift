@@ -62,10 +62,16 @@ enum AuditCommand {
   }
 
   static func time(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> WallTime? {
-    guard let text = invocation.text(option) else { return nil }
-    if let ago = (try? ValueKind.duration.reading(text)).flatMap(Quantities.interval) {
-      return WallTime(milliseconds: Clock.wall().milliseconds - ago.milliseconds)
+    guard let typed = invocation.text(option)?.trimmed else { return nil }
+    let length = typed.lowercased().hasSuffix("ago") ? String(typed.dropLast("ago".count)) : typed
+    do {
+      if let ago = Quantities.interval(try ValueKind.duration.reading(length)) {
+        return WallTime(milliseconds: max(0, Clock.wall().milliseconds - ago.milliseconds))
+      }
+    } catch {
+      if Quantities.hasAmbiguousUnit(length) { throw .usage("\(option) \(error.text)") }
     }
+    let text = WrittenMoment.withDates(typed, now: Clock.wall())
     // A restore needs a moment.
     let wholeDay = (option == "--time" ? nil : try? WrittenDay(text)).map {
       "\($0) \(option == "--since" ? "00:00" : "23:59:59")"

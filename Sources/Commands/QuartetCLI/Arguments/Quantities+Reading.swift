@@ -2,14 +2,24 @@ import QuartetBase
 
 /// Reads durations as people write them.
 extension Quantities {
-  /// What `5 min`, `1h 30m` or `2 hours` is in the form that ``interval(_:)`` reads; nil for anything else.
+  /// Whether the text has the unit `M`, which people write for minutes and for months.
+  static func hasAmbiguousUnit(_ text: String) -> Bool {
+    text.contains(where: \.isNumber) && text.split { !$0.isLetter }.contains("M")
+  }
+
+  /// What `5 min`, `1h 30m` or `6 months` is in the form that ``interval(_:)`` reads; nil for anything else.
   static func spelledInterval(_ text: String) -> String? {
     let units: [(names: [String], short: String)] = [
       (["ms", "millisecond", "milliseconds"], "ms"), (["us", "microsecond", "microseconds"], "us"),
       (["s", "sec", "secs", "second", "seconds"], "s"), (["m", "min", "mins", "minute", "minutes"], "m"),
       (["h", "hr", "hrs", "hour", "hours"], "h"), (["d", "day", "days"], "d"),
+      (["w", "wk", "wks", "week", "weeks"], "w"), (["mo", "mos", "mon", "mons", "mth", "mths", "month", "months"], "mo"),
+      (["y", "yr", "yrs", "year", "years"], "y"),
     ]
-    var rest = text.lowercased().filter { !$0.isWhitespace }[...]
+    guard !hasAmbiguousUnit(text) else { return nil }
+    let words = text.lowercased().split(whereSeparator: \.isWhitespace).filter { $0 != "and" }
+    // A comma between digits may be a decimal point, so only one behind a word is dropped.
+    var rest = words.map { $0.hasSuffix(",") && $0.dropLast().last?.isLetter == true ? $0.dropLast() : $0 }.joined()[...]
     var sum = Interval.zero
     repeat {
       let number = rest.prefix { !$0.isLetter }
@@ -28,11 +38,13 @@ extension Quantities {
     return lengths.first { sum.nanoseconds % $0.nanoseconds == 0 }.map { "\(sum.nanoseconds / $0.nanoseconds)\($0.short)" }
   }
 
-  /// Reads `250ms`, `1.5s`, `10s`, `5m`, `4h`, `7d`; nil for anything else. A unit is needed.
+  /// Reads `250ms`, `1.5s`, `10s`, `5m`, `4h`, `7d`, `5w`, `6mo`, `1y`; nil for anything else. A unit is needed. A year
+  /// is 365 days, and a month is a twelfth of that.
   static func interval(_ text: String) -> Interval? {
     let units: [(suffix: String, nanoseconds: Int64)] = [
       ("ms", 1_000_000), ("us", 1_000), ("s", 1_000_000_000), ("m", 60_000_000_000), ("h", 3_600_000_000_000),
-      ("d", 86_400_000_000_000),
+      ("d", 86_400_000_000_000), ("w", 168 * 3_600_000_000_000), ("mo", 730 * 3_600_000_000_000),
+      ("y", 8_760 * 3_600_000_000_000),
     ]
     guard let unit = units.first(where: { text.hasSuffix($0.suffix) }) else { return nil }
     let parts = text.dropLast(unit.suffix.count).split(separator: ".", omittingEmptySubsequences: false)

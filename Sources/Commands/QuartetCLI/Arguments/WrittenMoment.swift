@@ -40,6 +40,22 @@ enum WrittenMoment {
     return "\(moment)"
   }
 
+  /// Replaces the words "today" and "yesterday" by their dates in the UK, and drops an "at" before the time.
+  static func withDates(_ text: String, now: WallTime) -> String {
+    guard let instant = Instant(milliseconds: now.milliseconds),
+      let clock = Instant("\(ukText(instant).prefix(10))T12:00:00Z")
+    else { return text }
+    let words = text.split(whereSeparator: \.isWhitespace).compactMap { word -> String? in
+      switch word.lowercased() {
+      case "today", "today,": String(clock.description.prefix(10))
+      case "yesterday", "yesterday,": String(clock.adding(seconds: -86_400).description.prefix(10))
+      case "at": nil
+      default: String(word)
+      }
+    }
+    return words.joined(separator: " ")
+  }
+
   /// `0930` behind the day.
   private static func fourDigits(_ words: [String]) -> Int? {
     guard words.count > 1, let last = words.last, last.utf8.count == 4,

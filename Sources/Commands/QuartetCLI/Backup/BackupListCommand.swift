@@ -48,7 +48,7 @@ enum BackupListCommand {
   }
 
   private static func warnings(_ repository: Repository) -> [String] {
-    var warnings: [String] = []
+    var warnings = repository.unreadWarnings
     for series in repository.allSeries {
       let name = "\(series.keyspace)/\(series.name)"
       warnings += series.gaps.map { "\(name) lacks the revisions \($0.lowerBound) to \($0.upperBound)" }

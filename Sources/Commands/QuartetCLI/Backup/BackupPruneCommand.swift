@@ -7,6 +7,7 @@ import QuartetRestore
 /// `quartet backup prune`
 enum BackupPruneCommand {
   private static let defaultKeep = Interval.seconds(35 * 86_400)
+  private static let day = Interval.seconds(86_400)
 
   static let spec = CommandSpec(
     "prune", "Remove the backups that newer full copies have replaced",
@@ -16,7 +17,8 @@ enum BackupPruneCommand {
       """,
     arguments: [BackupCommands.repository],
     options: [
-      OptionSpec("--keep", "TIME", "Every moment of so long ago stays restorable. Default 35d.", .duration),
+      OptionSpec(
+        "--keep", "TIME", "Every moment of so long ago stays restorable: 5w, 6mo, 1y. Default 35d.", .duration),
       OptionSpec("--plan", nil, "Show what would go, and remove nothing."),
       OptionSpec("--yes", nil, "Do not ask."),
     ],
@@ -27,27 +29,45 @@ enum BackupPruneCommand {
     let console = invocation.console
     let keep = try invocation.interval("--keep") ?? defaultKeep
     let repositories = try Repository.all(in: invocation.required(0))
-    let plans = try repositories.map { try Pruning($0, keep: keep, at: Clock.wall()) }
+    let now = Clock.wall()
+    let plans = try repositories.map { try Pruning($0, keep: keep, at: now) }
+    for warning in Set(repositories.flatMap(\.unreadWarnings)).sorted() { console.say("warning: \(warning)") }
+    let cutoff = UTCText.time(plans[0].cutoff)
     try checkProofs(of: repositories, plans, console)
 
     let series = plans.flatMap(\.series)
     let bytes = series.reduce(0) { $0 + $1.bytes }
     let amount = "\(series.count) series with \(Quantities.bytes(bytes))"
-    if !invocation.isJSON, !series.isEmpty { console.write(Series.table(series).text) }
+    if !invocation.isJSON {
+      console.line("The cut-off is \(cutoff). Nothing goes that a later moment needs.")
+      if !series.isEmpty { console.write(Series.table(series).text) }
+    }
+    if !series.isEmpty {
+      for warning in warnings(keep: keep, cutoff: plans[0].cutoff, repositories) { console.say("warning: \(warning)") }
+    }
 
     let removes = !invocation.has("--plan")
     if removes {
       let needsConfirmation = !series.isEmpty && !invocation.has("--yes")
-      if needsConfirmation { try Confirmation("This removes \(amount).").obtain(console) }
+      if needsConfirmation { try Confirmation("This removes \(amount), which ended before \(cutoff).").obtain(console) }
       for plan in plans { try plan.run() }
     }
 
     if invocation.isJSON {
-      console.json(["removed": .bool(removes), "series": .array(series.map(\.json))])
+      console.json(["removed": .bool(removes), "cutoff": .string(cutoff), "series": .array(series.map(\.json))])
     } else {
       console.line(removes ? "Removed \(amount)." : "Would remove \(amount).")
     }
     return .ok
+  }
+
+  /// Names the slips that would remove nearly everything.
+  private static func warnings(keep: Interval, cutoff: WallTime, _ repositories: [Repository]) -> [String] {
+    if keep < day {
+      return ["this keeps less than a day, only \(Quantities.text(keep)). The unit m is minutes, and mo is months"]
+    }
+    let isAfterAll = repositories.allSatisfy { $0.written.milliseconds < cutoff.milliseconds }
+    return isAfterAll ? ["the cut-off is later than every backup: check this machine's clock"] : []
   }
 
   /// Warns of the keyspaces that have no recent proof, and throws if none has one.

@@ -1,4 +1,3 @@
-import Glibc
 import QuartetArchive
 import QuartetBase
 import QuartetClient
@@ -50,7 +49,7 @@ enum BackupVerifyCommand {
     let keys = try RestoreCommand.keys(invocation)
     let wantsTrial = !keys.isEmpty
 
-    let scratch = "\(scratchParent(invocation))/quartet-verify-\(Identifier.random().hex)"
+    let scratch = RestoreCommand.scratchDirectory(invocation)
     if wantsTrial { try RestoreCommand.removeOnSignal(scratch) }
 
     var findings = Findings()
@@ -78,12 +77,6 @@ enum BackupVerifyCommand {
   }
 
   // MARK: The trial restore
-
-  private static func scratchParent(_ invocation: Invocation) -> String {
-    if let given = invocation.text("--scratch") { return given }
-    guard let variable = getenv("TMPDIR") else { return "/tmp" }
-    return String(cString: variable)
-  }
 
   private static func trial(
     of keyspaces: [String], from repository: Repository, keys: [PrivateKey], _ console: Console
@@ -122,7 +115,7 @@ enum BackupVerifyCommand {
 
   private static func text(_ findings: Findings, took: Interval) -> String {
     let verdict = findings.verdict
-    var lines = verdict.faults.map { "FAULT  \($0)" }
+    var lines = verdict.faults.flatMap { "FAULT  \($0)".split(separator: "\n").map(String.init) }
     lines += verdict.notes.map { "note   \($0)" }
     lines.append(
       "\(verdict.fileCount) files were checked in \(Quantities.text(took)). \(conclusion(findings))")

@@ -1,5 +1,6 @@
 import Glibc
 import QuartetBase
+import QuartetClient
 import QuartetNetwork
 import QuartetRestore
 import QuartetSystem
@@ -31,6 +32,9 @@ enum RestoreCommand {
       Give all the sources that there are. One stands in where another is damaged, and they are compared. What they know \
       of the time after the point counts too: its requests are refused as undone and listed in undone.csv, and its \
       revocations, isolations and withdrawn grants hold. The report says what may be lost, and is kept as report.txt.
+
+      --plan prints that report, and writes nothing. Only for data directories does it need temporary copies, which it \
+      removes. After the theft of an administrator's key, read the plan's "Who gets in" first.
       """,
     arguments: [ArgumentSpec("SOURCE", "A backup repository, or the data directory of a stopped node.", .any)],
     options: [
@@ -41,47 +45,93 @@ enum RestoreCommand {
       OptionSpec("--at", "POINTS", "The point of some keyspaces, as england:412000, with commas between."),
       OptionSpec("--keyspace", "NAME", "This nation and 'system' alone. The others begin empty.", .keyspace),
       OptionSpec("--writer", "NODE", "Use only the backups of this node."),
+      OptionSpec("--without", "SERIES", "Leave out these series, as KEYSPACE/SERIES with commas between."),
+      OptionSpec("--administrator", "NAME", "Who alone administers the new cluster; several with commas between."),
+      OptionSpec("--distrust", "NAME", "Revoke this name, and ignore the rights that it changed after the point."),
+      OptionSpec("--plan", nil, "Show what a restore would do, and write nothing."),
+      OptionSpec("--scratch", "DIR", "Where --plan copies data directories for a while. Default: $TMPDIR or /tmp."),
     ],
     examples: [
       .init("quartet restore /mnt/backup/quartet --key backup.key --into restored", "All that is backed up."),
       .init(
         "quartet restore /mnt/a /mnt/b --key backup.key --into restored --time '10/1/2026 02:30'", "Before an attack."),
+      .init("quartet restore /mnt/a --key backup.key --time '2h ago' --plan", "What would be lost."),
       .init("quartet restore --from-node england-1 wales-1 wales-2 --into restored", "A majority is lost."),
     ],
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {
-    guard let target = invocation.text("--into"), invocation.argument(0) != nil else {
-      throw CommandFailure.usage("name the sources, and give --into DIR")
+    let target = invocation.text("--into")
+    let isPlan = invocation.has("--plan")
+    guard target != nil || isPlan, invocation.argument(0) != nil else {
+      throw CommandFailure.usage("name the sources, and give --into DIR or --plan")
     }
     var restoring = try restoring(invocation)
-    let console = invocation.console
+    restoring.progress = RestoreProgress.reporter(on: invocation.console)
 
-    let work = try WorkDirectory(for: target)
-    try removeOnSignal(work.leftovers)
-    let undone = try UndoneList(path: "\(work.path)/\(UndoneList.name)")
-    restoring.undoRows = undone.add
-    restoring.undoRequest = undone.add
-    restoring.progress = RestoreProgress.reporter(on: console)
-
-    let begun = Clock.now()
-    let result = try restoring.run(in: work.path)
-    console.clearProgress()
-    try undone.finish()
-
-    let report = RestoreReport(
-      cluster: result.cluster, keyspaces: result.reports, points: restoring.points, undone: undone,
-      directory: target, took: Clock.now() - begun)
-    try report.checkTime()
-    try LocalFiles.replace("\(work.path)/\(reportName)", with: Array(report.text.utf8))
-    try work.publish([UndoneList.name, reportName] + Restoring.keyspaces.map(Restoring.fileName))
+    let report: RestoreReport
+    if let target, !isPlan {
+      report = try restore(restoring, into: target)
+    } else {
+      report = try plan(restoring, scratch: scratchDirectory(invocation))
+    }
+    invocation.console.clearProgress()
 
     if invocation.isJSON {
-      console.json(report.json)
+      invocation.console.json(report.json)
     } else {
-      console.write(report.text)
+      invocation.console.write(report.text)
     }
     return .ok
+  }
+
+  private static func restore(_ restoring: Restoring, into target: String) throws -> RestoreReport {
+    let work = try WorkDirectory(for: target)
+    try removeOnSignal(work.leftovers)
+
+    let list = try UndoneList(in: work.path)
+    let report = try run(restoring, in: work.path, UndoneTally(list: list), target: target)
+    try list.finish(restored: try RestoredStates(in: work.path).value)
+
+    try LocalFiles.replace("\(work.path)/\(reportName)", with: Array(report.text.utf8))
+    try work.publish([UndoneList.name, reportName] + Restoring.keyspaces.map(Restoring.fileName))
+    return report
+  }
+
+  private static func plan(_ restoring: Restoring, scratch: String) throws -> RestoreReport {
+    var restoring = restoring
+    restoring.isPlan = true
+
+    var work: WorkDirectory?
+    if !restoring.nodeDirectories.isEmpty {
+      work = try WorkDirectory(for: scratch)
+      try removeOnSignal(scratch)
+    }
+    return try withExtendedLifetime(work) {
+      try run(restoring, in: work?.path ?? scratch, UndoneTally(list: nil), target: nil)
+    }
+  }
+
+  private static func run(
+    _ restoring: Restoring, in directory: String, _ undone: UndoneTally, target: String?
+  ) throws -> RestoreReport {
+    var restoring = restoring
+    restoring.undoRows = undone.add
+    restoring.undoRequest = undone.add
+
+    let begun = Clock.now()
+    let outcome = try restoring.run(in: directory)
+    let report = RestoreReport(
+      outcome: outcome, points: restoring.points, undone: undone, directory: target, took: Clock.now() - begun)
+    try report.checkTime()
+    return report
+  }
+
+  /// Returns the path of a new directory for temporary files.
+  static func scratchDirectory(_ invocation: Invocation) -> String {
+    let variable = getenv("TMPDIR").map { String(cString: $0) }
+    let parent = invocation.text("--scratch") ?? variable ?? "/tmp"
+    return "\(parent)/quartet-scratch-\(Identifier.random().hex)"
   }
 
   /// An interrupted restore must leave no patient data behind.
@@ -102,6 +152,12 @@ enum RestoreCommand {
     var restoring = Restoring()
     restoring.points = try points(invocation)
     restoring.writer = invocation.text("--writer")
+    restoring.leftOut = words("--without", invocation)
+    restoring.administrators = try people("--administrator", invocation)
+    restoring.distrusted = try people("--distrust", invocation)
+    if let both = restoring.administrators.first(where: restoring.distrusted.contains) {
+      throw CommandFailure.usage("\(both) cannot be both distrusted and an administrator: name another person")
+    }
     try addSources(to: &restoring, invocation)
 
     restoring.keys = try keys(invocation)
@@ -110,12 +166,30 @@ enum RestoreCommand {
     return restoring
   }
 
+  private static func words(_ option: String, _ invocation: Invocation) -> [String] {
+    guard let text = invocation.text(option) else { return [] }
+    return text.split(separator: ",", omittingEmptySubsequences: false).map { String($0).trimmed }
+  }
+
+  /// Only a person's certificate can change control rows.
+  private static func people(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> [Principal] {
+    try words(option, invocation).map { (word) throws(CommandFailure) in
+      guard let name = Principal(Invocation.principalText(word)), name.kind == .person else {
+        throw .usage("\(option) takes the whole name of a person, such as health/person/on-call")
+      }
+      return name
+    }
+  }
+
   private static func addSources(to restoring: inout Restoring, _ invocation: Invocation) throws {
     let paths = Set(try invocation.command.arguments.map(LocalFiles.absolute))
     let expectsOnlyNodes = invocation.has("--from-node") && !invocation.has("--key")
     for path in paths.sorted() {
       if Restoring.isNodeDirectory(path) {
         restoring.nodeDirectories.append(path)
+      } else if paths.count > 1, path.hasSuffix("/lost+found") {
+        // A pattern such as survivors/* matches it at the root of a volume.
+        continue
       } else if expectsOnlyNodes {
         throw CommandFailure.badData("'\(path)' is no data directory of a node: it has no raft.db")
       } else {

@@ -3,15 +3,18 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetRestore
 
-/// The report that `quartet restore` prints at its end, and keeps as `report.txt`.
+/// The report that `quartet restore` prints at its end, and keeps as `report.txt`. A plan has the same.
 struct RestoreReport {
-  let cluster: Identifier
-  let keyspaces: [Restoring.Report]
+  let outcome: Restoring.Outcome
   let points: [String: Restoring.Point]
-  let undone: UndoneList
-  let directory: String
+  let undone: UndoneTally
+  /// It is nil for a plan.
+  let directory: String?
   let took: Interval
 
+  private var keyspaces: [Restoring.Report] { outcome.reports }
+  private var access: RestoredAccess? { keyspaces.lazy.compactMap(\.access).first }
+  private var isPlan: Bool { directory == nil }
   private var restored: [Restoring.Report] { keyspaces.filter { points[$0.keyspace] != nil } }
   private var rows: Int { keyspaces.reduce(0) { $0 + $1.rows } }
 
@@ -34,7 +37,10 @@ struct RestoreReport {
 
   /// Says what a keyspace may have lost.
   private static func statement(of report: Restoring.Report) -> String {
-    report.isBeforeEnd ? statementBeforeEnd(of: report) : statementAtEnd(of: report)
+    let statement = report.isBeforeEnd ? statementBeforeEnd(of: report) : statementAtEnd(of: report)
+    guard report.seen > report.known else { return statement }
+    return "\(statement) The cluster had reached revision \(report.seen), but no whole file has the revisions after "
+      + "\(report.known): add any other source that there is."
   }
 
   private static func statementBeforeEnd(of report: Restoring.Report) -> String {
@@ -57,7 +63,7 @@ struct RestoreReport {
   }
 
   private var warnings: [String] {
-    var lines = keyspaces.flatMap(\.warnings)
+    var lines = outcome.warnings + keyspaces.flatMap(\.warnings)
     for report in keyspaces where points[report.keyspace] == nil {
       lines.append("\(report.keyspace) begins empty, and its requests would run again")
     }
@@ -76,32 +82,44 @@ struct RestoreReport {
   // MARK: Text
 
   var text: String {
-    var lines = ["Restored \(rows) rows of cluster \(cluster) in \(Quantities.text(took)).", ""]
+    var lines = [heading, ""]
     lines += table.lines
     lines += ["", "What is lost:"]
     lines += restored.map { "  \(Self.statement(of: $0))" }
     lines += undoneLines
+    if let access { lines += [""] + access.lines }
 
     if !warnings.isEmpty {
       lines += ["", "Look at:"]
       lines += warnings.map { "  \($0)" }
     }
 
-    lines += [
-      "",
+    return (lines + [""] + nextSteps).page
+  }
+
+  private var heading: String {
+    if isPlan { return "This is the plan for a restore of cluster \(outcome.cluster). Nothing was written." }
+    return "Restored \(rows) rows of cluster \(outcome.cluster) in \(Quantities.text(took))."
+  }
+
+  private var nextSteps: [String] {
+    guard let directory else {
+      return [
+        "Next: give --into DIR in place of --plan. Only that run compares the whole state with the writers' digests."
+      ]
+    }
+    return [
       "Next: copy \(directory)/restored-*.db into the empty data directories of the new nodes, start them, and run",
       "'quartet cluster init --restored'. Services need their index keys, which no backup holds.",
     ]
-    return lines.page
   }
 
   private var table: TextTable {
-    var table = TextTable(["KEYSPACE", ">REVISION", "LAST CHANGE", ">KEYS", "FROM", "ALSO VOUCHED FOR BY"])
+    let later = isPlan ? ["FROM"] : [">KEYS", "FROM", "ALSO VOUCHED FOR BY"]
+    var table = TextTable(["KEYSPACE", ">REVISION", "LAST CHANGE"] + later)
     for report in restored {
-      table.add([
-        report.keyspace, "\(report.revision)", Self.text(report.time) ?? "-", "\(report.keys)",
-        report.source, Self.witness(of: report),
-      ])
+      let point = [report.keyspace, "\(report.revision)", Self.text(report.time) ?? "-"]
+      table.add(point + (isPlan ? [report.source] : ["\(report.keys)", report.source, Self.witness(of: report)]))
     }
     return table
   }
@@ -117,15 +135,20 @@ struct RestoreReport {
 
   private var undoneLines: [String] {
     guard undone.requests > 0 else { return [] }
-    var lines = [
-      "", "\(undone.requests) requests are undone; \(directory)/\(UndoneList.name) lists them.",
-    ]
+    var lines = ["", "\(undone.requests) requests are undone."]
+    if let directory {
+      lines = [
+        "",
+        "\(undone.requests) requests are undone; \(directory)/\(UndoneList.name) lists them, the most urgent first.",
+        "That file holds patients' data. Only its owner can read it: pass it on by a safe way.",
+      ]
+    }
 
     let counts = UndoneOperation.Effect.allCases.compactMap { effect in
       undone.effects[effect].map { "\(effect.rawValue): \($0)" }
     }
     if !counts.isEmpty {
-      lines.append("People must follow these up now. \(counts.joined(separator: ", ")).")
+      lines.append("People must follow these up\(isPlan ? "" : " now"). \(counts.joined(separator: ", ")).")
     }
     return lines
   }
@@ -140,35 +163,41 @@ struct RestoreReport {
     let effects = UndoneOperation.Effect.allCases.map {
       JSONMember($0.rawValue, .integer(undone.effects[$0] ?? 0))
     }
-    return [
-      "cluster": .string(cluster.description),
-      "directory": .string(directory),
-      "rows": .integer(rows),
+    let common: JSONValue = [
+      "cluster": .string(outcome.cluster.description),
+      "plan": .bool(isPlan),
+      "directory": directory.map { JSONValue.string($0) } ?? .null,
+      "rows": unlessPlan(.integer(rows)),
       "took_ms": .integer(took.milliseconds),
-      "keyspaces": .array(restored.map { Self.json(of: $0) }),
+      "keyspaces": .array(restored.map { json(of: $0) }),
       "undone_requests": .integer(undone.requests),
       "undone": .object(effects),
       "warnings": .array(warnings.map { .string($0) }),
     ]
+    return (access?.members ?? []).reduce(into: common) { $0.setMember($1.name, to: $1.value) }
   }
 
-  private static func json(of report: Restoring.Report) -> JSONValue {
+  /// A plan reads too little to count rows and keys.
+  private func unlessPlan(_ count: JSONValue) -> JSONValue { isPlan ? .null : count }
+
+  private func json(of report: Restoring.Report) -> JSONValue {
     let confirmed = report.confirmed.sorted { $0.key < $1.key }.map {
       JSONMember($0.key, .integer($0.value.rawValue))
     }
     return [
       "name": .string(report.keyspace),
       "revision": .integer(report.revision.rawValue),
-      "time": json(time: report.time),
+      "time": Self.json(time: report.time),
       "certain_through": .integer(report.certain.rawValue),
       "known_through": .integer(report.known.rawValue),
-      "complete_until": json(time: report.completeUntil),
-      "goes_on_after": .integer(report.goesOnAfter.rawValue),
-      "rows": .integer(report.rows),
-      "keys": .integer(report.keys),
+      "seen_through": .integer(report.seen.rawValue),
+      "complete_until": Self.json(time: report.completeUntil),
+      "goes_on_after": unlessPlan(.integer(report.goesOnAfter.rawValue)),
+      "rows": unlessPlan(.integer(report.rows)),
+      "keys": unlessPlan(.integer(report.keys)),
       "source": .string(report.source),
       "confirmed": .object(confirmed),
-      "statement": .string(statement(of: report)),
+      "statement": .string(Self.statement(of: report)),
     ]
   }
 

@@ -1,61 +1,121 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetJSON
 import QuartetModel
+import QuartetRestore
+import QuartetStorage
 import QuartetSystem
 
 /// Writes `undone.csv`: a line for each request that was carried out after the point of a restore.
+///
+/// A line's details may stand in later rows or in another nation, so they are added at the end. Until then the lines
+/// wait on the disk, because a day's requests would not fit into memory.
 final class UndoneList {
   static let name = "undone.csv"
+  /// Programs may read the first eleven by their places.
   private static let columns = [
     "left", "keyspace", "revision", "time", "operation", "request", "user", "organisation",
-    "writer", "units", "resources",
+    "writer", "units", "resources", "priority", "change", "unit", "service", "place", "medicine", "patient", "phone",
+    "last status",
   ]
 
-  private let file: OutputFile
-  private(set) var requests = 0
-  /// How many of them have had each effect outside the store.
-  private(set) var effects: [UndoneOperation.Effect: Int] = [:]
-
-  init(path: String) throws {
-    file = try OutputFile(path)
-    try write(Self.columns)
+  /// The parts of the list, in their order.
+  private enum Part: UInt8 {
+    case toFollowUp, completed, withoutEffect
   }
 
-  /// Takes the rows of one revision. Returns the row that keeps their operation from running again.
-  func add(_ keyspace: String, _ rows: [StateRow]) throws -> (key: Key, value: Value)? {
-    guard let nation = Nation(keyspace) else { return nil }
-    guard let operation = UndoneOperation(rows, in: nation) else { return nil }
+  private let directory: String
+  /// The last version of each resource that was written after the point.
+  private let laterRows: ScratchTable
+  private let waiting: ScratchTable
+  private var count: UInt64 = 0
 
-    requests += 1
-    for effect in operation.effects { effects[effect, default: 0] += 1 }
+  /// - Parameter directory: it gets the list and its temporary files.
+  init(in directory: String) throws {
+    self.directory = directory
+    laterRows = try ScratchTable(path: "\(directory)/later-rows.db")
+    waiting = try ScratchTable(path: "\(directory)/waiting-lines.db")
+  }
 
-    try write([
+  func keepDetails(_ rows: [StateRow], of nation: Nation) throws {
+    for row in rows where UndoneDetails.mayNeed(row.key) {
+      guard let value = row.value else { continue }
+      try laterRows.put(value.bytes, at: [nation.rawValue] + row.key.bytes)
+    }
+  }
+
+  func add(_ operation: UndoneOperation, in nation: Nation, firstRow: StateRow) throws {
+    let hasEffect = !operation.effects.isEmpty
+    let cells = [
       operation.effects.map(\.rawValue).joined(separator: " + "),
-      keyspace,
-      "\(rows[0].revision)",
+      nation.description,
+      "\(firstRow.revision)",
       UTCText.time(operation.at),
       operation.name,
       operation.request.hex,
       operation.agent.user,
       operation.agent.organisation,
-      rows[0].stamp?.writer.description ?? "",
+      firstRow.stamp?.writer.description ?? "",
       operation.units.joined(separator: " "),
       operation.resources.joined(separator: " "),
-    ])
-    return operation.marker
+      hasEffect ? operation.priority : "",
+      operation.change,
+      operation.unitsOnTask.joined(separator: " "),
+    ]
+    try wait(cells, subjects: operation.subjects, rank: hasEffect ? operation.rank : nil)
   }
 
-  /// Takes a plain write that had a request id.
-  func add(_ keyspace: String, _ request: Identifier, _ revision: Revision) throws {
-    requests += 1
-    try write(["", keyspace, "\(revision)", "", "kv", request.hex, "", "", "", "", ""])
+  func add(plainWrite request: Identifier, in keyspace: String, at revision: Revision) throws {
+    try wait(["", keyspace, "\(revision)", "", "kv", request.hex], subjects: [], rank: nil)
   }
 
-  func finish() throws { try file.finish() }
+  private func wait(_ cells: [String], subjects: [String], rank: Int?) throws {
+    let line: JSONValue = [
+      "cells": .array(cells.map { .string($0) }), "subjects": .array(subjects.map { .string($0) }),
+      "rank": .integer(UInt8(clamping: rank ?? .max)),
+    ]
+    try waiting.put(line.serialized(), at: nextNumber())
+  }
 
-  private func write(_ cells: [String]) throws {
-    let line = cells.map(Self.cell).joined(separator: ",") + "\n"
-    try file.write(Array(line.utf8))
+  private func nextNumber() -> [UInt8] {
+    count += 1
+    return withUnsafeBytes(of: count.bigEndian) { Array($0) }
+  }
+
+  // MARK: Writing the file
+
+  /// - Parameter restored: returns the value that a key of a keyspace has in the restored state.
+  func finish(restored: @escaping (Key, String) throws -> Value?) throws {
+    let lookup: UndoneDetails.Lookup = { [laterRows] key, nation in
+      try laterRows.value(at: [nation.rawValue] + key.bytes) ?? restored(key, nation.description)?.bytes
+    }
+    let sorted = try ScratchTable(path: "\(directory)/sorted-lines.db")
+    try waiting.forEachValue { try complete(try JSONValue(parsing: $0), lookup, into: sorted) }
+
+    let file = try OutputFile("\(directory)/\(Self.name)")
+    try file.write(Self.line(Self.columns))
+    try sorted.forEachValue { try file.write($0) }
+    try file.finish()
+  }
+
+  private func complete(_ line: JSONValue, _ lookup: @escaping UndoneDetails.Lookup, into sorted: ScratchTable) throws {
+    var cells = (line["cells"]?.array ?? []).compactMap(\.string)
+    let subjects = (line["subjects"]?.array ?? []).compactMap(\.string)
+    var part: Part = cells[0].isEmpty ? .withoutEffect : .toFollowUp
+
+    if !subjects.isEmpty, let nation = Nation(cells[1]) {
+      let details = try UndoneDetails(of: subjects, in: nation, lookup: lookup)
+      cells += [details.service, details.place, details.medicine, details.patient, details.phone, details.lastStatus]
+      if part == .toFollowUp, details.isTaskCompleted { part = .completed }
+    }
+    cells += Array(repeating: "", count: Self.columns.count - cells.count)
+
+    let rank = UInt8(clamping: line["rank"]?.uint64 ?? .max)
+    try sorted.put(Self.line(cells), at: [part.rawValue, rank] + nextNumber())
+  }
+
+  private static func line(_ cells: [String]) -> [UInt8] {
+    Array((cells.map(cell).joined(separator: ",") + "\n").utf8)
   }
 
   /// Escapes a text so that a spreadsheet shows it as one cell, and does not run it as a formula.

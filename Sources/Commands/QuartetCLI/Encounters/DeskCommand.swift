@@ -21,7 +21,7 @@ struct DeskCommand: Sendable {
         guard let maxAge = try desk.invocation.interval("--max-age") else { return try await work(desk) }
         return try await desk.lastKnown(maxAge: maxAge, work)
       } catch {
-        throw CommandFailure(error).advising(on: page, desk.invocation)
+        throw try await desk.explained(CommandFailure(error)).advising(on: page, desk.invocation)
       }
     }
   }

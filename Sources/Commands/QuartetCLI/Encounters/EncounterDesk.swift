@@ -78,6 +78,13 @@ struct EncounterDesk: Sendable {
     }
   }
 
+  /// A repeat may fail to find its task only because a restore has undone both the task and the request.
+  func explained(_ failure: CommandFailure) async throws(CommandFailure) -> CommandFailure {
+    guard failure.code == EncounterError.Code.notFound.name, invocation.has("--request-id") else { return failure }
+    guard let undone = await store.undoneRefusal(of: requestID, timeout: try invocation.timeout()) else { return failure }
+    return CommandFailure(undone)
+  }
+
   func reading<Value>(_ body: () async throws(EncounterError) -> Value) async throws(CommandFailure) -> Value {
     do {
       return try await body()

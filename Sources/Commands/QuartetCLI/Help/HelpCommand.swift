@@ -131,9 +131,10 @@ enum HelpCommand {
       backup create     {"writers": […], "at", "revisions"}
       backup list       {"clusters": [{"cluster", "directory", "series": […], "warnings": […]}]}
       backup verify     {"ok", "files", "restored_rows", "took_ms", "notes": […], "faults": [{"kind", "message"}]}
-      backup prune      {"removed", "series": […]}
+      backup prune      {"removed", "cutoff", "series": […]}
       restore           {"cluster", "rows", "undone_requests", "undone", "warnings": […], "keyspaces": [{"name",
-                        "revision", "certain_through", "known_through", "complete_until", "statement", …}]}
+                        "revision", "certain_through", "known_through", "complete_until", "statement", …}],
+                        "plan", "administrators", "dropped_grants", "dropped_tokens", "isolated"}
       simulate          {"seeds", "failures": [{"seed", "violation", "replay"}], …}
 
     Every change by 'quartet encounter', 'patient', 'dispatch', 'callback', 'appointment', 'prescription':

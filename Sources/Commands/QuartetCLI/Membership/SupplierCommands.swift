@@ -95,6 +95,7 @@ enum SupplierCommands {
             + "write that only supplier \(isolation.supplier) or a node that is down has: see 'Shut it out' in RECOVERY.md"
         )
       }
+      if let warning = isolation.backupWarning { console.say("warning: afterwards, \(warning)") }
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
         try Confirmation("Supplier \(isolation.supplier) can come back only with new keys and empty disks.").obtain(
@@ -132,16 +133,22 @@ enum SupplierCommands {
       let readmission = try await SupplierReadmission(
         invocation.required(1).trimmed, authority: authority, addresses: addresses, client, file,
         caller: try invocation.credentials())
-      let notes = readmission.leftOut.map { "\($0) stays out; --nodes with its address takes it back." }
+      var notes = readmission.leftOut.map { "\($0) stays out; --nodes with its address takes it back." }
+      if readmission.nodes.isEmpty {
+        notes.append(
+          "The cluster has no node of this supplier on record. --nodes with their client addresses adds some.")
+      }
       var json = show(readmission.steps, readmission.verdict.lines + notes, invocation)
+      json.setMember("nodes", to: .array(readmission.nodes.map { .string($0) }))
       json.setMember("nodes_left_out", to: .array(readmission.leftOut.map { .string($0) }))
       json.setMember("margin", to: .string(readmission.verdict.margin))
       let losses = try readmission.verdict.accepted(invocation.text("--accept-loss-of") ?? "")
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       try await readmission.run(accepting: losses, timeout: try invocation.timeout()) { invocation.console.say($0) }
-      let exception = notes.isEmpty ? "" : ", except \(WriteProblem.list(readmission.leftOut))"
-      return finish(
-        json, "Done: supplier \(readmission.row.name) is readmitted, and its nodes vote\(exception).", invocation)
+      let exception = readmission.leftOut.isEmpty ? "" : ", except \(WriteProblem.list(readmission.leftOut))"
+      let votes =
+        readmission.nodes.isEmpty ? "but has no node: repeat this with --nodes" : "and its nodes vote\(exception)"
+      return finish(json, "Done: supplier \(readmission.row.name) is readmitted, \(votes).", invocation)
     }
   }
 

@@ -1,10 +1,11 @@
 package import QuartetBase
+import QuartetClient
 import QuartetJSON
 package import QuartetModel
 
 /// An operation that was carried out after the point of a restore.
 package struct UndoneOperation {
-  /// Something that an operation has set in motion outside the store.
+  /// Something that an operation has set in motion outside the store, or that somebody waits for.
   package enum Effect: String, CaseIterable {
     case ambulanceRequest = "ambulance request"
     case unit
@@ -12,6 +13,15 @@ package struct UndoneOperation {
     case dispense
     case booking
     case message
+    case call
+    case callbackRequest = "callback request"
+    case upgrade
+    case downgrade
+    case cancellation
+    case newPlace = "new place"
+    case handOver = "hand-over"
+    case unitWithdrawn = "unit withdrawn"
+    case completion
   }
 
   private static let unitPrefix = "u/"
@@ -27,6 +37,15 @@ package struct UndoneOperation {
   package let units: [String]
   /// The patient, the encounter and what it has written, as Type/id.
   package let resources: [String]
+  /// The common rank and the code of the priority that it has left its task or call with.
+  package let rank: Int?
+  package let priority: String
+  /// The units that were on its task before or after it.
+  package let unitsOnTask: [String]
+  /// Says what it has changed, such as `C3 to C1`.
+  package let change: String
+  /// The resources that ``UndoneDetails`` describes, as Type/id. The main one comes first.
+  package let subjects: [String]
   /// The row that takes the place of its record, so that a repeat is refused.
   /// It is nil if a repeat does no harm.
   package let marker: (key: Key, value: Value)?
@@ -45,26 +64,51 @@ package struct UndoneOperation {
     resources = Self.resources(of: record)
 
     let isImport = record.operation == StoreResources.name
+    let changes = isImport ? [] : Self.mainFirst(UndoneChange.all(in: rows, of: nation))
+    let main = changes.first
+    rank = main?.rank
+    priority = main?.priority?.shortened(to: TextLimit.code) ?? ""
+    unitsOnTask = main?.units ?? []
+    change = main?.words.joined(separator: "; ") ?? ""
+    subjects = Self.subjects(changes, record)
+
     if isImport {
       effects = []
       // An import derives its ids from its files, so it could never store them again if they
       // were refused.
       marker = nil
     } else {
-      effects = Effect.allCases.filter { Self.has($0, operation: record.operation, rows: rows) }
+      let found = Set(Self.effects(of: record.operation, rows: rows) + changes.flatMap(\.effects))
+      effects = Effect.allCases.filter(found.contains)
       marker = (row.key, Value(Self.marked(record, id: id, undoneAt: row.revision).bytes))
     }
   }
 
-  private static func has(_ effect: Effect, operation: String, rows: [StateRow]) -> Bool {
-    switch effect {
-    case .ambulanceRequest: operation == RequestAmbulance.name
-    case .unit: !newKeys(in: rows, under: unitPrefix).isEmpty
-    case .prescription: operation == IssuePrescription.name
-    case .dispense: operation == RecordDispense.name
-    case .booking: !newKeys(in: rows, under: slotClaimPrefix).isEmpty
-    case .message: !newKeys(in: rows, under: messagePrefix).isEmpty
+  /// Returns the effects that the changes of resources do not show.
+  private static func effects(of operation: String, rows: [StateRow]) -> [Effect] {
+    var effects: [Effect] = []
+    if operation == RequestAmbulance.name { effects.append(.ambulanceRequest) }
+    if operation == IssuePrescription.name { effects.append(.prescription) }
+    if operation == RecordDispense.name { effects.append(.dispense) }
+    if !newKeys(in: rows, under: unitPrefix).isEmpty { effects.append(.unit) }
+    if !newKeys(in: rows, under: slotClaimPrefix).isEmpty { effects.append(.booking) }
+    if !newKeys(in: rows, under: messagePrefix).isEmpty { effects.append(.message) }
+    return effects
+  }
+
+  /// Puts the most urgent task first, and the call last.
+  private static func mainFirst(_ changes: [UndoneChange]) -> [UndoneChange] {
+    func order(_ change: UndoneChange) -> (Int, Int) {
+      (change.type == R4.Encounter.type ? 1 : 0, change.rank ?? .max)
     }
+    return changes.sorted { order($0) < order($1) }
+  }
+
+  private static func subjects(_ changes: [UndoneChange], _ record: RequestRecord) -> [String] {
+    var subjects = changes.map { "\($0.type)/\($0.id)" }
+    if let encounter = record.encounter { subjects.append("\(R4.Encounter.type)/\(encounter)") }
+    if let patient = record.patient { subjects.append("\(R4.Patient.type)/\(patient)") }
+    return subjects
   }
 
   /// Returns the keys that the rows have created under the prefix, without the prefix.
@@ -98,6 +142,21 @@ package struct UndoneOperation {
     marked.clusterTime = record.clusterTime ?? record.at
     marked.undone = revision.rawValue
     return marked
+  }
+}
+
+extension EncounterStore {
+  /// Returns the refusal of a request that a restore has undone in any nation that answers.
+  ///
+  /// A program that looks up a task before it repeats a request would otherwise learn only that the task is missing.
+  package func undoneRefusal(of request: Identifier, timeout: Interval) async -> EncounterError? {
+    for nation in Nation.allCases {
+      let options = ReadOptions(timeout: timeout / 4)
+      guard let row = try? await store(of: nation).get(Keys.request(request), options: options).value else { continue }
+      let record = RequestRecord(row.value?.bytes ?? [], request: request, home: nation)
+      if let revision = record?.undone { return .undone(at: revision) }
+    }
+    return nil
   }
 }
 

@@ -14,6 +14,16 @@ public struct QueueSummary: Hashable, Sendable {
   public var rank: Int?
 }
 
+extension JSONValue {
+  /// The words and the postcode of a Location. A long text is cut short.
+  var placeText: String? {
+    let words = (self["description"] ?? self["name"] ?? self["address"]?["text"])?.string
+    let postcode = self["address"]?["postalCode"]?.string
+    let parts = [words?.shortened(to: TextLimit.place), postcode?.shortened(to: TextLimit.code)].compactMap(\.self)
+    return parts.isEmpty ? nil : parts.joined(separator: ", ")
+  }
+}
+
 extension EncounterStore {
   /// All queues of a nation in which something waits: ambulances first, then callbacks, each by service.
   public func queues(in nation: Nation, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [QueueSummary]
@@ -47,13 +57,7 @@ extension EncounterStore {
       task.movedTo ?? task.focus.flatMap { requests[$0]?["locationReference"]?[0]?.referenced(R4.Location.type) }
     }
     let places = try await details(R4.Location.type, Array(ids.values), near: nation, clock)
-    return ids.compactMapValues { id in
-      guard let place = places[id] else { return nil }
-      let words = (place["description"] ?? place["name"] ?? place["address"]?["text"])?.string
-      let postcode = place["address"]?["postalCode"]?.string
-      let parts = [words?.shortened(to: TextLimit.place), postcode?.shortened(to: TextLimit.code)].compactMap(\.self)
-      return parts.isEmpty ? nil : parts.joined(separator: ", ")
-    }
+    return ids.compactMapValues { places[$0]?.placeText }
   }
 
   /// Reads resources that add details to a list. Ids that name no nation are looked for in `nation`.

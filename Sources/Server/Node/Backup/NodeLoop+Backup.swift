@@ -11,6 +11,8 @@ struct BackupWork {
   var kept: [GroupID: Revision]?
   var wasLow = false
   var problem = ""
+  /// It is set while the storage is known to have lost files.
+  var lossWarning: String?
   var isLastStepBegun = false
 }
 
@@ -27,8 +29,12 @@ extension NodeLoop {
     context.backupQueue.put(BackupThread.Job(cluster: cluster, tasks: tasks))
   }
 
-  func backedUp(_ progress: [GroupID: BackupPace.Progress], problem: String) {
+  func backedUp(_ progress: [GroupID: BackupPace.Progress], problem: String, lossNoticed: WallTime?) {
     backups?.pace.finish(progress, problem: problem)
+    let lossWarning = lossNoticed.map(NodeWarnings.lostBackups)
+    if let lossWarning, lossWarning != backups?.lossWarning { context.log.warning(lossWarning) }
+    backups?.lossWarning = lossWarning
+
     if problem != backups?.problem {
       if problem.isEmpty {
         context.log.info("writes backups again")

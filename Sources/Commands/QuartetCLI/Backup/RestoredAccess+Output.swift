@@ -1,0 +1,53 @@
+import QuartetJSON
+import QuartetRestore
+
+/// The part of a restore's report that says who gets in.
+extension RestoredAccess {
+  var lines: [String] {
+    var lines = ["Who gets in:", "  administrators: \(administratorsText)"]
+    lines += droppedGrants.map { "  dropped grant: \($0.text)" }
+    lines += droppedTokens.map { "  dropped token: \($0.text)" }
+    if droppedGrants.isEmpty, droppedTokens.isEmpty { lines.append("  No grant or token is dropped.") }
+    lines += isolated.map { "  stays isolated: supplier \($0.text)" }
+    if isolated.isEmpty { lines.append("  No supplier is isolated.") }
+    return lines + revoked.map { "  stays revoked: \($0.text)" }
+  }
+
+  private var administratorsText: String {
+    if isOpen { return "there is no grant, so every administrator's certificate counts" }
+    guard !administrators.isEmpty else { return "nobody. Restore with --administrator NAME" }
+    return administrators.map { $0.hasSuffix("/") ? "everybody under \($0)" : $0 }.joined(separator: ", ")
+  }
+
+  var members: [JSONMember] {
+    [
+      JSONMember("has_grants", .bool(!isOpen)),
+      JSONMember("administrators", .array(administrators.map { .string($0) })),
+      JSONMember("dropped_grants", .array(droppedGrants.map(\.json))),
+      JSONMember("dropped_tokens", .array(droppedTokens.map(\.json))),
+      JSONMember("isolated", .array(isolated.map(\.json))),
+      JSONMember("revoked_after_point", .array(revoked.map(\.json))),
+    ]
+  }
+}
+
+extension RestoredAccess.Dropped {
+  fileprivate var text: String {
+    "\(name) as \(roles.joined(separator: " and ")), \(cause.rawValue)" + (by.isEmpty ? "" : " by \(by)")
+  }
+
+  fileprivate var json: JSONValue {
+    [
+      "name": .string(name), "roles": .array(roles.map { .string($0) }), "cause": .string(cause.rawValue),
+      "by": .string(by),
+    ]
+  }
+}
+
+extension RestoredAccess.ShutOut {
+  fileprivate var text: String {
+    name + (isAfterPoint ? ", after the point" : ", before the point") + (by.isEmpty ? "" : " by \(by)")
+  }
+
+  fileprivate var json: JSONValue { ["name": .string(name), "by": .string(by), "after_point": .bool(isAfterPoint)] }
+}

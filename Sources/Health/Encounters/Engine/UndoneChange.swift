@@ -1,0 +1,105 @@
+import QuartetBase
+import QuartetJSON
+import QuartetModel
+
+/// What one revision has done to one resource. An operation keeps the earlier version in the same revision, so these
+/// rows alone tell it.
+struct UndoneChange {
+  typealias Effect = UndoneOperation.Effect
+
+  private static let cancelledStatuses: Set<String> = ["cancelled", "stopped", "revoked", "entered-in-error"]
+
+  let type: String
+  let id: ResourceID
+  /// It is nil for a new resource.
+  let before: JSONValue?
+  let after: JSONValue
+
+  /// Returns the changes to calls, tasks, prescription items and appointments.
+  static func all(in rows: [StateRow], of nation: Nation) -> [UndoneChange] {
+    let types = [R4.Task.type, R4.MedicationRequest.type, R4.Appointment.type, R4.Encounter.type]
+    var bodies: [(type: String, id: String, row: StateRow)] = []
+    var earlier: [[String]: StateRow] = [:]
+
+    for row in rows {
+      let parts = row.key.parts
+      guard parts.count >= 3, types.contains(parts[1]) else { continue }
+      if parts[0] == "r" { bodies.append((parts[1], parts[2], row)) }
+      if parts[0] == "h" { earlier[[parts[1], parts[2]]] = row }
+    }
+
+    return bodies.compactMap { type, text, row in
+      guard let id = ResourceID(text, at: nation), let after = json(row) else { return nil }
+      return UndoneChange(type: type, id: id, before: json(earlier[[type, text]]), after: after)
+    }
+  }
+
+  private static func json(_ row: StateRow?) -> JSONValue? {
+    guard let bytes = row?.value?.bytes else { return nil }
+    return try? JSONValue(parsing: bytes)
+  }
+
+  var task: R4.Task? { R4.Task(json: after) }
+  private var taskBefore: R4.Task? { before.flatMap { R4.Task(json: $0) } }
+
+  var rank: Int? { Self.urgency(of: after).rank }
+  var priority: String? { Self.urgency(of: after).code }
+
+  /// The units that are on the task before or after the change.
+  var units: [String] {
+    let all = [taskBefore, task].compactMap(\.self).flatMap { [$0.lead].compactMap(\.self) + $0.support }
+    return Set(all).sorted()
+  }
+
+  private static func urgency(of body: JSONValue) -> (rank: Int?, code: String?) {
+    if let task = R4.Task(json: body) { return (task.rank, task.priorityCode) }
+    return (R4.Encounter(json: body)?.rank, body["priority"]?.priorityCode)
+  }
+
+  /// What people outside the store have acted on, and the restored cluster does not know.
+  var effects: [Effect] {
+    guard let before else { return effectsOfCreation }
+    var effects: [Effect] = []
+
+    if let old = Self.urgency(of: before).rank, let new = rank, old != new {
+      effects.append(new < old ? .upgrade : .downgrade)
+    }
+    if let status = newStatus, Self.cancelledStatuses.contains(status) {
+      effects.append(task?.successor == nil ? .cancellation : .handOver)
+    }
+
+    guard let task, let taskBefore else { return effects }
+    if task.movedTo != taskBefore.movedTo { effects.append(.newPlace) }
+    if task.service != taskBefore.service { effects.append(.handOver) }
+    if newStatus == TaskStatus.completed.rawValue { effects.append(.completion) }
+    let hasLostUnit = taskBefore.lead != nil && task.lead == nil && task.status?.isOpen == true
+    if hasLostUnit { effects.append(.unitWithdrawn) }
+    return effects
+  }
+
+  private var effectsOfCreation: [Effect] {
+    if type == R4.Encounter.type { return [.call] }
+    switch task?.kind {
+    case .dispatch?: return [.ambulanceRequest]
+    case .callback?: return [.callbackRequest]
+    case nil: return []
+    }
+  }
+
+  private var newStatus: String? {
+    let status = after["status"]?.string
+    return status == before?["status"]?.string ? nil : status
+  }
+
+  /// Returns words such as `C3 to C1` and `active to cancelled`.
+  var words: [String] {
+    guard let before else { return [] }
+    var pairs = [(Self.urgency(of: before).code, priority), (before["status"]?.string, after["status"]?.string)]
+    if let task, let taskBefore { pairs.append((taskBefore.service, task.service)) }
+
+    return pairs.compactMap { old, new in
+      guard let old, let new, old != new else { return nil }
+      return "\(old.shortened(to: TextLimit.code)) to \(new.shortened(to: TextLimit.code))"
+    }
+  }
+}

@@ -1,0 +1,129 @@
+package import QuartetBase
+import QuartetIdentifiers
+import QuartetJSON
+
+/// What a control room needs to follow up an undone operation. All of it is as it was last known, also after the point
+/// of the restore. It is patients' data.
+package struct UndoneDetails {
+  /// Returns the last value that a key had in a nation's keyspace.
+  package typealias Lookup = (Key, Nation) throws -> [UInt8]?
+
+  private static let bodyPrefixes: [[UInt8]] = [
+    R4.Task.type, R4.ServiceRequest.type, R4.Location.type, R4.Encounter.type, R4.Patient.type,
+    R4.MedicationRequest.type, R4.Appointment.type,
+  ].map { Array("r/\($0)/".utf8) }
+  /// Merges can form a circle while one is under way.
+  private static let mergesMax: Int = 8
+
+  package private(set) var service: String = ""
+  package private(set) var place: String = ""
+  package private(set) var medicine: String = ""
+  package private(set) var patient: String = ""
+  package private(set) var phone: String = ""
+  /// The status of the task, item, appointment or call when the sources end.
+  package private(set) var lastStatus: String = ""
+  package private(set) var isTaskCompleted: Bool = false
+
+  private let nation: Nation
+  private let lookup: Lookup
+
+  /// Whether the details of some operation may be read from this key.
+  package static func mayNeed(_ key: Key) -> Bool { bodyPrefixes.contains { key.bytes.starts(with: $0) } }
+
+  /// - Parameter subjects: these are ``UndoneOperation/subjects``.
+  package init(of subjects: [String], in nation: Nation, lookup: @escaping Lookup) throws {
+    self.nation = nation
+    self.lookup = lookup
+
+    let bodies = try subjects.compactMap(LocalReference.init).compactMap { try body($0.type, $0.id) }
+    let task = bodies.lazy.compactMap { R4.Task(json: $0) }.first
+    let encounter = bodies.lazy.compactMap { R4.Encounter(json: $0) }.first
+    let items = bodies.compactMap { R4.MedicationRequest(json: $0) }
+
+    service = Self.code(task?.service ?? encounter?.service)
+    medicine = items.map(Self.describe).joined(separator: "; ")
+    place = try describePlace(of: task) ?? Self.describePlace(among: bodies)
+    lastStatus = Self.status(of: bodies.first { $0.resourceType != R4.Patient.type })
+    isTaskCompleted = task?.status == .completed
+
+    // The call may have been linked to its patient only later.
+    let linked = try body(R4.Patient.type, encounter?.patient)
+    guard let record = (linked.map { [$0] } ?? bodies).lazy.compactMap({ R4.Patient(json: $0) }).first else { return }
+    let survivor = try survivor(of: record)
+    patient = Self.describe(survivor)
+    phone = Self.phone(of: record) ?? Self.phone(of: survivor) ?? ""
+  }
+
+  private func body(_ type: String, _ id: ResourceID?) throws -> JSONValue? {
+    guard let id, let bytes = try lookup(Keys.body(type, id), id.home ?? nation) else { return nil }
+    return try? JSONValue(parsing: bytes)
+  }
+
+  private func survivor(of record: R4.Patient) throws -> R4.Patient {
+    var record = record
+    for _ in 0..<Self.mergesMax {
+      guard let json = try body(R4.Patient.type, record.replacedBy), let next = R4.Patient(json: json) else { break }
+      record = next
+    }
+    return record
+  }
+
+  private func describePlace(of task: R4.Task?) throws -> String? {
+    guard let task else { return nil }
+    let request = try body(R4.ServiceRequest.type, task.focus)
+    let id = task.movedTo ?? request?["locationReference"]?[0]?.referenced(R4.Location.type)
+    return try body(R4.Location.type, id)?.placeText
+  }
+
+  /// A prescription's place is its pharmacy, and an appointment has a time instead.
+  private static func describePlace(among bodies: [JSONValue]) -> String {
+    for body in bodies {
+      if let pharmacy = R4.MedicationRequest(json: body)?.pharmacy { return "pharmacy \(code(pharmacy))" }
+      if body.resourceType == R4.Appointment.type, let start = body["start"]?.string {
+        return "appointment at \(code(start))"
+      }
+    }
+    return ""
+  }
+
+  private static func describe(_ item: R4.MedicationRequest) -> String {
+    let concept = item.json["medicationCodeableConcept"]
+    let coding = concept?["coding"]?[0]
+    let name = (concept?["text"] ?? coding?["display"] ?? item.json["medicationReference"]?["display"])?.string
+    let code = coding?["code"]?.string.map { "code \($0)" }
+    let prescription = item.group.map { "prescription \($0.value)" }
+    return joined([name, code, item.json["dosageInstruction"]?[0]?["text"]?.string, prescription])
+  }
+
+  private static func describe(_ patient: R4.Patient) -> String {
+    let details = patient.demographics
+    let parts = [details.given, details.family].compactMap(\.self)
+    let name = parts.isEmpty ? patient.names.first?["text"]?.string : parts.joined(separator: " ")
+    let born = details.birthDate.map { "born \($0)" }
+    let number = patient.numbers.first.map { "number \($0.number.digits)" }
+    let text = joined([name, born, number, details.postcode])
+    guard text.isEmpty else { return text }
+
+    let caller = patient.json["contact"]?[0]?["name"]?["text"]?.string
+    return joined(["not identified", caller.map { "caller \($0)" }])
+  }
+
+  private static func phone(of patient: R4.Patient) -> String? {
+    let holders = [patient.json] + (patient.json["contact"]?.array ?? [])
+    let points = holders.flatMap { $0["telecom"]?.array ?? [] }
+    return points.first { $0["system"]?.string == "phone" }?["value"]?.string?.shortened(to: TextLimit.code)
+  }
+
+  private static func status(of body: JSONValue?) -> String {
+    guard let body else { return "" }
+    let task = R4.Task(json: body)
+    let crew = task?.status?.isOpen == true ? [task?.lead, task?.unitStatus?.rawValue] : []
+    return joined([body["status"]?.string, task?.priorityCode] + crew)
+  }
+
+  private static func code(_ text: String?) -> String { text?.shortened(to: TextLimit.code) ?? "" }
+
+  private static func joined(_ parts: [String?]) -> String {
+    parts.compactMap { $0?.shortened(to: TextLimit.name) }.joined(separator: ", ")
+  }
+}

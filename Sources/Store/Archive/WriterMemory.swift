@@ -1,0 +1,63 @@
+package import QuartetBase
+
+/// What a writer keeps in its node's data directory. Without it, storage that was replaced while the node was down
+/// would look like storage that has never been used.
+package struct WriterMemory: Hashable, Sendable {
+  /// How far the newest series of a keyspace goes.
+  struct End: Hashable, Sendable {
+    let series: Int
+    let revision: Revision
+  }
+
+  private static let fileName: String = "backup.memory"
+  private static let version: UInt16 = 1
+  private static let bytesMax: Int = 1 << 16
+
+  var ends: [String: End] = [:]
+  /// When the writer found that the repository lacked files. It is nil once new full copies were asked for.
+  package internal(set) var lossNoticed: WallTime?
+
+  package init() {}
+
+  /// A file that is missing or damaged gives an empty memory, because the backups must go on.
+  package init(readFrom directory: String, _ files: any Files) {
+    let bytes = try? files.contents(of: "\(directory)/\(Self.fileName)", limit: Self.bytesMax)
+    guard let bytes, let memory = try? WriterMemory(bytes: bytes) else { return }
+    self = memory
+  }
+
+  /// The version (2), whether there is a loss (1) and its time (8), and a list of keyspace, series (4) and revision (8).
+  private init(bytes: [UInt8]) throws(DecodeError) {
+    var reader = ByteReader(bytes)
+    let version = try reader.u16("version")
+    guard version == Self.version else { throw .unknownVersion(version) }
+
+    if try reader.bool("has a loss") { lossNoticed = try reader.time() }
+    for _ in 0..<(try reader.u16("keyspaces")) {
+      let keyspace = try reader.text("keyspace")
+      let series = Int(try reader.u32("series"))
+      ends[keyspace] = End(series: series, revision: Revision(try reader.u64("revision")))
+    }
+  }
+
+  package func write(to directory: String, _ files: any Files) throws(StorageError) {
+    var writer = ByteWriter()
+    writer.u16(Self.version)
+    writer.bool(lossNoticed != nil)
+    if let lossNoticed { writer.i64(lossNoticed.milliseconds) }
+    writer.u16(UInt16(ends.count))
+    for (keyspace, end) in ends {
+      writer.text(keyspace)
+      writer.u32(UInt32(clamping: end.series))
+      writer.u64(end.revision.rawValue)
+    }
+
+    let path = "\(directory)/\(Self.fileName)"
+    let file = try files.open(path + ".new", .create)
+    defer { file.close() }
+    try file.write(writer.bytes, at: 0)
+    try file.truncate(to: Int64(writer.bytes.count))
+    try file.sync()
+    try files.rename(path + ".new", to: path)
+  }
+}

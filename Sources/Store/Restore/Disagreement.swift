@@ -1,0 +1,70 @@
+import QuartetArchive
+import QuartetBase
+
+/// The sources hold two histories of one keyspace. Only an administrator can say which is right.
+struct Disagreement: Error {
+  /// The sources that hold one of the histories.
+  struct Side {
+    /// The names are those that `--without` takes.
+    let series: [String]
+    let hasSurvivors: Bool
+    let end: Revision
+    /// It is zero if the rows have no times.
+    let lastChange: WallTime
+
+    var names: String { (series + (hasSurvivors ? ["the survivors"] : [])).joined(separator: ", ") }
+
+    fileprivate var line: String {
+      let time = lastChange == .zero ? "" : ", last changed at \(UTCText.time(lastChange))"
+      return "  through revision \(end)\(time): \(names)"
+    }
+  }
+
+  let keyspace: String
+  /// The histories differ at this revision or before it.
+  let revision: Revision
+  /// The side of the source that was to be restored. It is empty if that source contradicts itself.
+  let chosen: Side
+  let other: Side
+
+  /// The side that has stopped first, if the times show it.
+  private var earlier: Side? {
+    let chosenTime = chosen.lastChange.milliseconds
+    let otherTime = other.lastChange.milliseconds
+    guard chosenTime != otherTime, chosenTime > 0, otherTime > 0 else { return nil }
+    return chosenTime < otherTime ? chosen : other
+  }
+
+  private var lines: [String] {
+    guard !chosen.names.isEmpty else {
+      return ["the rows of \(other.names) do not give the state that was noted for revision \(revision)."]
+    }
+    return [
+      "the sources have two histories of \(keyspace), which differ by revision \(revision):", chosen.line, other.line,
+    ]
+  }
+
+  /// Names the sides in all keyspaces, and says how to go on.
+  static func refusal(of all: [Disagreement]) -> ArchiveError {
+    var lines = all.flatMap(\.lines)
+    var advice = "Leave out the series of the wrong history with --without, or restore an earlier point."
+    if all.contains(where: { $0.chosen.hasSurvivors || $0.other.hasSurvivors }) {
+      advice += " If the survivors are wrong, do not name their directories."
+    }
+    lines.append(advice)
+
+    let stopped = all.compactMap(\.earlier).filter { !$0.hasSurvivors }
+    if stopped.count == all.count {
+      let names = stopped.flatMap(\.series).joined(separator: ",")
+      lines.append("To keep the history that changed last, add: --without \(names)")
+    }
+    lines.append("See 'Sources that disagree' in BACKUP.md")
+    return ArchiveError(.contradiction, lines.joined(separator: "\n"))
+  }
+
+  /// For a restore to a point before the histories are known to differ.
+  var warning: String {
+    "\(other.names) had another history of \(keyspace) by revision \(revision). "
+      + "Its requests are not listed as undone, and may run again"
+  }
+}

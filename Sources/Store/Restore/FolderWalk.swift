@@ -1,0 +1,45 @@
+package import QuartetArchive
+import QuartetBase
+
+/// A file or folder of a repository that cannot be used.
+package struct FileFault {
+  package let path: String
+  package let error: ArchiveError
+}
+
+/// Lists the folders of a repository. One that cannot be read is noted and counts as empty, so that
+/// the rest can be used.
+struct FolderWalk {
+  private let files: any Files
+  private(set) var unreadable: [FileFault] = []
+
+  init(_ files: any Files) { self.files = files }
+
+  mutating func names(in directory: String) -> [String] {
+    listing(directory) { (files) throws(StorageError) in try files.names(in: directory) }
+  }
+
+  /// Returns the files in the folders of `directory`, ascending by name.
+  mutating func labelledFiles(below directory: String, suffix: String) -> [LabelledFile] {
+    let folders = listing(directory) { (files) throws(StorageError) in try files.folders(in: directory) }
+    return folders.flatMap { folder in
+      listing(folder) { (files) throws(StorageError) in try files.labelledFiles(in: folder, suffix: suffix) }
+    }
+  }
+
+  /// Returns the marks of all writers.
+  mutating func marks(in directory: String) -> [LabelledFile] {
+    let writers = names(in: directory).filter { !VolumeClutter.includes($0) }
+    return writers.flatMap { labelledFiles(below: "\(directory)/\($0)", suffix: ".mark") }
+  }
+
+  private mutating func listing<Item>(_ path: String, _ list: (any Files) throws(StorageError) -> [Item]) -> [Item] {
+    do {
+      return try list(files)
+    } catch {
+      let message = "the folder '\(path)' cannot be read: \(error.systemText)"
+      unreadable.append(FileFault(path: path, error: ArchiveError(.damaged, message)))
+      return []
+    }
+  }
+}

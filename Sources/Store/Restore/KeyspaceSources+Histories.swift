@@ -1,0 +1,65 @@
+import QuartetArchive
+import QuartetBase
+import QuartetModel
+import QuartetStorage
+
+/// Finds the series that do not hold a part of the chosen source's history. That happens when a
+/// node's state was wrong, or when nodes have run from old copies of their disks.
+extension KeyspaceSources {
+  /// Returns nil if all sources agree with `source` through `limit`. It reads one file for each.
+  func disagreement(with source: any RowSource, through limit: Revision) throws -> Disagreement? {
+    var differing: [Series] = []
+    var first = limit
+
+    for other in series {
+      let last = other.files.last { $0.label.rowCount > 0 && $0.label.anchor.id.revision <= limit }
+      guard let label = last?.label, try !Self.hasRow(label.anchor, of: label.stamped, in: source) else { continue }
+      differing.append(other)
+      first = min(first, label.anchor.id.revision)
+    }
+
+    var survivorsDiffer = false
+    if source is FileChain, let last = survivors?.outline.lastCertainRow, last.revision <= limit {
+      survivorsDiffer = try !Self.hasRow(RowExport.Anchor(last), of: last.stamp?.time, in: source)
+      if survivorsDiffer { first = min(first, last.revision) }
+    }
+
+    guard survivorsDiffer || !differing.isEmpty else { return nil }
+    return disagreement(of: differing, andSurvivors: survivorsDiffer, with: source, at: first)
+  }
+
+  func disagreement(
+    of differing: [Series], andSurvivors survivorsDiffer: Bool, with source: any RowSource, at revision: Revision
+  ) -> Disagreement {
+    let agreeing = series.filter { candidate in
+      candidate.end >= revision && !differing.contains { $0.isCopy(of: candidate) }
+    }
+    let isFromSurvivors = !(source is FileChain)
+    return Disagreement(
+      keyspace: keyspace, revision: revision,
+      chosen: side(of: agreeing, withSurvivors: isFromSurvivors && !survivorsDiffer),
+      other: side(of: differing, withSurvivors: survivorsDiffer))
+  }
+
+  private func side(of members: [Series], withSurvivors: Bool) -> Disagreement.Side {
+    let outline = withSurvivors ? survivors?.outline : nil
+    let times = members.compactMap { $0.lastRowTime(through: $0.end) } + [outline?.time].compactMap(\.self)
+    return Disagreement.Side(
+      series: Set(members.map { $0.title(among: series) }).sorted(),
+      hasSurvivors: withSurvivors,
+      end: (members.map(\.end) + [outline?.end ?? .zero]).max() ?? .zero,
+      lastChange: times.latest ?? .zero)
+  }
+
+  private static func hasRow(_ row: RowExport.Anchor, of time: WallTime?, in source: any RowSource) throws -> Bool {
+    let revision = row.id.revision
+    let outline = source.outline
+    if revision > outline.floor {
+      return try source.rows(at: revision).contains { RowExport.Anchor($0) == row }
+    }
+
+    // Compaction may have removed the row. But in one history a lower revision is never later.
+    guard let time, outline.time != .zero, outline.timedRevision > revision else { return true }
+    return time.milliseconds <= outline.time.milliseconds
+  }
+}

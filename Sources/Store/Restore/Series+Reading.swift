@@ -1,0 +1,60 @@
+import QuartetArchive
+import QuartetBase
+import QuartetModel
+import QuartetStorage
+
+extension Series {
+  /// Reads the labels in one directory, and returns at least one series.
+  ///
+  /// A writer that finds its storage empty may begin again under a name that it has used before. If
+  /// the two storages are then copied together, one directory holds two series.
+  static func all(
+    named name: SeriesName, of keyspace: String, in repository: Repository, mark: SeriesMarks.Marked?,
+    _ walk: inout FolderWalk
+  ) -> [Series] {
+    let directory = "\(repository.directory)/\(keyspace)/\(name)"
+    var filesByBeginning: [Int64: [RowFile]] = [:]
+    var faults: [FileFault] = []
+
+    for file in walk.labelledFiles(below: directory, suffix: fileSuffix) {
+      do throws(ArchiveError) {
+        let rowFile = try RowFile(file)
+        let belongsHere = rowFile.label.cluster == repository.cluster && rowFile.label.keyspace == keyspace
+        guard belongsHere else {
+          throw ArchiveError(.damaged, "'\(file.path)' belongs to another cluster or keyspace")
+        }
+        filesByBeginning[rowFile.label.began.milliseconds, default: []].append(rowFile)
+      } catch {
+        faults.append(FileFault(path: file.path, error: error))
+      }
+    }
+
+    var all = filesByBeginning.map { began, files in
+      Series(name, of: keyspace, began: began, in: directory, files: files)
+    }
+    if all.isEmpty { all = [Series(name, of: keyspace, began: 0, in: directory, files: [])] }
+    all.sort { ($0.end, $0.began) < ($1.end, $1.began) }
+
+    // Neither a mark nor a file without a label says which of two series it belongs to.
+    all.last?.take(mark, faults)
+    if all.count > 1 {
+      let everyFile = all.flatMap(\.files)
+      for series in all { series.add(series.replacements(among: everyFile)) }
+    }
+    return all
+  }
+
+  /// A copy replaces a file that has the same name in both series. Returns the files that stand in
+  /// this series' gaps, if they hold the same rows as those that they have replaced.
+  private func replacements(among others: [RowFile]) -> [RowFile] {
+    let gaps = gaps
+    let ownThinning = files.first?.label.swept
+
+    return others.filter { file in
+      let label = file.label
+      let isInGap = gaps.contains { $0.contains(Revision(label.after.rawValue + 1)) && $0.contains(label.through) }
+      let hasAllRows = label.swept <= RowID(lastOf: label.after)
+      return isInGap && (hasAllRows || label.swept == ownThinning)
+    }
+  }
+}

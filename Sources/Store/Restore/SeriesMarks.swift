@@ -1,0 +1,42 @@
+import QuartetArchive
+import QuartetBase
+
+/// For each series, the mark that shows it furthest. Marks are named by their writer's clock, so
+/// the last name need not be the last mark.
+struct SeriesMarks {
+  struct Marked {
+    let entry: BackupMark.Entry
+    let mark: BackupMark
+
+    /// If this series has not moved between two marks, the other keyspaces tell which is later.
+    fileprivate var order: (Revision, UInt64, Int64) {
+      (entry.revision, mark.entries.reduce(0) { $0 + $1.revision.rawValue }, mark.written.milliseconds)
+    }
+  }
+
+  private var furthest: [String: [SeriesName: Marked]] = [:]
+  private(set) var lastWritten = WallTime.zero
+
+  init(in directory: String, _ walk: inout FolderWalk) {
+    for file in walk.marks(in: directory) {
+      guard let mark = try? BackupMark(file) else { continue }
+      if mark.written.milliseconds > lastWritten.milliseconds { lastWritten = mark.written }
+      for entry in mark.entries { note(Marked(entry: entry, mark: mark)) }
+    }
+  }
+
+  private mutating func note(_ marked: Marked) {
+    let entry = marked.entry
+    if let known = self[entry.keyspace, entry.series], known.order >= marked.order { return }
+    furthest[entry.keyspace, default: [:]][entry.series] = marked
+  }
+
+  var keyspaces: [String] { Array(furthest.keys) }
+
+  subscript(keyspace: String, series: SeriesName) -> Marked? { furthest[keyspace]?[series] }
+
+  func furthestFirst(of keyspace: String) -> [BackupMark.Entry] {
+    let entries = (furthest[keyspace] ?? [:]).values.map(\.entry)
+    return entries.sorted { ($0.revision, $0.series) > ($1.revision, $1.series) }
+  }
+}
