@@ -4,6 +4,7 @@ import Glibc
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetSystem
 import QuartetWire
 
 /// `quartet-bench strain`: one cluster, measured in turns without and with something that is wrong or busy.
@@ -168,8 +169,15 @@ struct StrainRun {
     _ = try await calls.fill(since: Clock.now())
     let thief = try await StolenKey(cluster, tls: key)
     defer { thief.close() }
+    var hasMetBodies = true
     for round in 1...options.rounds {
       report.quiet.append(try await window("quiet, \(round) of \(options.rounds)", report.options, calls))
+      let bodies = try UnfinishedBodies(at: cluster.httpAddresses, as: key)
+      defer { bodies.end() }
+      let isMet = try await Polling.first(until: Clock.now() + .seconds(20), every: .milliseconds(50)) {
+        bodies.hasMetShare ? true : nil
+      }
+      if isMet == nil { hasMetBodies = false }
       let flood = thief.flood()
       report.strained.append(try await window("flooded, \(round) of \(options.rounds)", report.options, calls))
       flood.cancel()
@@ -178,7 +186,7 @@ struct StrainRun {
     let (failed, notMet) = (report.failures.reduce(0) { $0 + $1.count }, try await StolenKey.sharesNotMet(cluster, client))
     report.limits = [
       .init("failed", "operations of the desks", measured: Double(failed), limit: 0),
-      .init("not met", "shares of the key", measured: Double(notMet), limit: 0),
+      .init("not met", "shares of the key", measured: Double(notMet + (hasMetBodies ? 0 : 1)), limit: 0),
     ]
   }
 

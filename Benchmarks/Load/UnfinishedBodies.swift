@@ -1,0 +1,79 @@
+import QuartetBase
+import QuartetNetwork
+import Synchronization
+
+/// Begins more large HTTP requests at each gateway than one caller may have, and finishes none. One that is refused is
+/// begun again.
+final class UnfinishedBodies: Sendable {
+  /// A caller may have 32 MiB under way at a gateway.
+  private static let connectionsPerGateway: Int = 34
+  private static let bodyBytes: Int = 1 << 20
+  private static let pause: Interval = .seconds(1)
+
+  private let isEnding = Atomic<Bool>(false)
+  private let refusals = Atomic<Int>(0)
+  private let thread = Mutex<WorkerThread?>(nil)
+
+  /// Whether a gateway has refused one of the requests.
+  var hasMetShare: Bool { refusals.load(ordering: .relaxed) > 0 }
+
+  init(at gateways: [String], as files: TLSFiles) throws {
+    let addresses = try gateways.map { try Address(parsing: $0) }
+    let handler = try Handler(self, addresses, TLSOptions(try TLSCredentials(files)))
+    let worker = try WorkerThread(name: "unfinished-bodies") { handler.reactor.run(handler) }
+    thread.withLock { $0 = worker }
+  }
+
+  func end() {
+    isEnding.store(true, ordering: .releasing)
+    thread.withLock { $0.take() }?.join()
+  }
+
+  private final class Handler: ReactorHandler {
+    let reactor: Reactor
+    private let owner: UnfinishedBodies
+    private let gateways: [Address]
+    private let tls: TLSOptions
+    private let request: [UInt8]
+    private var open: [ConnectionID: Address] = [:]
+    private var nextRound: Moment = .zero
+
+    init(_ owner: UnfinishedBodies, _ gateways: [Address], _ tls: TLSOptions) throws {
+      reactor = try Reactor()
+      self.owner = owner
+      self.gateways = gateways
+      self.tls = tls
+      let head = "POST /keyspaces/england/v3/kv/put HTTP/1.1\r\nhost: stolen\r\ncontent-length: \(bodyBytes)\r\n\r\n"
+      request = Array(head.utf8) + [UInt8](repeating: UInt8(ascii: " "), count: bodyBytes - 1)
+    }
+
+    func turn(at now: Moment) -> Moment {
+      if owner.isEnding.load(ordering: .acquiring) {
+        for connection in open.keys { reactor.close(connection, afterFlush: false) }
+        reactor.stop()
+      } else if now >= nextRound {
+        nextRound = now + pause
+        for gateway in gateways { fill(gateway) }
+      }
+      return nextRound
+    }
+
+    private func fill(_ gateway: Address) {
+      for _ in open.values.count(where: { $0 == gateway })..<connectionsPerGateway {
+        let options = ConnectionOptions(outputBytesMax: 2 * bodyBytes)
+        let connection = reactor.connect(to: gateway, options: options, tls: tls)
+        open[connection] = gateway
+        reactor.send(connection, request)
+      }
+    }
+
+    func received(_ connection: ConnectionID, bytes: inout InputBuffer) {
+      if bytes.take(bytes.count).starts(with: "HTTP/1.1 503".utf8) { owner.refusals.add(1, ordering: .relaxed) }
+    }
+
+    func closed(_ connection: ConnectionID, reason: CloseReason) { open[connection] = nil }
+    func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {}
+    func connected(_ connection: ConnectionID) {}
+    func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {}
+  }
+}
