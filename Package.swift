@@ -88,7 +88,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
     library("Archive", ["Base", "Model", "Replica", "Storage", "SQLite", "Network", "CQuartetZlib"]),
     library(
-      "Restore", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite", "Network", "System", "Archive", "Administration", "Rights"]),
+      "Restore", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite", "Network", "System", "Archive", "Administration", "Rights", "Topology"]),
     // It computes more than it waits for the compiler.
     tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], strict),
     tests("ModelTests", ["Model", "Base"]),

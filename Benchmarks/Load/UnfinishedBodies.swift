@@ -6,19 +6,21 @@ import Synchronization
 /// begun again.
 final class UnfinishedBodies: Sendable {
   /// A caller may have 32 MiB under way at a gateway.
-  private static let connectionsPerGateway: Int = 34
+  private static let connectionsPerGateway: Int = 33
   private static let bodyBytes: Int = 1 << 20
   private static let pause: Interval = .seconds(1)
 
   private let isEnding = Atomic<Bool>(false)
-  private let refusals = Atomic<Int>(0)
+  /// The gateways that have not refused a request yet.
+  private let unfilled: Mutex<Set<Address>>
   private let thread = Mutex<WorkerThread?>(nil)
 
-  /// Whether a gateway has refused one of the requests.
-  var hasMetShare: Bool { refusals.load(ordering: .relaxed) > 0 }
+  /// Whether every gateway has refused one of the requests.
+  var hasMetShare: Bool { unfilled.withLock { $0.isEmpty } }
 
   init(at gateways: [String], as files: TLSFiles) throws {
     let addresses = try gateways.map { try Address(parsing: $0) }
+    unfilled = Mutex(Set(addresses))
     let handler = try Handler(self, addresses, TLSOptions(try TLSCredentials(files)))
     let worker = try WorkerThread(name: "unfinished-bodies") { handler.reactor.run(handler) }
     thread.withLock { $0 = worker }
@@ -68,7 +70,9 @@ final class UnfinishedBodies: Sendable {
     }
 
     func received(_ connection: ConnectionID, bytes: inout InputBuffer) {
-      if bytes.take(bytes.count).starts(with: "HTTP/1.1 503".utf8) { owner.refusals.add(1, ordering: .relaxed) }
+      let isRefusal = bytes.take(bytes.count).starts(with: "HTTP/1.1 503".utf8)
+      guard isRefusal, let gateway = open[connection] else { return }
+      owner.unfilled.withLock { _ = $0.remove(gateway) }
     }
 
     func closed(_ connection: ConnectionID, reason: CloseReason) { open[connection] = nil }

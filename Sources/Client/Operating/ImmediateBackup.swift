@@ -10,6 +10,8 @@ package struct ImmediateBackup: Sendable {
   /// The writers that have them, and why the others do not.
   package private(set) var done: [String] = []
   package private(set) var failed: [(node: String, reason: String)] = []
+  /// The nodes that do not answer. Nobody knows whether they are writers.
+  package private(set) var silent: [String] = []
   private let begun = Clock.now()
 
   /// - Parameter patience: a writer that gets no further for so long has failed. A full copy may take any time.
@@ -20,6 +22,7 @@ package struct ImmediateBackup: Sendable {
     for keyspace in ClusterFounder.keyspaces.map(\.name) {
       revisions.append((keyspace, try await client.keyspace(keyspace).get("?").revision))
     }
+    silent = view.nodes.filter { $0.status == nil }.map(\.name)
     guard !view.writers.isEmpty else {
       throw OperatingError(.notApplied, "noWriter", "no node that answers has a [backup] table in its settings")
     }
@@ -42,6 +45,7 @@ package struct ImmediateBackup: Sendable {
 
   private func wait(for address: String, _ client: QuartetClient, wantsBase: Bool, patience: Interval) async throws {
     var (seen, deadline): ([Revision], Moment) = ([], Clock.now() + patience)
+    var lastAsked = Clock.now()
     while true {
       try await Task.sleep(nanoseconds: 200_000_000)
       let waited = Clock.now() - begun
@@ -58,7 +62,11 @@ package struct ImmediateBackup: Sendable {
           .unavailable, "backupStalled", backup.problem.isEmpty ? "its storage does not answer" : backup.problem)
       }
       // A follower may not have applied the revisions when it was asked.
-      if !isReached { try await client.hurryBackup(at: address, wantsBase: false) }
+      // A writer that fails is asked seldom, because each attempt may leave a file.
+      let mayAsk = backup.problem.isEmpty || Clock.now() - lastAsked >= .seconds(2)
+      guard !isReached, mayAsk else { continue }
+      try await client.hurryBackup(at: address, wantsBase: false)
+      lastAsked = Clock.now()
     }
   }
 }

@@ -4,6 +4,8 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
     /// A file lacks its end. Its writer was interrupted, or it was cut later.
     case unfinished
     case damaged
+    /// A folder cannot be listed.
+    case unreadable
     /// Some revisions are in no file.
     case gap
     case wrongKey

@@ -44,7 +44,7 @@ package final class BackupWriter {
 
   private struct WrittenMark {
     let writtenAt: Moment
-    let revisions: [Revision]
+    let positions: [String]
   }
 
   /// A mark is written this often even if no series has moved.
@@ -150,7 +150,7 @@ package final class BackupWriter {
   /// Returns the series that can go on. If the repository has less than this writer has put there,
   /// it records the loss, and nothing relies on the missing files any longer.
   private func openSeries(of name: String, in directory: String, _ keyspace: inout Keyspace) throws -> [SeriesWriter] {
-    if let open = keyspace.series, try open.allSatisfy({ try $0.isInPlace() }) { return open }
+    if let open = keyspace.series, open.allSatisfy(\.isInPlace) { return open }
 
     let series = try resume(in: directory, &keyspace.lastNumber)
     guard let end = memory.ends[name] else { return series }
@@ -237,12 +237,12 @@ package final class BackupWriter {
     let entries = markEntries(at: clock.now, wall: clock.wall)
     guard !entries.isEmpty else { return }
 
-    let revisions = entries.map(\.revision)
-    guard isMarkDue(for: revisions, at: clock.now) else { return }
+    let positions = entries.map { "\($0.series) \($0.revision)" }
+    guard isMarkDue(for: positions, at: clock.now) else { return }
 
     let mark = BackupMark(written: clock.wall, entries: entries)
     try mark.write(in: "\(directory)/marks/\(setting.writer)", of: setting.repository, files)
-    lastMark = WrittenMark(writtenAt: clock.now, revisions: revisions)
+    lastMark = WrittenMark(writtenAt: clock.now, positions: positions)
   }
 
   private func markEntries(at now: Moment, wall: WallTime) -> [BackupMark.Entry] {
@@ -262,9 +262,9 @@ package final class BackupWriter {
     return entries
   }
 
-  private func isMarkDue(for revisions: [Revision], at now: Moment) -> Bool {
+  private func isMarkDue(for positions: [String], at now: Moment) -> Bool {
     guard let lastMark else { return true }
-    if lastMark.revisions != revisions { return true }
+    if lastMark.positions != positions { return true }
     return now - lastMark.writtenAt >= Self.idleMarkInterval
   }
 }

@@ -102,10 +102,8 @@ struct SeriesWriter {
   }
 
   /// Returns false if the storage has lost the beginning or the end of the series.
-  func isInPlace() throws(StorageError) -> Bool {
-    guard let firstFile, let lastFile else { return true }
-    guard try files.exists(firstFile.path) else { return false }
-    return (try? RowFile(LabelledFile(lastFile.path, files))) != nil
+  var isInPlace: Bool {
+    [firstFile, lastFile].compactMap(\.self).allSatisfy { (try? RowFile(LabelledFile($0.path, files))) != nil }
   }
 
   /// Checks that `export` goes on from the last file, with no rows lost and in the same history.

@@ -27,11 +27,13 @@ struct Disagreement: Error {
   let chosen: Side
   let other: Side
 
-  /// The side that has stopped first, if the times show it.
-  private var earlier: Side? {
+  /// The side that has stopped first, if the times show it. A time in the future is of a wrong clock.
+  private func earlier(at now: WallTime) -> Side? {
     let chosenTime = chosen.lastChange.milliseconds
     let otherTime = other.lastChange.milliseconds
-    guard chosenTime != otherTime, chosenTime > 0, otherTime > 0 else { return nil }
+    guard chosenTime != otherTime, chosenTime > 0, otherTime > 0, max(chosenTime, otherTime) <= now.milliseconds else {
+      return nil
+    }
     return chosenTime < otherTime ? chosen : other
   }
 
@@ -45,7 +47,7 @@ struct Disagreement: Error {
   }
 
   /// Names the sides in all keyspaces, and says how to go on.
-  static func refusal(of all: [Disagreement]) -> ArchiveError {
+  static func refusal(of all: [Disagreement], at now: WallTime) -> ArchiveError {
     var lines = all.flatMap(\.lines)
     var advice = "Leave out the series of the wrong history with --without, or restore an earlier point."
     if all.contains(where: { $0.chosen.hasSurvivors || $0.other.hasSurvivors }) {
@@ -53,7 +55,7 @@ struct Disagreement: Error {
     }
     lines.append(advice)
 
-    let stopped = all.compactMap(\.earlier).filter { !$0.hasSurvivors }
+    let stopped = all.compactMap { $0.earlier(at: now) }.filter { !$0.hasSurvivors }
     if stopped.count == all.count {
       let names = stopped.flatMap(\.series).joined(separator: ",")
       lines.append("To keep the history that changed last, add: --without \(names)")

@@ -53,6 +53,8 @@ struct FileChain: RowSource {
     outline.certain = reach
     let covered = ([series] + standIns).filter { $0.reach <= reach }
     outline.asOf = covered.compactMap(\.asOf).latest
+    let marked = covered.compactMap(\.mark?.entry).filter { $0.revision <= reach }
+    outline.claimedAsOf = marked.map(\.asOf).latest ?? .zero
   }
 
   /// Follows the files from the first revision until none has the next. At each step it prefers
@@ -93,6 +95,11 @@ struct FileChain: RowSource {
   func rows(at revision: Revision) throws -> [StateRow] {
     guard let link = links.first(where: { $0.file.label.through >= revision }) else { return [] }
     return try link.file.batch(keys).rows.filter { $0.revision == revision }
+  }
+
+  /// The writers whose files give the rows through `point`.
+  func writers(through point: Revision) -> [String] {
+    links.filter { $0.file.label.after < point }.map(\.series.name.writer)
   }
 
   /// Returns where reading must begin to meet the last row at or before `point`.

@@ -38,7 +38,7 @@ struct FolderWalk {
       return try list(files)
     } catch {
       let message = "the folder '\(path)' cannot be read: \(error.systemText)"
-      unreadable.append(FileFault(path: path, error: ArchiveError(.damaged, message)))
+      unreadable.append(FileFault(path: path, error: ArchiveError(.unreadable, message)))
       return []
     }
   }

@@ -12,6 +12,8 @@ import QuartetStorage
 final class KeyspaceRestore {
   /// The first revision of a restored cluster lies above a multiple of this.
   private static let revisionStep: UInt64 = 1 << 32
+  /// A cluster that began much higher could not read its own backups.
+  private static let revisionLimit: UInt64 = 1 << 46
 
   private let restoring: Restoring
   private let sources: KeyspaceSources
@@ -33,6 +35,8 @@ final class KeyspaceRestore {
   private var witnesses: ArraySlice<KeyspaceSources.Witness> = []
 
   private var control: ControlHistory
+  /// The rows through the point that distrusted names have written, apart from control rows.
+  private var distrustedRows: (count: Int, last: WallTime) = (0, .zero)
   private var leasedKeys: Set<Key> = []
 
   private var isSystem: Bool { sources.keyspace == ControlKey.keyspace }
@@ -44,7 +48,7 @@ final class KeyspaceRestore {
     control = ControlHistory(distrusting: restoring.distrusted)
     report = Restoring.Report(keyspace: sources.keyspace)
 
-    ownRevision = Self.newBase(above: sources.known)
+    ownRevision = try Self.newBase(above: sources.believed, of: sources.keyspace)
     lastSkippedRevision = Revision(ownRevision.rawValue - 1)
 
     let outlines = sources.ranked.map(\.outline)
@@ -57,7 +61,13 @@ final class KeyspaceRestore {
 
   /// Returns the next multiple of the step that lies more than half a step above `known`. The old
   /// cluster may have gone on beyond what any source has, and no revision may be used twice.
-  private static func newBase(above known: Revision) -> Revision {
+  private static func newBase(above known: Revision, of keyspace: String) throws(ArchiveError) -> Revision {
+    guard known.rawValue < revisionLimit else {
+      throw ArchiveError(
+        .damaged,
+        "a file of \(keyspace) claims revision \(known), which no cluster reaches. "
+          + "Find its series with 'quartet backup list', and leave that out with --without")
+    }
     let steps = (known.rawValue + revisionStep / 2) / revisionStep + 1
     return Revision(steps * revisionStep)
   }
@@ -92,6 +102,7 @@ final class KeyspaceRestore {
 
     report.source = outline.name
     report.series = (choice.source as? FileChain)?.series.name
+    report.writersUsed = Set((choice.source as? FileChain)?.writers(through: point) ?? [])
     report.revision = point
     report.known = sources.known
     report.seen = sources.seen
@@ -99,8 +110,9 @@ final class KeyspaceRestore {
     report.completeUntil = outlines.compactMap(\.asOf).latest
 
     guard let file else {
-      // The control rows need the whole history of `system`.
-      if !isSystem, let chain = choice.source as? FileChain { position = chain.start(beforeLastRowThrough: point) }
+      // The control rows need the whole history of `system`, and the writes of a thief are counted everywhere.
+      let needsAllRows = isSystem || !restoring.distrusted.isEmpty
+      if !needsAllRows, let chain = choice.source as? FileChain { position = chain.start(beforeLastRowThrough: point) }
       return
     }
     witnesses = sources.witnesses(for: choice.source).filter { $0.digest.revision <= point }[...]
@@ -139,6 +151,7 @@ final class KeyspaceRestore {
     report.rows += batch.rows.count
     if let stamp = batch.rows.last?.stamp { report.time = stamp.time }
     if isSystem { control.takeThroughPoint(batch.rows) }
+    if !restoring.distrusted.isEmpty { countDistrusted(batch.rows) }
     guard let file else { return }
 
     for row in batch.rows {
@@ -154,6 +167,14 @@ final class KeyspaceRestore {
     for compaction in batch.compactions {
       try file.record(compaction)
       file.header.compacted = max(file.header.compacted, compaction.target)
+    }
+  }
+
+  private func countDistrusted(_ rows: [StateRow]) {
+    for row in rows where ControlKey(row.key) == nil {
+      guard let stamp = row.stamp, control.distrusts(stamp.writer.name) else { continue }
+      distrustedRows.count += 1
+      distrustedRows.last = stamp.time
     }
   }
 
@@ -237,6 +258,11 @@ final class KeyspaceRestore {
   /// its revisions do not go back.
   func finish() throws {
     let controlChanges = try decideControlRows()
+    if distrustedRows.count > 0 {
+      report.warnings.append(
+        "\(sources.keyspace) keeps rows that distrusted names have written (\(distrustedRows.count), the last at "
+          + "\(UTCText.time(distrustedRows.last))): choose an earlier point, or revert them in the new cluster")
+    }
     guard let file else { return }
 
     // Backups hold no leases, so nothing else would ever delete their keys.

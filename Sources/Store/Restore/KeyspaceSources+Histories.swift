@@ -14,6 +14,8 @@ extension KeyspaceSources {
     for other in series {
       let last = other.files.last { $0.label.rowCount > 0 && $0.label.anchor.id.revision <= limit }
       guard let label = last?.label, try !Self.hasRow(label.anchor, of: label.stamped, in: source) else { continue }
+      let isJudgedByTime = label.anchor.id.revision <= source.outline.floor
+      if isJudgedByTime, try isContinued(other, after: label.anchor) { continue }
       differing.append(other)
       first = min(first, label.anchor.id.revision)
     }
@@ -51,6 +53,15 @@ extension KeyspaceSources {
       lastChange: times.latest ?? .zero)
   }
 
+  /// Returns true if a longer series has the row. That one is then compared in this one's place.
+  private func isContinued(_ series: Series, after row: RowExport.Anchor) throws -> Bool {
+    for case let chain as FileChain in ranked where chain.series.reach > series.end && chain.hasKeys {
+      let holdsRevision = chain.outline.floor < row.id.revision
+      if holdsRevision, try Self.hasRow(row, of: nil, in: chain) { return true }
+    }
+    return false
+  }
+
   private static func hasRow(_ row: RowExport.Anchor, of time: WallTime?, in source: any RowSource) throws -> Bool {
     let revision = row.id.revision
     let outline = source.outline
@@ -58,7 +69,8 @@ extension KeyspaceSources {
       return try source.rows(at: revision).contains { RowExport.Anchor($0) == row }
     }
 
-    // Compaction may have removed the row. But in one history a lower revision is never later.
+    // Compaction may have removed the row. But in one history a lower revision is later only if
+    // most clocks were wrong.
     guard let time, outline.time != .zero, outline.timedRevision > revision else { return true }
     return time.milliseconds <= outline.time.milliseconds
   }

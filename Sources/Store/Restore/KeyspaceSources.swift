@@ -23,6 +23,11 @@ struct KeyspaceSources {
     let series: Series?
   }
 
+  private static let unprovenGrowthMax: UInt64 = 1 << 32
+  private static let unprovenRevisionMax: UInt64 = 1 << 40
+  /// An idle writer makes a mark every minute.
+  private static let markIntervalMax = Interval.seconds(90)
+
   let keyspace: String
   let series: [Series]
   let survivors: (any RowSource)?
@@ -57,12 +62,21 @@ struct KeyspaceSources {
     return ([known] + series.map(\.end) + ofStates + ofNames).max() ?? .zero
   }
 
+  /// The same as `known`, but a name or a mark counts only so far as a cluster could have got.
+  /// Anybody who can write to the storage can put any number there.
+  var believed: Revision {
+    let proven = ranked.map(\.outline.end) + series.compactMap { $0.files.last?.label.header.revision }
+    guard let last = proven.max() else { return min(known, Revision(Self.unprovenRevisionMax)) }
+    return min(known, Revision(last.rawValue + Self.unprovenGrowthMax))
+  }
+
   // MARK: Ranking the sources
 
   /// Puts the source that reaches furthest first, and among equals the survivors.
   private mutating func rank() {
-    let chains = series.map { candidate in
-      FileChain(candidate, standIns: series.filter { $0 !== candidate }, keys: keys)
+    let usable = series.filter { !$0.files.isEmpty }
+    let chains = usable.map { candidate in
+      FileChain(candidate, standIns: usable.filter { $0 !== candidate }, keys: keys)
     }
     let ordered = chains.map { (chain: $0, merit: Self.merit(of: $0)) }.sorted { $0.merit > $1.merit }
 
@@ -103,14 +117,14 @@ struct KeyspaceSources {
 
   /// Returns the first of the ranked sources that can restore `point`.
   private func firstChoice(for point: Restoring.Point) throws -> Choice {
-    guard !ranked.isEmpty else {
+    guard !ranked.isEmpty || !series.isEmpty else {
       throw ArchiveError(
         .notThere, "the sources have nothing of \(keyspace); --keyspace restores the others")
     }
 
     let known = known
-    for source in ranked {
-      guard let revision = try Self.revision(for: point, in: source, known: known) else { continue }
+    for source in ranked where source.outline.canRestoreAnything || point == .revision(.zero) {
+      guard let revision = try revision(for: point, in: source, known: known) else { continue }
       guard source.outline.canRestore(revision) else { continue }
 
       if source.outline.hasSkipped(revision) {
@@ -125,7 +139,7 @@ struct KeyspaceSources {
 
   /// Translates `point` into a revision, which `source` may or may not reach. Returns nil if the
   /// point is a time that the source cannot place.
-  private static func revision(
+  private func revision(
     for point: Restoring.Point, in source: any RowSource, known: Revision
   ) throws -> Revision? {
     switch point {
@@ -140,10 +154,17 @@ struct KeyspaceSources {
     case .time(let time):
       guard let revision = try source.revision(at: time) else { return nil }
       // If the source ends before the time, the revisions that it lacks may be before the time
-      // too. It must then reach the known end.
+      // too. It must then reach the known end, unless its writer was still at work at that time.
       let endsBeforeTime = revision == source.outline.reach
-      return endsBeforeTime ? known : revision
+      let watchedUntil = source.outline.claimedAsOf.milliseconds + Self.markIntervalMax.milliseconds
+      let coversTime = time.milliseconds <= watchedUntil && !hasLostFiles(after: revision)
+      return endsBeforeTime && !coversTime ? known : revision
     }
+  }
+
+  /// Returns true if the next revision was in a file that is gone, and not merely compacted.
+  private func hasLostFiles(after revision: Revision) -> Bool {
+    series.contains { one in one.gaps.contains { $0.upperBound > revision && one.floor <= revision } }
   }
 
   /// Checks every backup file of `sources`. Returns true if it has discarded any.

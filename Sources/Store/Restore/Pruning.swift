@@ -85,12 +85,15 @@ package struct Pruning {
     }
   }
 
-  /// Returns true if the series stands in its writer's last mark, and that writer may still be at work.
+  /// Returns true if its writer may still be at work, and would go on with this series.
   private func isInUse(_ series: Series, among all: [Series]) -> Bool {
-    guard let written = series.mark?.mark.written.milliseconds else { return false }
     let siblings = all.filter { $0.name.writer == series.name.writer }
-    let isInLastMark = siblings.allSatisfy { $0.mark?.mark.written.milliseconds ?? 0 <= written }
-    return isInLastMark && now.milliseconds - written < Self.secondsPerDay * 1_000
+    let times = siblings.flatMap { [$0.mark?.mark.written, $0.files.last?.label.written].compactMap(\.self) }
+    guard let lastActive = times.latest else { return false }
+    guard now.milliseconds - lastActive.milliseconds < Self.secondsPerDay * 1_000 else { return false }
+
+    let later = siblings.filter { $0.name > series.name }
+    return !later.contains(where: \.hasCaughtUp)
   }
 
   /// A writer's clock may be slow, so the cluster's time of the rows counts too.

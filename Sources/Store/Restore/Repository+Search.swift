@@ -24,7 +24,7 @@ extension Repository {
       Identifier(name).map { Repository($0, in: "\(path)/\(name)", files) }
     }
     var nested: [String] = []
-    if found.isEmpty, let cluster = Identifier(String(path.split(separator: "/").last ?? "")) {
+    if found.isEmpty, let cluster = cluster(ofDirectory: path, files) {
       found = [Repository(cluster, in: path, files)]
     } else {
       nested = repositories(below: path, files)
@@ -39,26 +39,44 @@ extension Repository {
     return found.sorted { $0.written.milliseconds < $1.written.milliseconds }
   }
 
-  /// Returns the folders below `path` that hold the directory of a cluster.
+  /// Returns the cluster whose directory this is. A copy may have been given any name.
+  private static func cluster(ofDirectory path: String, _ files: any Files) -> Identifier? {
+    if let named = Identifier(String(path.split(separator: "/").last ?? "")) { return named }
+
+    var walk = FolderWalk(files)
+    for directory in seriesDirectories(in: path, files) {
+      let labelled = walk.labelledFiles(below: directory, suffix: Series.fileSuffix)
+      if let file = labelled.lazy.compactMap({ try? RowFile($0) }).first { return file.label.cluster }
+    }
+    return nil
+  }
+
+  private static func seriesDirectories(in path: String, _ files: any Files) -> [String] {
+    Restoring.keyspaces.flatMap { keyspace in
+      let names = (try? files.list("\(path)/\(keyspace)")) ?? []
+      return names.filter { SeriesName($0) != nil }.map { "\(path)/\(keyspace)/\($0)" }
+    }
+  }
+
+  /// Returns the paths below `path` that could be named as repositories.
   private static func repositories(below path: String, _ files: any Files) -> [String] {
-    var found: [String] = []
+    var found: Set<String> = []
     var level = [path]
     for _ in 0...searchDepth {
       var next: [String] = []
       for folder in level.prefix(searchedFoldersMax) {
-        let names = ((try? files.list(folder)) ?? []).filter { !VolumeClutter.includes($0) }
-        let holdsCluster = names.contains { isClusterDirectory("\(folder)/\($0)", named: $0, files) }
-        if holdsCluster, folder != path { found.append(folder) }
-        next += names.filter { Identifier($0) == nil }.map { "\(folder)/\($0)" }
+        for name in (try? files.list(folder)) ?? [] where !VolumeClutter.includes(name) {
+          let child = "\(folder)/\(name)"
+          if seriesDirectories(in: child, files).isEmpty {
+            next.append(child)
+          } else {
+            found.insert(Identifier(name) == nil ? child : folder)
+          }
+        }
       }
       level = next
     }
-    return found
-  }
-
-  private static func isClusterDirectory(_ path: String, named name: String, _ files: any Files) -> Bool {
-    guard Identifier(name) != nil, let names = try? files.list(path) else { return false }
-    return names.contains(where: Restoring.keyspaces.contains)
+    return found.subtracting([path]).sorted()
   }
 
   private static func hint(for path: String, nested: [String]) -> String {

@@ -52,6 +52,7 @@ extension Repository {
     let hasGaps = !series.gaps.isEmpty
     let reach = hasGaps ? series.reach : all.map(\.reach).max() ?? .zero
 
+    var repeated: [ArchiveError] = []
     for fault in series.faults {
       let path = fault.path
       let error = fault.error
@@ -61,7 +62,7 @@ extension Repository {
       if !isUnfinished {
         verdict.faults.append(error)
       } else if wasRepeated {
-        verdict.notes.append("\(error); other files have its revisions")
+        repeated.append(error)
       } else if hasGaps {
         verdict.faults.append(error)
       } else if !isFinishedNow(path) {
@@ -69,6 +70,11 @@ extension Repository {
           ArchiveError(.unfinished, "\(error), and no later file has its revisions yet"))
       }
     }
+
+    // Full storage leaves such a file at every attempt.
+    guard let first = repeated.first else { return }
+    let more = repeated.count > 1 ? ". The same holds for \(repeated.count - 1) more of this series" : ""
+    verdict.notes.append("\(first); other files have its revisions\(more)")
   }
 
   /// A file may merely have been in the middle of its write when it was listed.

@@ -1,6 +1,9 @@
 import QuartetAdministration
 import QuartetBase
+import QuartetModel
+import QuartetNetwork
 import QuartetRights
+import QuartetTopology
 
 /// Tells who gets into a restored cluster, and who does not any more.
 package struct RestoredAccess {
@@ -26,6 +29,14 @@ package struct RestoredAccess {
     package let isAfterPoint: Bool
   }
 
+  /// Somebody who has changed control rows after the point.
+  package struct Changer {
+    package let name: String
+    /// These are words such as "grants" and "revocations".
+    package let subjects: [String]
+    package let isIgnored: Bool
+  }
+
   /// There is no grant, so every certificate may do everything.
   package let isOpen: Bool
   package let administrators: [String]
@@ -34,16 +45,36 @@ package struct RestoredAccess {
   package private(set) var isolated: [ShutOut] = []
   /// Only those that were revoked after the point are listed.
   package private(set) var revoked: [ShutOut] = []
+  package private(set) var changers: [Changer] = []
+  /// The rights from before the point that a distrusted name has given, the latest first.
+  package private(set) var suspect: [String] = []
+  /// The nodes of the suppliers that stay isolated, by their stores.
+  private(set) var isolatedNodes: [Identifier: String] = [:]
 
-  /// - Parameter writers: who has last changed each row after the point.
-  init(atPoint: ControlRows, newest: ControlRows, kept: ControlRows, writers: [ControlKey: String]) {
+  init(_ history: ControlHistory, kept keptRows: RestoredControl.Rows) {
+    let atPoint = RestoredControl.parsed(history.atPoint)
+    let newest = RestoredControl.parsed(history.newest)
+    let ignored = RestoredControl.parsed(history.ignored)
+    let kept = RestoredControl.parsed(keptRows)
     isOpen = kept.grants.isEmpty
     administrators = kept.administrators
 
-    for grantee in Set(atPoint.grants.keys).union(newest.grants.keys).sorted() {
+    listDropped(atPoint: atPoint, newest: newest, ignored: ignored, kept: kept, writers: history.writers)
+    listShutOut(atPoint: atPoint, kept: kept)
+    listChangers(history)
+    listSuspect(history, kept: kept)
+    for row in newest.nodes.values where kept.suppliers[row.node.supplier.label]?.state == .isolated {
+      isolatedNodes[row.store] = row.node.id.name
+    }
+  }
+
+  private mutating func listDropped(
+    atPoint: ControlRows, newest: ControlRows, ignored: ControlRows, kept: ControlRows, writers: [ControlKey: String]
+  ) {
+    for grantee in Set([atPoint, newest, ignored].flatMap(\.grants.keys)).sorted() {
       let before = atPoint.grants[grantee] ?? []
       let after = newest.grants[grantee] ?? []
-      let lost = Set(before + after).subtracting(kept.grants[grantee] ?? [])
+      let lost = Set(before + after + (ignored.grants[grantee] ?? [])).subtracting(kept.grants[grantee] ?? [])
       let byCause = Dictionary(grouping: lost.sorted()) {
         Self.cause(wasAtPoint: before.contains($0), isNewest: after.contains($0))
       }
@@ -53,7 +84,7 @@ package struct RestoredAccess {
       }
     }
 
-    let tokens = atPoint.tokens.merging(newest.tokens) { _, newer in newer }
+    let tokens = atPoint.tokens.merging(newest.tokens) { _, newer in newer }.merging(ignored.tokens) { old, _ in old }
     for (hash, token) in tokens where kept.tokens[hash] == nil {
       let isUnchanged = atPoint.tokens[hash] == token
       let cause = Self.cause(wasAtPoint: isUnchanged, isNewest: newest.tokens[hash] != nil)
@@ -61,8 +92,6 @@ package struct RestoredAccess {
         Dropped(name: token.principal.description, roles: token.roles, cause: cause, by: writers[.token(hash)] ?? ""))
     }
     droppedTokens.sort { ($0.name, $0.cause.rawValue) < ($1.name, $1.cause.rawValue) }
-
-    listShutOut(atPoint: atPoint, kept: kept)
   }
 
   private static func cause(wasAtPoint: Bool, isNewest: Bool) -> Dropped.Cause {
@@ -73,16 +102,58 @@ package struct RestoredAccess {
   private mutating func listShutOut(atPoint: ControlRows, kept: ControlRows) {
     for (label, row) in kept.suppliers where row.state == .isolated {
       let isAfterPoint = atPoint.suppliers[label]?.state != .isolated
-      isolated.append(ShutOut(name: row.name, by: row.by, isAfterPoint: isAfterPoint))
+      isolated.append(ShutOut(name: row.name, by: Self.shortName(row.by), isAfterPoint: isAfterPoint))
     }
     for (name, row) in kept.revokedNames where atPoint.revokedNames[name] != row {
-      revoked.append(ShutOut(name: name.description, by: row.by, isAfterPoint: true))
+      revoked.append(ShutOut(name: name.description, by: Self.shortName(row.by), isAfterPoint: true))
     }
     for (hash, row) in kept.revoked where atPoint.revoked[hash] == nil {
-      revoked.append(ShutOut(name: "the key \(hash.short) of \(row.name)", by: row.by, isAfterPoint: true))
+      let name = "the key \(hash.short) of \(Self.shortName(row.name))"
+      revoked.append(ShutOut(name: name, by: Self.shortName(row.by), isAfterPoint: true))
     }
     isolated.sort { $0.name < $1.name }
     revoked.sort { $0.name < $1.name }
+  }
+
+  /// A revocation names people by the URI of their certificate.
+  static func shortName(_ text: String) -> String { TLSName(uri: text)?.principal.description ?? text }
+
+  private mutating func listChangers(_ history: ControlHistory) {
+    for (name, activity) in history.activities.sorted(by: { $0.key < $1.key }) where !name.isEmpty {
+      let subjects = Set(activity.keys.map(Self.subject)).sorted()
+      changers.append(Changer(name: name, subjects: subjects, isIgnored: activity.isIgnored))
+    }
+  }
+
+  private static func subject(of key: ControlKey) -> String {
+    switch key {
+    case .node, .group, .nextReplica: "members"
+    case .goals, .level, .drill: "settings"
+    case .revoked, .revokedName: "revocations"
+    case .role: "roles"
+    case .grant: "grants"
+    case .token: "tokens"
+    case .supplier: "isolations"
+    }
+  }
+
+  private mutating func listSuspect(_ history: ControlHistory, kept: ControlRows) {
+    let latestFirst = history.suspect.sorted {
+      ($0.value.time.milliseconds, $0.key.key) > ($1.value.time.milliseconds, $1.key.key)
+    }
+    for (key, stamp) in latestFirst {
+      guard let right = Self.describe(key, in: kept) else { continue }
+      suspect.append("\(right), by \(stamp.writer.name) at \(UTCText.time(stamp.time))")
+    }
+  }
+
+  private static func describe(_ key: ControlKey, in kept: ControlRows) -> String? {
+    switch key {
+    case .grant(let name): kept.grants[name].map { "the grant of \($0.joined(separator: " and ")) to \(name)" }
+    case .token(let hash): kept.tokens[hash].map { "the token \($0.principal)" }
+    case .role(let name): kept.roles[name] == nil ? nil : "the role \(name)"
+    case .node, .group, .nextReplica, .goals, .level, .drill, .revoked, .revokedName, .supplier: nil
+    }
   }
 }
 

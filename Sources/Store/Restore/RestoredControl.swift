@@ -40,6 +40,7 @@ struct RestoredControl {
     } else {
       appoint(administrators)
     }
+    warnOfRevokedKeys()
 
     let grantsBeganLater = wasOpenAtPoint && !isOpenAtEnd
     if grantsBeganLater {
@@ -52,9 +53,7 @@ struct RestoredControl {
     notes.sort()
   }
 
-  var access: RestoredAccess {
-    RestoredAccess(atPoint: parsedAtPoint, newest: parsedNewest, kept: Self.parsed(rows), writers: history.writers)
-  }
+  var access: RestoredAccess { RestoredAccess(history, kept: rows) }
 
   // MARK: One row
 
@@ -134,15 +133,22 @@ struct RestoredControl {
   // MARK: Administrators
 
   private mutating func revoke(distrusted name: Principal) {
-    let row = RevokedRow(name: name.description, by: "restore", at: "", reason: "distrusted at a restore")
+    let row = RevokedRow(name: name.description, by: "--distrust", at: "", reason: "distrusted at a restore")
     rows[.revokedName(name)] = Value(row.bytes)
 
-    let ignored = history.ignored[name] ?? []
-    if ignored.isEmpty {
-      notes.append("\(name) is revoked, but has changed no control row after the point: check the name and the point")
-    } else {
-      let keys = ignored.map { String(decoding: $0.key.bytes, as: UTF8.self) }.sorted().joined(separator: ", ")
-      notes.append("\(name) is revoked, and its changes after the point are ignored: \(keys)")
+    if history.activities[name.description] == nil {
+      notes.append("\(name) has changed no rights after the point: check the name and the point")
+    }
+  }
+
+  /// A revocation names one key, so nobody can tell from here whether its holder has another.
+  private mutating func warnOfRevokedKeys() {
+    let kept = Self.parsed(rows)
+    let later = kept.revoked.filter { parsedAtPoint.revoked[$0.key] == nil }.values
+    for name in Set(later.map { RestoredAccess.shortName($0.name) }) where kept.administrators.contains(name) {
+      notes.append(
+        "a key of the administrator \(name) was revoked after the point, and stays so. If it is the present one, "
+          + "make another with 'quartet cert person' and --new-key before you found the cluster")
     }
   }
 
@@ -188,15 +194,17 @@ struct RestoredControl {
       notes.append("there were no grants, so every service needs one now: see 'quartet grant'")
     }
     for name in wanted.sorted() {
-      if parsedAtPoint.grants[name] == nil, parsedNewest.grants[name] == nil {
-        notes.append("\(name) had no grant before. It needs a certificate of exactly that name")
+      if !parsedAtPoint.administrators.contains(name) {
+        notes.append(
+          "\(name) was no administrator at the point. It needs a certificate of exactly that name, from an "
+            + "authority that was made with --administrators. Otherwise nobody can administer the new cluster")
       }
       // The revocation may be a thief's work, or that of somebody who has shut a thief out.
       guard kept.shutsOut(name) else { continue }
       refusal = ArchiveError(
         .refused,
-        "\(name) is revoked or isolated, so it could not administer the new cluster. If a thief did that after "
-          + "the point, add --distrust with the thief's name, which a plan without --administrator shows. "
+        "\(name) is revoked or isolated, so it could not administer the new cluster. If a thief did that, choose "
+          + "a point before it and add --distrust with the thief's name, which a plan without --administrator shows. "
           + "Otherwise name another person")
     }
   }
@@ -204,7 +212,7 @@ struct RestoredControl {
   // MARK: Parsing
 
   /// A row that cannot be read is left out, because it would hide all others.
-  private static func parsed(_ rows: Rows) -> ControlRows {
+  static func parsed(_ rows: Rows) -> ControlRows {
     let items = rows.map { key, value in
       KeyValue(key: key.key, value: value, createRevision: .zero, modRevision: .zero, version: 1)
     }

@@ -33,6 +33,7 @@ package struct Restoring {
     /// The name of the chosen source. It is empty if the keyspace was left out.
     package var source = ""
     var series: SeriesName?
+    var writersUsed: Set<String> = []
     /// The point, and the time of the last change at or before it.
     package var revision = Revision.zero
     package var time: WallTime?
@@ -83,6 +84,7 @@ package struct Restoring {
   package var distrusted: [Principal] = []
   /// A plan writes no states. Its reports lack the counts of rows and keys, and the witnesses.
   package var isPlan = false
+  package var now = Clock.wall()
   package var files: any Files = PosixFiles()
   /// Receives the keyspace, the number of rows read so far, and their total if that is known.
   package var progress: (String, Int, Int?) -> Void = { _, _, _ in }
@@ -117,9 +119,10 @@ package struct Restoring {
       try checkNames(in: cluster)
       if survivors.isEmpty { try checkSources(in: cluster) }
       let reports = try restoreAll(of: cluster, survivors, in: directory)
-      return Outcome(cluster: cluster, reports: reports, warnings: unread + warningsOfClusters(otherThan: cluster))
+      let warnings = unread + warningsOfClusters(otherThan: cluster) + warningsOfIsolated(reports, survivors)
+      return Outcome(cluster: cluster, reports: reports, warnings: warnings)
     } catch let disagreement as Disagreement {
-      throw Disagreement.refusal(of: [disagreement])
+      throw Disagreement.refusal(of: [disagreement], at: now)
     } catch let error as ArchiveError where [.gap, .notThere].contains(error.code) {
       throw ArchiveError(error.code, ([error.description] + unread).joined(separator: "\n"))
     }
@@ -175,7 +178,7 @@ package struct Restoring {
       "there are backups of several clusters; name the directory of one:" + choices.joined())
   }
 
-  private func allSeries(of keyspace: String, in cluster: Identifier) -> [Series] {
+  func allSeries(of keyspace: String, in cluster: Identifier) -> [Series] {
     repositories.filter { $0.cluster == cluster }.flatMap { $0.series[keyspace] ?? [] }
   }
 
@@ -183,7 +186,7 @@ package struct Restoring {
     allSeries(of: keyspace, in: cluster).filter(isSelected)
   }
 
-  private func isSelected(_ series: Series) -> Bool {
+  func isSelected(_ series: Series) -> Bool {
     let isOfWriter = writer == nil || series.name.node == writer
     return isOfWriter && !leftOut.contains(where: series.hasTitle)
   }
@@ -197,7 +200,8 @@ package struct Restoring {
     }
     for title in leftOut where !all.contains(where: { $0.hasTitle(title) }) {
       throw ArchiveError(
-        .notThere, "there is no series '\(title)': --without takes KEYSPACE/SERIES, as 'quartet backup list' shows them"
+        .notThere,
+        "there is no series '\(title)': --without takes a node, or KEYSPACE/SERIES as 'quartet backup list' shows them"
       )
     }
   }
@@ -215,7 +219,7 @@ package struct Restoring {
       for link in chain.links { _ = try link.file.key(among: keys) }
       if let found = try sources.disagreement(with: chain, through: choice.revision) { disagreements.append(found) }
     }
-    guard disagreements.isEmpty else { throw Disagreement.refusal(of: disagreements) }
+    guard disagreements.isEmpty else { throw Disagreement.refusal(of: disagreements, at: now) }
   }
 
   // MARK: Restoring one keyspace
@@ -270,39 +274,10 @@ package struct Restoring {
     if choice.revision < reach, let found = try sources.disagreement(with: choice.source, through: reach) {
       report.warnings.append(found.warning)
     }
+    if case .time(let time) = point, choice.revision == reach, reach < report.known {
+      report.warnings += warningsOfEnd(of: choice.source, in: sources.keyspace, before: time)
+    }
     report.warnings += warningsOfUnusedFiles(in: sources.series, known: report.known)
     return report
-  }
-
-  // MARK: Warnings
-
-  private func warningsOfUnusedFiles(in series: [Series], known: Revision) -> [String] {
-    series.flatMap(\.faults).compactMap { fault in
-      // An interrupted write is harmless unless it names revisions that no source knows.
-      let isHarmless =
-        fault.error.code == .unfinished && Series.lastRevision(inName: fault.path) <= known
-      return isHarmless ? nil : "\(fault.error); it was not used"
-    }
-  }
-
-  /// Names the series of `--without`, and those that `--writer` leaves out although they go further.
-  private func warnOfSeriesLeftOut(_ report: inout Report, in cluster: Identifier) {
-    guard points[report.keyspace] != nil else { return }
-    let all = allSeries(of: report.keyspace, in: cluster)
-
-    for series in all where !isSelected(series) {
-      let isNamed = leftOut.contains(where: series.hasTitle)
-      guard isNamed || series.end > report.known else { continue }
-      report.warnings.append(
-        "\(series.title(among: all)) goes through revision \(series.end), and is left out: "
-          + "the requests and revocations that only it has are not known here")
-    }
-  }
-
-  private func warningsOfClusters(otherThan cluster: Identifier) -> [String] {
-    repositories.filter { $0.cluster != cluster }.map {
-      "'\($0.directory)' is of another cluster than the survivors, and was not used. "
-        + "It was last written at \(UTCText.time($0.written))"
-    }
   }
 }

@@ -42,6 +42,8 @@ struct SourceOutline {
   var certain = Revision.zero
   /// The source claims to hold all writes from before this time.
   var asOf: WallTime?
+  /// The same by a writer's own clock. It is later if the whole cluster was idle.
+  var claimedAsOf = WallTime.zero
   /// Only the survivors have these. A series has its digests and last rows in its labels.
   var digests: [StateDigest] = []
   var lastCertainRow: StateRow?

@@ -174,5 +174,5 @@ package final class Series {
     return hasNamesake ? fullTitle : plainTitle
   }
 
-  func hasTitle(_ title: String) -> Bool { title == plainTitle || title == fullTitle }
+  func hasTitle(_ title: String) -> Bool { [plainTitle, fullTitle, name.node].contains(title) }
 }

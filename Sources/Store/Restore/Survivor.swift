@@ -34,6 +34,8 @@ final class Survivor {
   private let log: any LogReader
   private var lock: (any DirectoryLock)?
 
+  var storeID: Identifier { record.store }
+
   static func isDataDirectory(_ path: String) -> Bool { LocalFiles.exists("\(path)/raft.db") }
 
   /// Copies the log into the directory `copy`, and opens it there. A state is copied only when it

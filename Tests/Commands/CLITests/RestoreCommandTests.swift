@@ -76,7 +76,7 @@ struct RestoreCommandTests {
     func failure(_ time: String) async throws -> String {
       try await run("restore", "/no/such/repository", "--plan", "--time", time).errors
     }
-    for time in ["2h ago", "2 hours AGO", "1 week", "yesterday 14:00"] {
+    for time in ["2h ago", "2 hours AGO", "1 week", "yesterday 14:00", "Sat Jan 10 09:58:01 UTC 2026"] {
       #expect(try await failure(time).contains("cannot be read"), "\(time)")
     }
     #expect(try await failure("3M ago").contains("minutes or months"))

@@ -89,7 +89,29 @@ struct UndoneListTests {
         ["unit", "C1", "RX6", "the pier", "A1", "completed, C1"],
         ["completion", "C1", "RX6", "the pier", "A1", "completed, C1"],
       ])
-    #expect(lines[0]["change"] == "C3 to C1" && lines.last?["operation"] == "claimTask")
+    #expect(lines[0]["change"] == "C3 to C1; not breathing" && lines.last?["operation"] == "claimTask")
+    #expect(lines[0]["restored cluster shows"] == "requested, C3; the pier")
+    #expect(lines[2]["restored cluster shows"] == "nothing")
+  }
+
+  @Test("A triage is marked, a hand-over names the other service, and a false alarm comes after those who wait")
+  func otherChanges() async throws {
+    let triaged = try await shift.call()
+    let hoax = try await shift.call()
+    let border = try await shift.ambulance(for: try await shift.call(), "england/RX6", "C3")
+    let point = point()
+    try await shift.json("dispatch", "stand-down", try await shift.ambulance(for: hoax), "--reason", "hoax")
+    try await shift.json("encounter", "triage", triaged, "--disposition", "Dx011", "--priority", "C2")
+    try await shift.json("dispatch", "move", border, "--to-service", "wales/RT4", "--reason", "nearer")
+
+    #expect(
+      columns(try await restore(to: point), "left", "service", "last status") == [
+        ["triage", "X26", "triaged, C2"],
+        ["hand-over", "RX6", "handed over to RT4: requested, C3"],
+        ["ambulance request", "RT4", "requested, C3"],
+        ["ambulance request", "RX6", "cancelled, C1"],
+        ["cancellation", "RX6", "cancelled, C1"],
+      ])
   }
 
   @Test("A cancelled prescription is marked, with its medicine and a patient of another nation")
@@ -106,7 +128,7 @@ struct UndoneListTests {
     try await shift.json("prescription", "cancel", item, "--reason", "allergy")
 
     let line = try #require(try await restore(to: point).first)
-    #expect(line["left"]?.contains("cancellation") == true && line["change"] == "active to cancelled")
+    #expect(line["left"]?.contains("cancellation") == true && line["change"] == "active to cancelled; allergy")
     #expect(line["medicine"]?.contains("39720311000001101, two at night") == true && line["place"] == "pharmacy FQ111")
     #expect(line["patient"] == "Siân Quill, number 9434765919")
   }

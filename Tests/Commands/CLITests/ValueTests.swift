@@ -235,7 +235,7 @@ import Testing
       (.moment, ["10/1/26 09:30"], "four digits"), (.moment, ["1/13/2026 09:30"], "the day before the month"),
       (.moment, ["29/3/2026 01:30", "25/10/2026 01:30", "25/10/1995 12:00", "1/1/1970 12:00"], "GMT or BST"),
       (.duration, ["10", "5 apples", "s", "-5s", "1h 5", "1,5h", "1000 years"], "with its unit"),
-      (.duration, ["6M", "6 M", "1Y6M", "1.5M"], "minutes or months"),
+      (.duration, ["6M", "6 M", "1Y6M", "1y6m", "1.5M"], "minutes or months"),
       (.wholeNumber, ["1.5", "1,00", "0x10", "1e3", "ten", "1,,000"], "whole number"),
       (.postcode, ["123", "M1 1AE1", "M?"], "M1 1AE"),
       (.service, ["X26", "england", "france/X26", "england/X"], "NATION/ODS"),

@@ -139,6 +139,7 @@ final class Bench {
   ) {
     var restoring = Restoring()
     (restoring.keys, restoring.points) = ([key], ["wales": point])
+    restoring.now = WallTime(milliseconds: time)
     try change(&restoring)
     if restoring.nodeDirectories.isEmpty, restoring.repositories.isEmpty { restoring.repositories = [try open()] }
     let (target, files) = (newPath(), PosixFiles())

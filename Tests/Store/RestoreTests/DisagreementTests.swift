@@ -72,6 +72,22 @@ struct DisagreementTests {
     #expect(try advice() == ["wales/wales-1.0.0002"])
   }
 
+  @Test("A time when all clocks were fast does not make two histories of one")
+  func fastClocks() throws {
+    bench.time += 7_200_000
+    try bench.write(.put("fast"), on: first)
+    first.backUp()
+    first.backUp(.wanted)
+    bench.time -= 7_200_000
+    try bench.write(.delete("k"), on: first)
+    try bench.write(.compact(first.revision), on: first)
+    try bench.write(.put("last"), on: first)
+    first.backUp()
+    try first.sweep()
+    first.backUp(.wanted)
+    #expect(try bench.restore().report.revision == first.revision)
+  }
+
   @Test("A point before they part is restored, and the other history is named")
   func beforeParting() throws {
     try goOn(for: 6)

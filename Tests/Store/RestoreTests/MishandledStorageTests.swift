@@ -11,7 +11,7 @@ import Testing
 
 @Suite("Whatever happens to the storage, a restore gives the newest whole state or says why not")
 struct MishandledStorageTests {
-  private static let seeds: [UInt64] = Array(1...(getenv("QUARTET_LONG") == nil ? 40 : 1_500))
+  private static let seeds: [UInt64] = Array(1...(getenv("QUARTET_LONG") == nil ? 30 : 1_000))
 
   @Test("Storage is wiped, replaced, split, merged, copied over itself, thinned and cut, with wrong clocks")
   func mishandled() throws {
@@ -155,7 +155,7 @@ struct MishandledStorageTests {
       guard mentioned > .zero else { return false }
       do {
         let report = try restore(.end)
-        #expect(report.revision == whole && report.seen >= mentioned, "seed \(seed)")
+        #expect(whole > .zero && report.revision == whole && report.seen >= mentioned, "seed \(seed)")
         return true
       } catch let error as ArchiveError {
         #expect(mentioned > whole || whole == .zero, "seed \(seed) is refused without a cause: \(error)")

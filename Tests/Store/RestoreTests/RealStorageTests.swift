@@ -57,7 +57,52 @@ struct RealStorageTests {
     #expect(try bench.restore(time).report.revision == Revision(3) && bench.restore().report.revision == node.revision)
   }
 
-  enum Loss: CaseIterable { case wiped, wipedWhileStopped, olderCopy, firstFile, lastFileEmptied }
+  @Test("A quiet moment of the old storage is restored, although the new storage is compacted")
+  func quietMoment() throws {
+    try save("a")
+    let time = WallTime(milliseconds: bench.time + 5_000)
+    bench.time += 600_000
+    let old = try bench.replaceStorage()
+    try bench.write(.delete("a"), on: node)
+    try bench.write(.compact(node.revision), on: node)
+    try node.sweep()
+    try save("b")
+    try bench.copy(old)
+
+    let report = try bench.restore(.time(time)).report
+    #expect(report.revision == Revision(2) && report.warnings.contains { $0.contains("is certain only until") })
+    #expect(bench.refusal(.time(WallTime(milliseconds: time.milliseconds + 300_000)))?.code == .notThere)
+  }
+
+  @Test("A keyspace of which only folders or empty files are left is not restored as empty", arguments: [false, true])
+  func nothingLeft(hasEmptyFiles: Bool) throws {
+    try save("a")
+    for path in bench.disk.paths {
+      if hasEmptyFiles { try bench.disk.open(path, .readWrite).truncate(to: 0) } else { try bench.disk.delete(path) }
+    }
+    #expect(bench.refusal()?.description.contains("wales cannot be restored at all") == true)
+  }
+
+  @Test("A huge revision in a file's name does not move the new cluster beyond what backups can hold")
+  func forgedName() throws {
+    try save("a")
+    let folder = parentDirectory(of: String(bench.rowFiles[0].dropFirst(Bench.repository.count)))
+    try bench.copy([folder + "/0000099.5-999999999999999.rows": [UInt8](repeating: 1, count: 24) + "QUARTETB".utf8])
+    #expect(bench.refusal()?.description.contains("--at wales:2") == true)
+    #expect(try bench.restore(.revision(Revision(2))).report.goesOnAfter.rawValue < 1 << 34)
+  }
+
+  @Test("Pruning leaves the series that each writer goes on with, also in an idle keyspace")
+  func pruningInUse() throws {
+    let second = try Bench.Node("wales-2", bench)
+    try bench.write(.put("a"), on: node, second)
+    for _ in 0..<3 { for writer in [node, second] { writer.backUp(.wanted) } }
+    try bench.open().recordProof(of: [try bench.restore().report], at: WallTime(milliseconds: bench.time))
+    let plan = try Pruning(try bench.open(), keep: .zero, at: WallTime(milliseconds: bench.time + 1_000))
+    #expect(plan.series.map(\.name.description) == ["wales-1.0.0001", "wales-1.0.0002", "wales-2.0.0001"])
+  }
+
+  enum Loss: CaseIterable { case wiped, wipedWhileStopped, olderCopy, firstFile, firstFileEmptied, lastFileEmptied }
 
   @Test(
     "A writer notices lost files, also after a restart, and tells of it until a full copy is asked for",
@@ -73,6 +118,7 @@ struct RealStorageTests {
     switch loss {
     case .wiped, .wipedWhileStopped, .olderCopy: try bench.replaceStorage()
     case .firstFile: try bench.disk.delete(bench.rowFiles[0])
+    case .firstFileEmptied: try bench.disk.open(bench.rowFiles[0], .readWrite).truncate(to: 0)
     case .lastFileEmptied: try bench.disk.open(bench.rowFiles[1], .readWrite).truncate(to: 0)
     }
     if loss == .olderCopy { try bench.copy(older) }
@@ -175,6 +221,12 @@ struct RealStorageTests {
     }
     try bench.copy(bench.snapshot, to: Bench.repository + "/old")
     #expect(try bench.open().unreadWarnings.first?.contains("/repository/old' holds backups too") == true)
+
+    let renamed = "\(Bench.repository)/\(Bench.cluster.hex) (1)"
+    let files = bench.snapshot.filter { $0.key.hasPrefix("/\(Bench.cluster.hex)/") }
+    try bench.copy(Dictionary(uniqueKeysWithValues: files.map { (String($0.dropFirst(33)), $1) }), to: renamed)
+    #expect(try bench.open().nested.contains(renamed))
+    #expect(try Repository.all(in: renamed, files: bench.disk).map(\.cluster) == [Bench.cluster])
   }
 
   @Test("A restore goes into the root of an empty volume, but not beside other files")

@@ -110,6 +110,35 @@ struct RestoredControlTests {
     #expect(control.refusal == nil && control.access.droppedGrants.map(\.cause) == [.replaced, .replaced])
   }
 
+  @Test("Whom a thief has made an administrator is ignored too, and the thief's earlier grants are named")
+  func accomplice() throws {
+    func rows(_ values: RestoredControl.Rows, by writer: String) -> [StateRow] {
+      values.map {
+        StateRow(
+          revision: Revision(1), ordinal: 0, key: $0.key.key, value: $0.value, createRevision: .zero, version: 1,
+          stamp: Stamp(time: .zero, writer: ProvenWriter(name: writer)))
+      }
+    }
+    func revocation(of name: String) -> RestoredControl.Rows {
+      let row = RevokedRow(name: "spiffe://h.encounters.example/person/\(name)", by: "", at: "", reason: "")
+      return [.revoked(Digest(of: Array(name.utf8))): Value(row.bytes)]
+    }
+    var history = ControlHistory(distrusting: [try #require(Principal("h/person/thief"))])
+    let administrators = ["a", "b", "thief"].map { ("h/person/\($0)", ["administrator"]) }
+    history.takeThroughPoint(rows(grants(Dictionary(uniqueKeysWithValues: administrators)), by: "h/person/a"))
+    history.takeThroughPoint(rows(grants(["x/": ["records"]]), by: "h/person/thief"))
+    history.takeAfterPoint(rows(grants(["h/person/evil": ["administrator"]]), by: "h/person/thief"))
+    history.takeAfterPoint(rows(revocation(of: "a"), by: "h/person/evil"))
+    history.takeAfterPoint(rows(revocation(of: "b"), by: "h/person/a"))
+
+    let control = RestoredControl(history)
+    let access = control.access
+    #expect(access.changers.filter(\.isIgnored).map(\.name) == ["h/person/evil", "h/person/thief"])
+    #expect(access.droppedGrants.map(\.name) == ["h/person/evil"] && access.revoked.count == 2)
+    #expect(access.suspect.count == 1 && access.suspect[0].hasPrefix("the grant of records to x/"))
+    #expect(control.notes.count == 1 && control.notes[0].contains("administrator h/person/b was revoked"))
+  }
+
   @Test("A revocation after the point is lifted only if its writer is distrusted")
   func distrusted() throws {
     let atPoint = grants(["h/person/a": ["administrator"], "h/person/thief": ["administrator"], "b/": ["booking"]])

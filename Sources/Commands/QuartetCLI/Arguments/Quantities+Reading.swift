@@ -2,9 +2,11 @@ import QuartetBase
 
 /// Reads durations as people write them.
 extension Quantities {
-  /// Whether the text has the unit `M`, which people write for minutes and for months.
+  /// Whether the text has the unit `M`, which people write for minutes and for months, or `m` behind years.
   static func hasAmbiguousUnit(_ text: String) -> Bool {
-    text.contains(where: \.isNumber) && text.split { !$0.isLetter }.contains("M")
+    let units = text.split { !$0.isLetter }
+    let isMinutesAfterYears = zip(units, units.dropFirst()).contains { $0.lowercased().hasPrefix("y") && $1 == "m" }
+    return text.contains(where: \.isNumber) && (units.contains("M") || isMinutesAfterYears)
   }
 
   /// What `5 min`, `1h 30m` or `6 months` is in the form that ``interval(_:)`` reads; nil for anything else.

@@ -48,7 +48,7 @@ public enum ValueKind: Hashable, Sendable {
     case .duration:
       guard Quantities.interval(trimmed) == nil else { return trimmed }
       guard !Quantities.hasAmbiguousUnit(trimmed) else {
-        throw Problem("does not take M, which may mean minutes or months: write m for minutes, or mo for months")
+        throw Problem("cannot tell whether minutes or months are meant: write min for minutes, or mo for months")
       }
       guard let read = Quantities.spelledInterval(trimmed) else {
         throw Problem("takes a duration such as 250ms, 1.5s, 10s, 5m, 4h, 7d, 5w, 6mo or 1y: a number with its unit")

@@ -40,7 +40,7 @@ enum WrittenMoment {
     return "\(moment)"
   }
 
-  /// Replaces the words "today" and "yesterday" by their dates in the UK, and drops an "at" before the time.
+  /// Replaces the words "today" and "yesterday" by their dates in the UK, and drops an "at" and a weekday.
   static func withDates(_ text: String, now: WallTime) -> String {
     guard let instant = Instant(milliseconds: now.milliseconds),
       let clock = Instant("\(ukText(instant).prefix(10))T12:00:00Z")
@@ -49,7 +49,7 @@ enum WrittenMoment {
       switch word.lowercased() {
       case "today", "today,": String(clock.description.prefix(10))
       case "yesterday", "yesterday,": String(clock.adding(seconds: -86_400).description.prefix(10))
-      case "at": nil
+      case "at", "mon", "tue", "wed", "thu", "fri", "sat", "sun": nil
       default: String(word)
       }
     }

@@ -8,7 +8,7 @@ enum BackupCreateCommand {
     "create", "Back up all that has been written until now",
     discussion: """
       Waits until every writer that answers has it, and prints the point for 'quartet restore --at'. It needs the role \
-      administrator. Exit code 75: only some writers have it.
+      administrator. Exit code 75: only some of those writers have it.
       """,
     options: [
       OptionSpec("--base", nil, "Also write new full copies, and wait for them."),
@@ -34,6 +34,9 @@ enum BackupCreateCommand {
     guard !backup.done.isEmpty else { throw CommandFailure(.unavailable, "noBackup", failureText) }
 
     show(backup, invocation)
+    for node in backup.silent {
+      console.say("warning: \(node) does not answer. If it is a writer, it lacks this point")
+    }
     guard failures.isEmpty else { throw CommandFailure(.partly, "noBackup", failureText) }
     return .ok
   }

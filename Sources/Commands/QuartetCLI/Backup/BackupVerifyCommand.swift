@@ -124,6 +124,10 @@ enum BackupVerifyCommand {
 
   private static func conclusion(_ findings: Findings) -> String {
     let faultCount = findings.verdict.faults.count
+    let codes = Set(findings.verdict.faults.map(\.code))
+    if faultCount > 0, codes.isSubset(of: [.wrongKey, .unreadable]) {
+      return "Faults: \(faultCount). Repeat this with all keys, as a user who can read every folder."
+    }
     if faultCount > 0 {
       return "Faults: \(faultCount). "
         + "While the cluster runs, 'quartet backup create --base' makes a new full copy."

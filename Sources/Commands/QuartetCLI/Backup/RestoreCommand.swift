@@ -45,7 +45,7 @@ enum RestoreCommand {
       OptionSpec("--at", "POINTS", "The point of some keyspaces, as england:412000, with commas between."),
       OptionSpec("--keyspace", "NAME", "This nation and 'system' alone. The others begin empty.", .keyspace),
       OptionSpec("--writer", "NODE", "Use only the backups of this node."),
-      OptionSpec("--without", "SERIES", "Leave out these series, as KEYSPACE/SERIES with commas between."),
+      OptionSpec("--without", "SERIES", "Leave out these series (KEYSPACE/SERIES) or writers, with commas between."),
       OptionSpec("--administrator", "NAME", "Who alone administers the new cluster; several with commas between."),
       OptionSpec("--distrust", "NAME", "Revoke this name, and ignore the rights that it changed after the point."),
       OptionSpec("--plan", nil, "Show what a restore would do, and write nothing."),

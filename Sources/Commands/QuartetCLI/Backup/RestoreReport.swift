@@ -82,7 +82,9 @@ struct RestoreReport {
   // MARK: Text
 
   var text: String {
-    var lines = [heading, ""]
+    var lines = [heading]
+    if let time = requestedTime { lines.append("--time was read as \(Self.text(time) ?? "").") }
+    lines.append("")
     lines += table.lines
     lines += ["", "What is lost:"]
     lines += restored.map { "  \(Self.statement(of: $0))" }
@@ -135,11 +137,12 @@ struct RestoreReport {
 
   private var undoneLines: [String] {
     guard undone.requests > 0 else { return [] }
-    var lines = ["", "\(undone.requests) requests are undone."]
+    let count = undone.requests == 1 ? "1 request is undone" : "\(undone.requests) requests are undone"
+    var lines = ["", "\(count)."]
     if let directory {
       lines = [
         "",
-        "\(undone.requests) requests are undone; \(directory)/\(UndoneList.name) lists them, the most urgent first.",
+        "\(count); \(directory)/\(UndoneList.name) is the list, with the most urgent first.",
         "That file holds patients' data. Only its owner can read it: pass it on by a safe way.",
       ]
     }

@@ -5,12 +5,14 @@ import QuartetRestore
 extension RestoredAccess {
   var lines: [String] {
     var lines = ["Who gets in:", "  administrators: \(administratorsText)"]
+    lines += changers.map { "  \($0.text)" }
     lines += droppedGrants.map { "  dropped grant: \($0.text)" }
     lines += droppedTokens.map { "  dropped token: \($0.text)" }
     if droppedGrants.isEmpty, droppedTokens.isEmpty { lines.append("  No grant or token is dropped.") }
     lines += isolated.map { "  stays isolated: supplier \($0.text)" }
     if isolated.isEmpty { lines.append("  No supplier is isolated.") }
-    return lines + revoked.map { "  stays revoked: \($0.text)" }
+    lines += revoked.map { "  revoked: \($0.text)" }
+    return lines + suspect.map { "  kept, although from a distrusted name: \($0)" }
   }
 
   private var administratorsText: String {
@@ -27,6 +29,8 @@ extension RestoredAccess {
       JSONMember("dropped_tokens", .array(droppedTokens.map(\.json))),
       JSONMember("isolated", .array(isolated.map(\.json))),
       JSONMember("revoked_after_point", .array(revoked.map(\.json))),
+      JSONMember("changed_rights", .array(changers.map(\.json))),
+      JSONMember("kept_from_distrusted", .array(suspect.map { .string($0) })),
     ]
   }
 }
@@ -50,4 +54,14 @@ extension RestoredAccess.ShutOut {
   }
 
   fileprivate var json: JSONValue { ["name": .string(name), "by": .string(by), "after_point": .bool(isAfterPoint)] }
+}
+
+extension RestoredAccess.Changer {
+  fileprivate var text: String {
+    "after the point, \(name) has changed \(subjects.joined(separator: ", "))" + (isIgnored ? ". That is ignored" : "")
+  }
+
+  fileprivate var json: JSONValue {
+    ["name": .string(name), "changed": .array(subjects.map { .string($0) }), "ignored": .bool(isIgnored)]
+  }
 }

@@ -15,13 +15,27 @@ final class UndoneList {
   /// Programs may read the first eleven by their places.
   private static let columns = [
     "left", "keyspace", "revision", "time", "operation", "request", "user", "organisation",
-    "writer", "units", "resources", "priority", "change", "unit", "service", "place", "medicine", "patient", "phone",
-    "last status",
+    "writer", "units", "resources", "change", "unit", "priority", "service", "place", "medicine", "patient", "phone",
+    "last status", "restored cluster shows",
   ]
 
   /// The parts of the list, in their order.
   private enum Part: UInt8 {
-    case toFollowUp, completed, withoutEffect
+    case toFollowUp, over, withoutEffect
+  }
+
+  /// The order of the lines that have no priority. They come after those that have one.
+  private enum Unranked: UInt8 {
+    case cancellation = 100
+    case other, call
+
+    init(_ effects: [UndoneOperation.Effect]) {
+      if effects.contains(.cancellation) {
+        self = .cancellation
+      } else {
+        self = effects == [.call] ? .call : .other
+      }
+    }
   }
 
   private let directory: String
@@ -45,7 +59,6 @@ final class UndoneList {
   }
 
   func add(_ operation: UndoneOperation, in nation: Nation, firstRow: StateRow) throws {
-    let hasEffect = !operation.effects.isEmpty
     let cells = [
       operation.effects.map(\.rawValue).joined(separator: " + "),
       nation.description,
@@ -58,21 +71,20 @@ final class UndoneList {
       firstRow.stamp?.writer.description ?? "",
       operation.units.joined(separator: " "),
       operation.resources.joined(separator: " "),
-      hasEffect ? operation.priority : "",
       operation.change,
       operation.unitsOnTask.joined(separator: " "),
     ]
-    try wait(cells, subjects: operation.subjects, rank: hasEffect ? operation.rank : nil)
+    try wait(cells, subjects: operation.subjects, unranked: Unranked(operation.effects))
   }
 
   func add(plainWrite request: Identifier, in keyspace: String, at revision: Revision) throws {
-    try wait(["", keyspace, "\(revision)", "", "kv", request.hex], subjects: [], rank: nil)
+    try wait(["", keyspace, "\(revision)", "", "kv", request.hex], subjects: [], unranked: .other)
   }
 
-  private func wait(_ cells: [String], subjects: [String], rank: Int?) throws {
+  private func wait(_ cells: [String], subjects: [String], unranked: Unranked) throws {
     let line: JSONValue = [
       "cells": .array(cells.map { .string($0) }), "subjects": .array(subjects.map { .string($0) }),
-      "rank": .integer(UInt8(clamping: rank ?? .max)),
+      "unranked": .integer(unranked.rawValue),
     ]
     try waiting.put(line.serialized(), at: nextNumber())
   }
@@ -86,11 +98,15 @@ final class UndoneList {
 
   /// - Parameter restored: returns the value that a key of a keyspace has in the restored state.
   func finish(restored: @escaping (Key, String) throws -> Value?) throws {
-    let lookup: UndoneDetails.Lookup = { [laterRows] key, nation in
-      try laterRows.value(at: [nation.rawValue] + key.bytes) ?? restored(key, nation.description)?.bytes
+    let atPoint: UndoneDetails.Lookup = { key, nation in try restored(key, nation.description)?.bytes }
+    let atEnd: UndoneDetails.Lookup = { [laterRows] key, nation in
+      try laterRows.value(at: [nation.rawValue] + key.bytes) ?? atPoint(key, nation)
     }
     let sorted = try ScratchTable(path: "\(directory)/sorted-lines.db")
-    try waiting.forEachValue { try complete(try JSONValue(parsing: $0), lookup, into: sorted) }
+    try waiting.forEachValue { bytes in
+      let line = try complete(try JSONValue(parsing: bytes), atPoint: atPoint, atEnd: atEnd)
+      try sorted.put(Self.line(line.cells), at: [line.part.rawValue, line.rank] + nextNumber())
+    }
 
     let file = try OutputFile("\(directory)/\(Self.name)")
     try file.write(Self.line(Self.columns))
@@ -98,20 +114,28 @@ final class UndoneList {
     try file.finish()
   }
 
-  private func complete(_ line: JSONValue, _ lookup: @escaping UndoneDetails.Lookup, into sorted: ScratchTable) throws {
+  private func complete(
+    _ line: JSONValue, atPoint: @escaping UndoneDetails.Lookup, atEnd: @escaping UndoneDetails.Lookup
+  ) throws -> (cells: [String], part: Part, rank: UInt8) {
     var cells = (line["cells"]?.array ?? []).compactMap(\.string)
     let subjects = (line["subjects"]?.array ?? []).compactMap(\.string)
-    var part: Part = cells[0].isEmpty ? .withoutEffect : .toFollowUp
+    let hasEffect = !cells[0].isEmpty
+    var part: Part = hasEffect ? .toFollowUp : .withoutEffect
+    var rank = UInt8(clamping: line["unranked"]?.uint64 ?? .max)
 
     if !subjects.isEmpty, let nation = Nation(cells[1]) {
-      let details = try UndoneDetails(of: subjects, in: nation, lookup: lookup)
-      cells += [details.service, details.place, details.medicine, details.patient, details.phone, details.lastStatus]
-      if part == .toFollowUp, details.isTaskCompleted { part = .completed }
-    }
-    cells += Array(repeating: "", count: Self.columns.count - cells.count)
+      let last = try UndoneDetails(of: subjects, in: nation, lookup: atEnd)
+      let restored = try UndoneDetails(of: Array(subjects.prefix(1)), in: nation, lookup: atPoint)
+      let shown = [restored.lastStatus, restored.place].filter { !$0.isEmpty }.joined(separator: "; ")
+      cells += [hasEffect ? last.priority : "", last.service, last.place, last.medicine, last.patient, last.phone]
+      cells += [last.lastStatus, shown.isEmpty ? "nothing" : shown]
 
-    let rank = UInt8(clamping: line["rank"]?.uint64 ?? .max)
-    try sorted.put(Self.line(cells), at: [part.rawValue, rank] + nextNumber())
+      // Nobody waits for what was done, or for what was both asked for and cancelled after the point.
+      let isOver = last.isCompleted || (last.isCancelled && shown.isEmpty)
+      if hasEffect, isOver { part = .over }
+      if hasEffect, let urgency = last.rank { rank = UInt8(clamping: urgency) }
+    }
+    return (cells + Array(repeating: "", count: Self.columns.count - cells.count), part, rank)
   }
 
   private static func line(_ cells: [String]) -> [UInt8] {

@@ -7,7 +7,8 @@ import QuartetModel
 struct UndoneChange {
   typealias Effect = UndoneOperation.Effect
 
-  private static let cancelledStatuses: Set<String> = ["cancelled", "stopped", "revoked", "entered-in-error"]
+  static let cancelledStatuses: Set<String> = ["cancelled", "stopped", "revoked", "entered-in-error"]
+  static let completedStatuses: Set<String> = ["completed", "finished"]
 
   let type: String
   let id: ResourceID
@@ -43,15 +44,17 @@ struct UndoneChange {
   private var taskBefore: R4.Task? { before.flatMap { R4.Task(json: $0) } }
 
   var rank: Int? { Self.urgency(of: after).rank }
-  var priority: String? { Self.urgency(of: after).code }
+  private var priority: String? { Self.urgency(of: after).code }
 
   /// The units that are on the task before or after the change.
-  var units: [String] {
-    let all = [taskBefore, task].compactMap(\.self).flatMap { [$0.lead].compactMap(\.self) + $0.support }
-    return Set(all).sorted()
+  var units: [String] { Self.units(of: taskBefore).union(Self.units(of: task)).sorted() }
+
+  private static func units(of task: R4.Task?) -> Set<String> {
+    guard let task else { return [] }
+    return Set([task.lead].compactMap(\.self) + task.support)
   }
 
-  private static func urgency(of body: JSONValue) -> (rank: Int?, code: String?) {
+  static func urgency(of body: JSONValue) -> (rank: Int?, code: String?) {
     if let task = R4.Task(json: body) { return (task.rank, task.priorityCode) }
     return (R4.Encounter(json: body)?.rank, body["priority"]?.priorityCode)
   }
@@ -64,6 +67,11 @@ struct UndoneChange {
     if let old = Self.urgency(of: before).rank, let new = rank, old != new {
       effects.append(new < old ? .upgrade : .downgrade)
     }
+    let isTriage = type == R4.Encounter.type && rank != nil && Self.urgency(of: before).rank == nil
+    if isTriage { effects.append(.triage) }
+    if let status = newStatus, Self.completedStatuses.contains(status), type != R4.MedicationRequest.type {
+      effects.append(.completion)
+    }
     if let status = newStatus, Self.cancelledStatuses.contains(status) {
       effects.append(task?.successor == nil ? .cancellation : .handOver)
     }
@@ -71,8 +79,7 @@ struct UndoneChange {
     guard let task, let taskBefore else { return effects }
     if task.movedTo != taskBefore.movedTo { effects.append(.newPlace) }
     if task.service != taskBefore.service { effects.append(.handOver) }
-    if newStatus == TaskStatus.completed.rawValue { effects.append(.completion) }
-    let hasLostUnit = taskBefore.lead != nil && task.lead == nil && task.status?.isOpen == true
+    let hasLostUnit = !Self.units(of: taskBefore).isSubset(of: Self.units(of: task)) && task.status?.isOpen == true
     if hasLostUnit { effects.append(.unitWithdrawn) }
     return effects
   }
@@ -89,6 +96,16 @@ struct UndoneChange {
   private var newStatus: String? {
     let status = after["status"]?.string
     return status == before?["status"]?.string ? nil : status
+  }
+
+  /// The reason that this change has given, such as that of a cancellation.
+  var reason: String? {
+    func reason(in body: JSONValue?) -> String? {
+      let concept = body?["statusReason"] ?? body?["cancelationReason"]
+      return (concept?["text"] ?? body?.extension(R4.Encounter.reasonURL)?["valueString"])?.string
+    }
+    let given = reason(in: after)
+    return given == reason(in: before) ? nil : given?.shortened(to: TextLimit.name)
   }
 
   /// Returns words such as `C3 to C1` and `active to cancelled`.

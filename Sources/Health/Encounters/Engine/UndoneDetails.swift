@@ -22,7 +22,11 @@ package struct UndoneDetails {
   package private(set) var phone: String = ""
   /// The status of the task, item, appointment or call when the sources end.
   package private(set) var lastStatus: String = ""
-  package private(set) var isTaskCompleted: Bool = false
+  /// The common rank and the code of the task's or call's priority.
+  package private(set) var rank: Int?
+  package private(set) var priority: String = ""
+  package private(set) var isCompleted: Bool = false
+  package private(set) var isCancelled: Bool = false
 
   private let nation: Nation
   private let lookup: Lookup
@@ -43,8 +47,10 @@ package struct UndoneDetails {
     service = Self.code(task?.service ?? encounter?.service)
     medicine = items.map(Self.describe).joined(separator: "; ")
     place = try describePlace(of: task) ?? Self.describePlace(among: bodies)
-    lastStatus = Self.status(of: bodies.first { $0.resourceType != R4.Patient.type })
-    isTaskCompleted = task?.status == .completed
+
+    if let first = subjects.first.flatMap(LocalReference.init), let main = try body(first.type, first.id) {
+      try readState(of: main)
+    }
 
     // The call may have been linked to its patient only later.
     let linked = try body(R4.Patient.type, encounter?.patient)
@@ -52,6 +58,22 @@ package struct UndoneDetails {
     let survivor = try survivor(of: record)
     patient = Self.describe(survivor)
     phone = Self.phone(of: record) ?? Self.phone(of: survivor) ?? ""
+  }
+
+  private mutating func readState(of main: JSONValue) throws {
+    guard main.resourceType != R4.Patient.type else { return }
+    // A task that was handed over goes on as another.
+    let successor = try body(R4.Task.type, R4.Task(json: main)?.successor)
+    let current = successor ?? main
+    let prefix = successor.flatMap { R4.Task(json: $0)?.service }.map { "handed over to \(Self.code($0)): " }
+    lastStatus = (prefix ?? "") + Self.status(of: current)
+
+    let urgency = UndoneChange.urgency(of: current)
+    rank = urgency.rank
+    priority = Self.code(urgency.code)
+    let status = current["status"]?.string ?? ""
+    isCompleted = UndoneChange.completedStatuses.contains(status) && main.resourceType != R4.MedicationRequest.type
+    isCancelled = UndoneChange.cancelledStatuses.contains(status)
   }
 
   private func body(_ type: String, _ id: ResourceID?) throws -> JSONValue? {
@@ -114,11 +136,10 @@ package struct UndoneDetails {
     return points.first { $0["system"]?.string == "phone" }?["value"]?.string?.shortened(to: TextLimit.code)
   }
 
-  private static func status(of body: JSONValue?) -> String {
-    guard let body else { return "" }
+  private static func status(of body: JSONValue) -> String {
     let task = R4.Task(json: body)
     let crew = task?.status?.isOpen == true ? [task?.lead, task?.unitStatus?.rawValue] : []
-    return joined([body["status"]?.string, task?.priorityCode] + crew)
+    return joined([body["status"]?.string, UndoneChange.urgency(of: body).code] + crew)
   }
 
   private static func code(_ text: String?) -> String { text?.shortened(to: TextLimit.code) ?? "" }

@@ -14,6 +14,7 @@ package struct UndoneOperation {
     case booking
     case message
     case call
+    case triage
     case callbackRequest = "callback request"
     case upgrade
     case downgrade
@@ -37,12 +38,9 @@ package struct UndoneOperation {
   package let units: [String]
   /// The patient, the encounter and what it has written, as Type/id.
   package let resources: [String]
-  /// The common rank and the code of the priority that it has left its task or call with.
-  package let rank: Int?
-  package let priority: String
   /// The units that were on its task before or after it.
   package let unitsOnTask: [String]
-  /// Says what it has changed, such as `C3 to C1`.
+  /// Says what it has changed, such as `C3 to C1`, and why.
   package let change: String
   /// The resources that ``UndoneDetails`` describes, as Type/id. The main one comes first.
   package let subjects: [String]
@@ -66,10 +64,8 @@ package struct UndoneOperation {
     let isImport = record.operation == StoreResources.name
     let changes = isImport ? [] : Self.mainFirst(UndoneChange.all(in: rows, of: nation))
     let main = changes.first
-    rank = main?.rank
-    priority = main?.priority?.shortened(to: TextLimit.code) ?? ""
     unitsOnTask = main?.units ?? []
-    change = main?.words.joined(separator: "; ") ?? ""
+    change = ((main?.words ?? []) + [main?.reason].compactMap(\.self)).joined(separator: "; ")
     subjects = Self.subjects(changes, record)
 
     if isImport {

@@ -1,0 +1,63 @@
+import QuartetArchive
+import QuartetBase
+
+/// Names the sources that a restore has left out, and those that it should not have needed.
+extension Restoring {
+  func warningsOfUnusedFiles(in series: [Series], known: Revision) -> [String] {
+    series.flatMap(\.faults).compactMap { fault in
+      // An interrupted write is harmless unless it names revisions that no source knows.
+      let isHarmless =
+        fault.error.code == .unfinished && Series.lastRevision(inName: fault.path) <= known
+      return isHarmless ? nil : "\(fault.error); it was not used"
+    }
+  }
+
+  /// Names the series of `--without`, and those that `--writer` leaves out although they go further.
+  func warnOfSeriesLeftOut(_ report: inout Report, in cluster: Identifier) {
+    guard points[report.keyspace] != nil else { return }
+    let all = allSeries(of: report.keyspace, in: cluster)
+
+    for series in all where !isSelected(series) {
+      let isNamed = leftOut.contains(where: series.hasTitle)
+      guard isNamed || series.end > report.known else { continue }
+      report.warnings.append(
+        "\(series.title(among: all)) goes through revision \(series.end), and is left out: "
+          + "the requests and revocations that only it has are not known here")
+    }
+  }
+
+  func warningsOfClusters(otherThan cluster: Identifier) -> [String] {
+    repositories.filter { $0.cluster != cluster }.map {
+      "'\($0.directory)' is of another cluster than the survivors, and was not used. "
+        + "It was last written at \(UTCText.time($0.written))"
+    }
+  }
+
+  func warningsOfEnd(of source: any RowSource, in keyspace: String, before time: WallTime) -> [String] {
+    let until = source.outline.asOf ?? .zero
+    guard until.milliseconds < time.milliseconds else { return [] }
+    return [
+      "\(keyspace) is certain only until \(UTCText.time(until)), because its later backups are compacted. "
+        + "Changes from then to \(UTCText.time(time)) may be missing"
+    ]
+  }
+
+  /// An attacker at an isolated supplier may have forged its files.
+  func warningsOfIsolated(_ reports: [Report], _ survivors: [Survivor]) -> [String] {
+    let isolated = reports.lazy.compactMap(\.access).first?.isolatedNodes ?? [:]
+    var warnings: [String] = []
+    for (store, node) in isolated {
+      let writer = SeriesName.writer(node, store: store)
+      let keyspaces = reports.filter { $0.writersUsed.contains(writer) }.map(\.keyspace)
+      if !keyspaces.isEmpty {
+        warnings.append(
+          "backups of \(node) were used for \(keyspaces.joined(separator: ", ")), and its supplier is isolated. "
+            + "They may be forged: --without \(node) leaves them out")
+      }
+      for survivor in survivors where survivor.storeID == store {
+        warnings.append("'\(survivor.path)' is of \(node), whose supplier is isolated. It may be forged: leave it out")
+      }
+    }
+    return warnings.sorted()
+  }
+}
