@@ -124,6 +124,10 @@ struct FileChain: RowSource {
   /// settle the matter, it returns the end of the last file before `time`.
   func revision(at time: WallTime) throws -> Revision? {
     let files = links[..<gaplessCount].map(\.file)
+    // A keyspace that was never written is empty at any time, whatever the writer's clock has said.
+    let hasNoRows = outline.floor == .zero && files.allSatisfy { $0.label.rowCount == 0 }
+    if hasNoRows { return outline.reach }
+
     let firstLater = files.firstIndex { Self.hasRows(after: time, $0) }
     let lastEarlier = files[..<(firstLater ?? files.count)].lastIndex {
       $0.label.time.milliseconds <= time.milliseconds

@@ -161,6 +161,13 @@ struct RealStorageTests {
     #expect(bench.refusal()?.code == .gap)
   }
 
+  @Test("A fast clock does not keep a keyspace without rows from being restored to a time")
+  func fastClockWithoutRows() throws {
+    node.clockError = 7_200_000
+    node.backUp()
+    #expect(try bench.restore(.time(WallTime(milliseconds: bench.time))).report.revision == node.revision)
+  }
+
   @Test("A proof that a fast clock has dated does not let pruning go on")
   func proofFromTheFuture() throws {
     let day: Int64 = 86_400_000
