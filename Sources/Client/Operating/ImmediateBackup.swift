@@ -46,12 +46,18 @@ package struct ImmediateBackup: Sendable {
   private func wait(for address: String, _ client: QuartetClient, wantsBase: Bool, patience: Interval) async throws {
     var (seen, deadline): ([Revision], Moment) = ([], Clock.now() + patience)
     var lastAsked = Clock.now()
+    var first: BackupStatus?
     while true {
       try await Task.sleep(nanoseconds: 200_000_000)
       let waited = Clock.now() - begun
       let backup = try await client.status(at: address).facts.backup ?? BackupStatus()
       // A step from before the command does not count, because the storage may have lost its files since.
-      let isChecked = backup.problem.isEmpty && backup.lag <= waited
+      // A writer with a backlog stays behind, but it looks at its storage before each file.
+      let before = first ?? backup
+      first = before
+      let isChecked =
+        backup.problem.isEmpty
+        && backup.keyspaces.allSatisfy { $0.lag <= waited || $0.revision > before[$0.name]?.revision ?? .zero }
       let isReached = isChecked && revisions.allSatisfy { backup[$0.keyspace]?.revision ?? .zero >= $0.revision }
       if isReached, !(wantsBase && backup.keyspaces.contains(where: \.isCopying)) { return }
       if case let copied = backup.keyspaces.map(\.copied), copied != seen {
