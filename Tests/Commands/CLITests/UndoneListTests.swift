@@ -36,7 +36,9 @@ struct UndoneListTests {
       keyspace.damage([.delete(.all, wantsPrevious: false)])
       for row in kept { keyspace.damage([.put(key: row.key, value: row.value, wantsPrevious: false)]) }
     }
-    try list.finish { key, keyspace in point[Int(Nation(keyspace)!.rawValue) - 1].first { $0.key == key }?.value }
+    try list.finish(restored: { key, keyspace in
+      point[Int(Nation(keyspace)!.rawValue) - 1].first { $0.key == key }?.value
+    })
 
     let path = "\(directory.path)/\(UndoneList.name)"
     var status = stat()

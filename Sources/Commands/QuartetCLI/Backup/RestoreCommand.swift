@@ -90,8 +90,11 @@ enum RestoreCommand {
     try removeOnSignal(work.leftovers)
 
     let list = try UndoneList(in: work.path)
-    let report = try run(restoring, in: work.path, UndoneTally(list: list), target: target)
-    try list.finish(restored: try RestoredStates(in: work.path).value)
+    let begun = Clock.now()
+    var report = try run(restoring, in: work.path, UndoneTally(list: list), target: target)
+    try list.finish(
+      progress: { restoring.progress(UndoneList.name, $0, $1) }, restored: try RestoredStates(in: work.path).value)
+    report.took = Clock.now() - begun
 
     try LocalFiles.replace("\(work.path)/\(reportName)", with: Array(report.text.utf8))
     try work.publish([UndoneList.name, reportName] + Restoring.keyspaces.map(Restoring.fileName))

@@ -10,7 +10,7 @@ struct RestoreReport {
   let undone: UndoneTally
   /// It is nil for a plan.
   let directory: String?
-  let took: Interval
+  var took: Interval
 
   private var keyspaces: [Restoring.Report] { outcome.reports }
   private var access: RestoredAccess? { keyspaces.lazy.compactMap(\.access).first }

@@ -19,6 +19,8 @@ final class UndoneList {
     "last status", "restored cluster shows",
   ]
 
+  private static let recentDetailsMax: Int = 4_096
+
   /// The parts of the list, in their order.
   private enum Part: UInt8 {
     case toFollowUp, over, withoutEffect
@@ -43,6 +45,8 @@ final class UndoneList {
   private let laterRows: ScratchTable
   private let waiting: ScratchTable
   private var count: UInt64 = 0
+  /// The requests of one call follow each other closely, and have the same details.
+  private var recentDetails: [[String]: (last: UndoneDetails, restored: UndoneDetails)] = [:]
 
   /// - Parameter directory: it gets the list and its temporary files.
   init(in directory: String) throws {
@@ -96,14 +100,18 @@ final class UndoneList {
 
   // MARK: Writing the file
 
-  /// - Parameter restored: returns the value that a key of a keyspace has in the restored state.
-  func finish(restored: @escaping (Key, String) throws -> Value?) throws {
+  /// - Parameters:
+  ///   - progress: receives the number of lines that are done, and their total.
+  ///   - restored: returns the value that a key of a keyspace has in the restored state.
+  func finish(progress: (Int, Int) -> Void = { _, _ in }, restored: @escaping (Key, String) throws -> Value?) throws {
     let atPoint: UndoneDetails.Lookup = { key, nation in try restored(key, nation.description)?.bytes }
     let atEnd: UndoneDetails.Lookup = { [laterRows] key, nation in
       try laterRows.value(at: [nation.rawValue] + key.bytes) ?? atPoint(key, nation)
     }
     let sorted = try ScratchTable(path: "\(directory)/sorted-lines.db")
+    let total = Int(count)
     try waiting.forEachValue { bytes in
+      progress(Int(count) - total, total)
       let line = try complete(try JSONValue(parsing: bytes), atPoint: atPoint, atEnd: atEnd)
       try sorted.put(Self.line(line.cells), at: [line.part.rawValue, line.rank] + nextNumber())
     }
@@ -124,8 +132,7 @@ final class UndoneList {
     var rank = UInt8(clamping: line["unranked"]?.uint64 ?? .max)
 
     if !subjects.isEmpty, let nation = Nation(cells[1]) {
-      let last = try UndoneDetails(of: subjects, in: nation, lookup: atEnd)
-      let restored = try UndoneDetails(of: Array(subjects.prefix(1)), in: nation, lookup: atPoint)
+      let (last, restored) = try details(of: subjects, in: nation, atPoint: atPoint, atEnd: atEnd)
       let shown = [restored.lastStatus, restored.place].filter { !$0.isEmpty }.joined(separator: "; ")
       cells += [hasEffect ? last.priority : "", last.service, last.place, last.medicine, last.patient, last.phone]
       cells += [last.lastStatus, shown.isEmpty ? "nothing" : shown]
@@ -136,6 +143,20 @@ final class UndoneList {
       if hasEffect, let urgency = last.rank { rank = UInt8(clamping: urgency) }
     }
     return (cells + Array(repeating: "", count: Self.columns.count - cells.count), part, rank)
+  }
+
+  private func details(
+    of subjects: [String], in nation: Nation, atPoint: @escaping UndoneDetails.Lookup,
+    atEnd: @escaping UndoneDetails.Lookup
+  ) throws -> (last: UndoneDetails, restored: UndoneDetails) {
+    let key = subjects + [nation.description]
+    if let known = recentDetails[key] { return known }
+    if recentDetails.count >= Self.recentDetailsMax { recentDetails = [:] }
+
+    let last = try UndoneDetails(of: subjects, in: nation, lookup: atEnd)
+    let restored = try UndoneDetails(of: Array(subjects.prefix(1)), in: nation, lookup: atPoint)
+    recentDetails[key] = (last, restored)
+    return (last, restored)
   }
 
   private static func line(_ cells: [String]) -> [UInt8] {

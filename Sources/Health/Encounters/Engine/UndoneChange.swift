@@ -9,6 +9,8 @@ struct UndoneChange {
 
   static let cancelledStatuses: Set<String> = ["cancelled", "stopped", "revoked", "entered-in-error"]
   static let completedStatuses: Set<String> = ["completed", "finished"]
+  private static let bodyPrefix: [UInt8] = Array("r/".utf8)
+  private static let oldBodyPrefix: [UInt8] = Array("h/".utf8)
 
   let type: String
   let id: ResourceID
@@ -22,7 +24,8 @@ struct UndoneChange {
     var bodies: [(type: String, id: String, row: StateRow)] = []
     var earlier: [[String]: StateRow] = [:]
 
-    for row in rows {
+    // Most rows are index rows, and splitting their keys would take longer than all the rest.
+    for row in rows where row.key.bytes.starts(with: bodyPrefix) || row.key.bytes.starts(with: oldBodyPrefix) {
       let parts = row.key.parts
       guard parts.count >= 3, types.contains(parts[1]) else { continue }
       if parts[0] == "r" { bodies.append((parts[1], parts[2], row)) }

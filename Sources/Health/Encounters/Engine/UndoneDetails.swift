@@ -53,8 +53,11 @@ package struct UndoneDetails {
     }
 
     // The call may have been linked to its patient only later.
-    let linked = try body(R4.Patient.type, encounter?.patient)
-    guard let record = (linked.map { [$0] } ?? bodies).lazy.compactMap({ R4.Patient(json: $0) }).first else { return }
+    var known = bodies.lazy.compactMap { R4.Patient(json: $0) }.first
+    if let linked = encounter?.patient, linked != known?.id, let json = try body(R4.Patient.type, linked) {
+      known = R4.Patient(json: json)
+    }
+    guard let record = known else { return }
     let survivor = try survivor(of: record)
     patient = Self.describe(survivor)
     phone = Self.phone(of: record) ?? Self.phone(of: survivor) ?? ""

@@ -102,7 +102,9 @@ package struct UndoneOperation {
 
   private static func subjects(_ changes: [UndoneChange], _ record: RequestRecord) -> [String] {
     var subjects = changes.map { "\($0.type)/\($0.id)" }
-    if let encounter = record.encounter { subjects.append("\(R4.Encounter.type)/\(encounter)") }
+    if let encounter = record.encounter, !changes.contains(where: { $0.id == encounter }) {
+      subjects.append("\(R4.Encounter.type)/\(encounter)")
+    }
     if let patient = record.patient { subjects.append("\(R4.Patient.type)/\(patient)") }
     return subjects
   }
