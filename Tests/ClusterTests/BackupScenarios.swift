@@ -261,7 +261,9 @@ extension ClusterScenarios {
         try await lab.does("backup", "create", "--base")
         try await lab.does("backup", "create", "--base")
         try await lab.does("backup", "verify", repository, "--key", place + "/backup.key")
-        #expect(!(try await lab.does("backup", "prune", repository, "--keep", "1ms").contains("Removed 0")))
+        let pruned = try await lab.quartet("backup", "prune", repository, "--keep", "1ms")
+        #expect(pruned.code == 0 && pruned.text.contains("Removed ") && !pruned.text.contains("Removed 0"))
+        #expect(pruned.text.contains("The cut-off is 2") && pruned.errors.contains("keeps less than a day"))
         try await lab.does("backup", "verify", repository, "--key", place + "/backup.key")
         // Opening a pipe without a writer blocks, as a call to a dead file server does.
         try LabFiles.run("sh", "-c", "cd \(place) && mkfifo pipe && mv pipe backup.pem")

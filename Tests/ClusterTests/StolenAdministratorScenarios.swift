@@ -38,6 +38,46 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("An isolated supplier's files are named, its nodes found no cluster, and a readmission adds none by itself")
+    func isolatedSupplier() async throws {
+      let place = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(place) }
+      try await LabCluster.with(try LabCluster.Options.backingUp(to: place)) { lab in
+        try await lab.untilCaughtUp()
+        let before = try await lab.client.keyspace("wales").put("k", "x").revision
+        try await lab.does("backup", "create")
+        try await lab.does("cluster", "isolate", "supplier", "B", "--reason", "ransomware")
+        #expect(try await lab.stop("england-1") == 0)
+        try await lab.kill(lab.nodes.map(\.name).filter(lab.isRunning))
+
+        let survivors = [lab.data("england-1"), lab.data("wales-1")]
+        let report = try await lab.quartet(words: ["restore", "--into", place + "/restored"] + survivors).text
+        #expect(report.contains("is of wales-1, whose supplier is isolated"))
+
+        try LabFiles.run("sh", "-c", "cd \(place)/backups/*/wales && rm -r england-* northern-* scotland-*")
+        let sources = ["restore", place + "/backups", "--key", place + "/backup.key", "--at", "wales:\(before)"]
+        let plan = try await lab.quartet(words: sources + ["--plan"])
+        #expect(plan.text.contains("--without wales-1 leaves them out"), "\(plan.errors)")
+
+        for node in lab.nodes {
+          try LabFiles.remove(lab.data(node.name))
+          try LabFiles.copy(place + "/restored", to: lab.data(node.name))
+        }
+        try lab.startAll()
+        let all = lab.nodes.map(\.client).joined(separator: ",")
+        try await lab.refuses("cluster", "init", "--restored", "--nodes", all, saying: "supplier B is isolated")
+
+        let isolated = ["scotland-1", "wales-1"]
+        try await lab.kill(isolated)
+        let others = lab.nodes.filter { !isolated.contains($0.name) }.map(\.client).joined(separator: ",")
+        let file = place + "/cluster.json"
+        let founded = try await lab.quartet("cluster", "init", "--restored", "--nodes", others, "--write", file)
+        try #require(founded.code == 0, "\(founded.errors)")
+        let readmitted = try await lab.quartet("cluster", "readmit", "supplier", "B", "--cluster", file)
+        #expect(readmitted.text.contains("but has no node"), "\(readmitted.errors)")
+      }
+    }
+
     /// Nothing is written meanwhile, so `backup create` must look at the storage before it answers.
     private func wipe(_ lab: LabCluster, _ place: String) async throws {
       try await lab.does("backup", "create")

@@ -16,7 +16,7 @@ struct ControlHistory {
   private(set) var newest: RestoredControl.Rows = [:]
   /// The values that ignored changes have given to rows.
   private(set) var ignored: RestoredControl.Rows = [:]
-  /// Who has last changed each row after the point.
+  /// The last writer of each row that was changed after the point.
   private(set) var writers: [ControlKey: String] = [:]
   private(set) var activities: [String: Activity] = [:]
   /// The rows at the point that a distrusted name has written.

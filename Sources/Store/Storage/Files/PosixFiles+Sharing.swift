@@ -13,7 +13,7 @@ extension PosixFiles {
     guard fstat(descriptor, &model) == 0 else { return }
 
     for name in path.dropFirst(root.count).split(separator: "/") {
-      // Whoever can write to the storage could have put a link there that leads out of it.
+      // Symbolic links are not followed, because another user could point one outside the repository.
       let next = openat(descriptor, String(name), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
       guard next >= 0 else { return }
       _ = Glibc.close(descriptor)
