@@ -240,7 +240,7 @@ let package = Package(
     program(
       "quartet-prescriber", ["Base", "Encounters", "Identifiers", "Network", "QuartetClient"], path: "Tests/Prescriber", cold),
     // what several test targets need: threads, the project's files, temporary directories
-    .target(name: name("TestSupport"), dependencies: dependencies(["Base", "Network", "System"]), path: "Tests/Support", swiftSettings: cold),
+    .target(name: name("TestSupport"), dependencies: dependencies(["Base", "JSON", "Network", "System"]), path: "Tests/Support", swiftSettings: cold),
     tests(
       "ClusterTests",
       [

@@ -97,14 +97,18 @@ struct Call: Sendable {
     guard let header = request.headers["x-max-age-ms"] else {
       return try await answer(cluster, within: timeout).response
     }
-    guard let age = UInt32(header) else { throw Problem.badRequest("'X-Max-Age-Ms' takes a number of milliseconds") }
+    guard let maxAge = UInt32(header) else { throw Problem.badRequest("'X-Max-Age-Ms' takes a number of milliseconds") }
     do { return try await answer(cluster, within: Self.patienceBeforeStale).response } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
-    var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(age))) { try await answer($0, within: timeout) }
-    known.staleValue.json.tag("stale", "No majority answered. This is what one node knew last.")
+    var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(maxAge))) {
+      try await answer($0, within: timeout)
+    }
+    let age = "\(known.isAgeLeast ? "at least" : "at most") \(known.age.milliseconds) ms"
+    known.staleValue.json.tag("stale", "No majority answered. This is what one node knew last. It is \(age) old.")
     var response = known.staleValue.response
     response.headers.set("x-stale-age-ms", "\(known.age.milliseconds)")
+    response.headers.set("x-stale-age-is-least", "\(known.isAgeLeast)")
     return response
   }
 

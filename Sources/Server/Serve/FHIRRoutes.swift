@@ -115,9 +115,8 @@ extension Call {
         throw Problem.notAllowed("$match takes a patient in its body", allow: "POST")
       }
       try requireNoQuery()
-      let patient: R4.Patient = try Arguments(try body("Parameters"), for: [Parameter("resource", "Patient")]).resource(
-        "resource")
-      return try await reading { try await $0.match(patient) }
+      let question = try MatchQuestion(try body("Parameters"))
+      return try await reading { try await $0.match(question) }
     default:
       let served = Operation.all.filter { $0.type == type }
       guard let operation = served.first(where: { "$\($0.name)" == name && $0.takesID == (id != nil) }) else {

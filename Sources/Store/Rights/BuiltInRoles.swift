@@ -27,7 +27,7 @@ extension Role {
 
   private static let callHandling = desk(
     "call-handling",
-    reads: KeyPrefix.resources("Appointment", "AllergyIntolerance", "Flag") + [KeyPrefix.units],
+    reads: KeyPrefix.resources("Appointment", "Flag") + [KeyPrefix.units],
     writes: KeyPrefix.resources(
       "Encounter", "Patient", "QuestionnaireResponse", "Task", "ServiceRequest", "Location",
       "Communication", "CarePlan")
@@ -49,7 +49,7 @@ extension Role {
 
   private static let dispatch = desk(
     "dispatch",
-    reads: KeyPrefix.resources("QuestionnaireResponse", "CarePlan", "AllergyIntolerance", "Flag")
+    reads: KeyPrefix.resources("QuestionnaireResponse", "CarePlan", "Flag")
       + [KeyPrefix.allQueues],
     // Closing an encounter leaves a message for the practice.
     writes: KeyPrefix.resources("Task", "ServiceRequest", "Location", "Encounter", "Communication")
@@ -77,9 +77,9 @@ extension Role {
 
   private static let prescribing = desk(
     "prescribing",
-    reads: KeyPrefix.resources("Medication", "AllergyIntolerance", "Condition", "Observation")
+    reads: KeyPrefix.resources("Medication", "Condition", "Observation")
       + [KeyPrefix.importedDispenses],
-    writes: KeyPrefix.resources("MedicationRequest", "MedicationDispense", "Communication")
+    writes: KeyPrefix.resources("MedicationRequest", "MedicationDispense", "Communication", "AllergyIntolerance")
       + [KeyPrefix.prescriptionClaims],
     deletes: [KeyPrefix.itemsByPharmacy, KeyPrefix.itemsByPrescription, KeyPrefix.outbox])
 

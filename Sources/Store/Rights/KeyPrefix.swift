@@ -18,7 +18,7 @@ enum KeyPrefix {
     types.flatMap { type in allResources.map { "\($0)\(type)/" } }
   }
 
-  static let findings = resources("Observation", "Condition", "Procedure")
+  static let findings = resources("Observation", "Condition", "Procedure", "AllergyIntolerance")
 
   /// A desk reads a head to see that a reference leads somewhere. No type of an encounter's own
   /// resources may stand here, because desks take a readable head to mean a readable body.

@@ -2,6 +2,8 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetJSON
+import QuartetModel
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
@@ -13,7 +15,35 @@ private final class TableWalk {
   private(set) var operations: Set<String> = []
   private(set) var searches: Set<String> = []
 
-  init(_ caller: FHIRCaller) { self.caller = caller }
+  /// The keyspaces behind the caller, if they are in memory.
+  private let keyspaces: [MemoryKeyspace]
+
+  init(_ caller: FHIRCaller, on keyspaces: [MemoryKeyspace] = []) {
+    self.caller = caller
+    self.keyspaces = keyspaces
+  }
+
+  /// Repeats a request on variants of its record. The answer must show each difference.
+  private func expectWholeAnswer(_ path: String, _ values: JSONValue, _ id: Identifier) async throws {
+    let key = Key("rq/\(id.hex)")
+    for keyspace in keyspaces {
+      guard let record = keyspace.rows.first(where: { $0.key == key })?.value?.bytes else { continue }
+      func answer(from bytes: [UInt8]) async throws -> String {
+        keyspace.damage([.put(key: key, value: Value(bytes), wantsPrevious: false)])
+        defer { keyspace.damage([.put(key: key, value: Value(record), wantsPrevious: false)]) }
+        let answer = try await caller.call(path, values, as: id)
+        #expect(answer.status == 200, "\(path): \(answer.text)")
+        return answer.text
+      }
+      #expect(try await answer(from: RecordVariants.withWarning(record)).contains("a planted text"), "\(path)")
+      // The record of a hand-over names the task that has ended, and the answer names its successor.
+      guard !path.hasSuffix("$mutualAid") else { return }
+      let plain = try await answer(from: record)
+      for (member, variant) in try RecordVariants.withOtherResults(record) {
+        #expect(try await answer(from: variant) != plain, "\(path) drops \(member)")
+      }
+    }
+  }
 
   /// Every operation is sent twice.
   @discardableResult
@@ -31,6 +61,7 @@ private final class TableWalk {
     }
     #expect(results(first) == results(again), sourceLocation: place)
     #expect(first.headers["x-repeat"] == nil && again.headers["x-repeat"] == "true", "\(path)", sourceLocation: place)
+    try await expectWholeAnswer(path, values, id)
     operations.insert(String(path.split(separator: "$").last ?? ""))
     return first
   }
@@ -76,10 +107,23 @@ private final class TableWalk {
     for query in ["patient=\(patient)", "subject=\(patient.dropFirst(8))", "open-at=england/RX6"] {
       try await expect("Encounter?\(query)", finds: [call])
     }
-    for type in SaveResources.findingTypes {
+    let allergy = try await run(
+      "\(patient)/$recordAllergy",
+      ["allergy": R4.AllergyIntolerance(to: nil, text: "nuts").json, "encounter": .string(call)]
+    ).reference("resource")
+    let plain = try await caller.create([
+      "resourceType": "AllergyIntolerance", "patient": ["reference": .string(patient)],
+    ])
+    try await expect("AllergyIntolerance?encounter=\(call)", finds: [allergy])
+    try await expect("AllergyIntolerance?patient=\(patient)", finds: [allergy, plain])
+    try await run("\(allergy)/$endAllergy", ["status": "resolved", "reason": "outgrown"])
+    for type in ["Observation", "Condition", "Procedure"] {
       var finding = Sample.observation(of: patient, in: call).with("resourceType", .string(type))
       finding = finding.with("status", ["Observation": "final", "Procedure": "completed"][type])
-      try await expect("\(type)?encounter=\(call)", finds: [caller.create(finding)])
+      let made = try await caller.create(finding)
+      for query in ["encounter=\(call)", "patient=\(patient)", "subject=\(patient)"] {
+        try await expect("\(type)?\(query)", finds: [made])
+      }
     }
     return call
   }
@@ -95,6 +139,8 @@ private final class TableWalk {
     ] {
       try await expect("Task?\(query)", finds: [task])
     }
+    let raised = try await run("\(call)/$setDisposition", ["disposition": Sample.outcome, "priority": "C2"])
+    #expect(raised.references("raisedTask") == [task])
     try await run("\(task)/$upgradePriority", ["priority": "C1", "reason": "worse"])
     try await run("\(task)/$downgradePriority", ["priority": "C2", "reason": "better"])
     try await run("\(task)/$releaseTask", ["lease": run("\(task)/$claimTask", ["holder": "desk 1"]).lease])
@@ -121,6 +167,10 @@ private final class TableWalk {
     try await run("\(run("\(call)/$requestCallback", request).reference("task"))/$cancelCallback", ["reason": "seen"])
   }
 
+  private func patient(of call: String) async throws -> String {
+    try #require(try await caller.get(call)["subject"]?["reference"]?.string)
+  }
+
   func bookings(for call: String) async throws {
     let slots = try await run("Slot/$publishSlots", Sample.slots(3)).references("resource", to: "Slot")
     try await run("\(slots[2])/$withdrawSlot", ["reason": "closed"])
@@ -130,6 +180,7 @@ private final class TableWalk {
     try await expect(day + "&status=free", finds: [slots[1]])
     try await expect("Appointment?holds-slot=\(slots[0])", finds: [first])
     try await expect("Appointment?for-encounter=\(call)", finds: [first])
+    try await expect("Appointment?patient=\(patient(of: call))", finds: [first])
     let second = try await run("\(first)/$rebookAppointment", ["slot": .string(slots[1]), "reason": "later"]).reference(
       "resource")
     try await run("\(second)/$cancelAppointment", ["reason": "better"])
@@ -140,9 +191,10 @@ private final class TableWalk {
   func prescriptions(for call: String) async throws {
     let item = try await run("\(call)/$issuePrescription", Sample.prescription(1)).reference(
       "resource", to: "MedicationRequest")
+    let patient = try await patient(of: call)
     let number =
       "group-identifier=\(Vocabulary.prescriptionNumber)|\(try Sample.prescriptionNumber(1).replacing("+", with: "%2B"))"
-    for query in ["encounter=\(call)", "pharmacy=FH542", number] {
+    for query in ["encounter=\(call)", "pharmacy=FH542", number, "patient=\(patient)", "subject=\(patient)"] {
       try await expect("MedicationRequest?\(query)", finds: [item])
     }
     let dispensed = try await run("\(item)/$recordDispense", ["pharmacy": "FH542"]).references(
@@ -151,6 +203,8 @@ private final class TableWalk {
     let other = try await run("\(call)/$issuePrescription", Sample.prescription(2)).reference(
       "resource", to: "MedicationRequest")
     try await run("\(other)/$cancelPrescription", ["reason": "wrong dose"])
+    let third = try await run("\(call)/$issuePrescription", Sample.prescription(3)).reference("resource")
+    try await run("\(third)/$cancelItem", ["reason": "allergy"])
   }
 
   func ends(of call: String) async throws {
@@ -218,13 +272,12 @@ extension ClusterScenarios {
           #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)
         }
         let record = try await caller.find("\(patient)/$everything?_count=200")
-        let others = Set(try await caller.find("\(call)/$everything?_count=200")).subtracting(record)
-        #expect(others.allSatisfy { $0.hasPrefix("Location/") }, "\(others)")
+        #expect(Set(try await caller.find("\(call)/$everything?_count=200")).isSubset(of: record))
         for name in record { #expect(try await caller.find(name.replacing("/", with: "?_id=")) == [name]) }
       }
     }
 
-    @Test("Every operation is the work of a desk whose built-in role is enough for it")
+    @Test("Every operation is the work of a desk whose built-in role is enough for it, and answers in full")
     func everyRole() async throws {
       let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
       let store = EncounterStore { keyspaces[Int($0.rawValue) - 1] }
@@ -232,7 +285,9 @@ extension ClusterScenarios {
       try await store.perform(
         StoreResources(at: .england, [["resourceType": "Practitioner", "id": "crew"]]),
         as: Request(by: agent, at: try #require(Instant("2026-01-10T09:30:00Z"))))
-      func desk(_ role: String) throws -> TableWalk { TableWalk(try .with(role: role, on: store.erased)) }
+      func desk(_ role: String) throws -> TableWalk {
+        TableWalk(try .with(role: role, on: store.erased), on: keyspaces)
+      }
       let (calls, dispatch) = (try desk("call-handling"), try desk("dispatch"))
       let (booking, prescribing) = (try desk("booking"), try desk("prescribing"))
 

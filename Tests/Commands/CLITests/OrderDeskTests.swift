@@ -46,15 +46,29 @@ import Testing
     shift.nations[Int(Nation.wales.rawValue) - 1].intercept { _ in .refused }
     #expect(try await left() == [[.string("MedicationRequest/\(begun)")], []])
     shift.nations[Int(Nation.wales.rawValue) - 1].intercept(nil)
-    #expect(try await notes() == ["17 true MedicationRequest/\(begun)", "17 true Appointment/\(booking)"])
+    #expect(try await notes() == ["17 true Appointment/\(booking)"])
     #expect(try await left() == [[.string("MedicationRequest/\(begun)")]])
     #expect(try await shift.run(words, Recorder()) == .partly)
-    #expect(try await notes() == ["17 true MedicationRequest/\(begun)"])
+    #expect(try await notes() == [])
+    for item in [open, begun] {
+      #expect(
+        try await shift.failure("prescription", "dispense", item, "--pharmacy", "FQ111").code == "invalid-transition")
+    }
+    let other = try await shift.call()
+    try await shift.json("encounter", "book", slot, "--encounter", other)
+
+    // A role that may not cancel leaves the orders. Marking the encounter again takes them back.
+    let standing = try await shift.item(for: other)
+    var calls = shift
+    calls.role = "call-handling"
+    #expect(try await calls.result("encounter", "entered-in-error", other, "--reason", "test").exit == .partly)
     #expect(
-      try await shift.failure("prescription", "dispense", open, "--pharmacy", "FQ111").code == "invalid-transition")
+      try await shift.failure("prescription", "dispense", standing, "--pharmacy", "FQ111").message.contains("in error"))
+    #expect(try await notes().contains("17 true MedicationRequest/\(standing)"))
     #expect(
-      try await shift.failure("prescription", "dispense", begun, "--pharmacy", "FQ111").message.contains("in error"))
-    try await shift.json("encounter", "book", slot, "--encounter", try await shift.call())
+      try await shift.failure("encounter", "entered-in-error", other, "--reason", "test").message.contains(
+        "withdrawn now"))
+    #expect(try await notes() == [])
   }
 
   @Test("Any pharmacy may begin to dispense, and only that one may go on")

@@ -39,8 +39,14 @@ extension Invocation {
 
   /// The change is made, so a failure to look at the nodes must not be reported as its own.
   func warnOfNodesBehind(_ revision: Revision, _ editor: ControlEditor) async {
-    guard let behind = try? await editor.nodesBehind(revision), !behind.isEmpty else { return }
-    console.say("warning: this counts on \(WriteProblem.list(behind)) only when it has heard of it")
+    do {
+      let behind = try await editor.nodesBehind(revision)
+      if !behind.isEmpty {
+        console.say("warning: this counts on \(WriteProblem.list(behind)) only when it has heard of it")
+      }
+    } catch {
+      console.say("warning: it is not known whether all nodes have heard of this: \(CommandFailure(error).message)")
+    }
   }
 
   func report(_ json: JSONValue, _ lines: [String]) -> ExitCode {

@@ -9,6 +9,9 @@ extension PatientCommands {
     discussion: """
       The file takes the place of the whole record, so begin with the Patient that 'quartet fhir export --patient ID' \
       writes. Earlier versions are kept. With --expect-version it is refused if somebody else has changed the record since.
+
+      A death or restriction stays although the file leaves it out. To end one, the file must say "deceasedBoolean": false, \
+      or have the security label N.
       """,
     arguments: [patient],
     options: [OptionSpec("--patient-file", "FILE", "The Patient resource as it shall be; '-' for standard input.")]

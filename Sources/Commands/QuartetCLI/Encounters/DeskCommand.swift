@@ -85,7 +85,7 @@ struct DeskGroup: Sendable {
 
   /// In the order of the help.
   static let all = [
-    EncounterCommands.group, PatientCommands.group, DispatchCommands.group, CallbackCommands.group,
+    EncounterCommands.group, PatientCommands.group, AllergyCommands.group, DispatchCommands.group, CallbackCommands.group,
     AppointmentCommands.group, PrescriptionCommands.group, MessageCommands.group, EncounterCommands.storeGroup,
   ]
 }

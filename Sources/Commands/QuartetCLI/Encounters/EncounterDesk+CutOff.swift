@@ -48,8 +48,12 @@ extension EncounterDesk {
 
   /// Says so if a nation may lack index rows that the answer needs.
   func warnIfNotRebuilt(_ missing: String) async {
-    for nation in (try? await store.nationsToRebuild(timeout: .seconds(1))) ?? [] {
-      console.say("In \(nation), \(missing): run 'quartet encounters rebuild'")
+    do {
+      for nation in try await store.nationsToRebuild(timeout: .seconds(1)) {
+        console.say("In \(nation), \(missing): run 'quartet encounters rebuild'")
+      }
+    } catch {
+      console.say("warning: it is not known whether the indexes are complete, so \(missing): \(error.message)")
     }
   }
 

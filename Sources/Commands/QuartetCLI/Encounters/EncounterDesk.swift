@@ -197,16 +197,16 @@ struct EncounterDesk: Sendable {
   }
 
   /// A nation's own code of an ambulance's priority, or the urgency of a call that needs none.
-  func priority(_ nation: Nation) throws(CommandFailure) -> Priority? {
+  func priority(_ nation: Nation, or other: Nation? = nil) throws(CommandFailure) -> Priority? {
     guard let text = invocation.text("--priority") else { return nil }
-    if let priority = Priority(nation, text) { return priority }
+    if let priority = Priority(nation, text) ?? Priority(other ?? nation, text) { return priority }
     if let urgency = Priority.Urgency(rawValue: text) { return Priority(urgency) }
     throw .usage("--priority takes a code of \(nation), as C2 in England or red in Wales, or one of "
       + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
   }
 
-  func neededPriority(_ nation: Nation?) throws(CommandFailure) -> Priority {
-    guard let nation, let priority = try priority(nation) else {
+  func neededPriority(_ nation: Nation?, or other: Nation? = nil) throws(CommandFailure) -> Priority {
+    guard let nation, let priority = try priority(nation, or: other) else {
       throw .usage("--priority is needed, as C2 in England or red in Wales")
     }
     return priority
@@ -257,7 +257,9 @@ struct EncounterDesk: Sendable {
 
   /// Adds the command that puts it right.
   private func advised(_ warning: EncounterWarning) -> EncounterWarning {
-    guard warning.code == .inAnotherQueue, let task = warning.about.first, let service = invocation.text("--service") else {
+    guard [.inAnotherQueue, .notHandedOver].contains(warning.code), let task = warning.about.first,
+      let service = invocation.text("--service")
+    else {
       return warning
     }
     var warning = warning
@@ -278,7 +280,9 @@ struct EncounterDesk: Sendable {
       if let time = performed.clusterTime { head.append(JSONMember("cluster_time", .string("\(time)"))) }
       if let time = performed.statedTime { head.append(JSONMember("stated_time", .string("\(time)"))) }
       if !warnings.isEmpty { head.append(JSONMember("warnings", .array(warnings.map(\.json)))) }
-      console.json(.object(head + members))
+      // Every resource that the result names, also those for which the command has no member of its own.
+      let named = (performed.result as? Written)?.resources ?? (performed.result as? Arranged)?.made.values.sorted { $0.type < $1.type }
+      console.json(.object(head + members + (named.map { [JSONMember("resources", .array($0.map(\.json)))] } ?? [])))
     } else {
       for line in lines { console.line(line) }
       for warning in warnings { console.say("warning: \(warning)") }

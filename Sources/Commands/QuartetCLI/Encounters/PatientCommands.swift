@@ -8,14 +8,14 @@ enum PatientCommands {
   static let group = DeskGroup(
     "patient", "Find patients in all nations, link callers to them, merge records",
     discussion: """
-      Numbers and names are looked up by keyed hashes, never stored in keys. Pages tell ids and no word about the person; \
-      'quartet fhir export --patient ID' has the record.
+      Numbers and names are looked up by keyed hashes, never stored in keys. Searches tell ids and no word about the person; \
+      'quartet fhir export --patient ID' has the whole record.
       """,
     examples: [
       .init("quartet patient find 9434765919", "In whichever nation the record is."),
       .init("quartet patient link ID --encounter ENCOUNTER", "The unknown caller is this patient."),
     ],
-    commands: [find, match, register, amend, correctNumber, link, merge, release])
+    commands: [find, match, list, register, amend, correctNumber, link, merge, release])
 
   static let patient = ArgumentSpec("PATIENT", "Its id, or Patient/ID.")
 
@@ -132,6 +132,7 @@ extension EncounterDesk {
             .object(present: [
               "patient": .string("Patient/\($0.patient)"), "verified": .bool($0.isVerified),
               "agreement": $0.agreement.map { .integer($0) }, "alerts": $0.alerts.json,
+              "differences": .array($0.differences.map { .string($0) }),
             ])
           }),
         "keyspaces": .array(
@@ -150,6 +151,9 @@ extension EncounterDesk {
         ])
       }
       console.write(table.text)
+      for match in found.patients where !match.differences.isEmpty {
+        console.say("warning: \(match.patient) may be somebody else: it differs in \(match.differences.joined(separator: ", "))")
+      }
       for nation in found.silent { console.say("'\(nation)' did not answer: others may be on record there") }
     }
     if !invocation.isJSON {

@@ -12,7 +12,7 @@ enum PrescriptionCommands {
       .init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Its items, and how far each is."),
       .init("quartet prescription list FH123 --nation england", "What a pharmacy has to do."),
     ],
-    commands: [status, list, dispense, cancel])
+    commands: [status, list, dispense, cancel, cancelItem])
 
   private static let item = ArgumentSpec("ITEM", "The id of one of its items, or MedicationRequest/ID.")
 
@@ -61,6 +61,7 @@ enum PrescriptionCommands {
 
   private static let cancel = DeskCommand.operation(
     "cancel", "Take a whole prescription back, before anything of it was given out",
+    discussion: "'quartet prescription cancel-item' stops one item, also after others were given out.",
     arguments: [item], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet prescription cancel ITEM --reason 'wrong dose'", "All its items are cancelled.")],
     make: { desk in
@@ -70,6 +71,19 @@ enum PrescriptionCommands {
     answer: { _, written in
       let items = written.resources.filter { $0.type == R4.MedicationRequest.type }
       return DeskAnswer([JSONMember("items", .array(items.map(\.json)))], "\(items.count) items cancelled")
+    })
+
+  private static let cancelItem = DeskCommand.operation(
+    "cancel-item", "Stop one item of a prescription, or what is left of it",
+    discussion: "The other items stay as they are. An item of which a part was given out gets the status stopped.",
+    arguments: [ArgumentSpec("ITEM", "Its id, or MedicationRequest/ID.")], options: [DeskWords.reason] + DeskWords.writing,
+    examples: [.init("quartet prescription cancel-item ITEM --reason allergy", "No more of it is given out.")],
+    make: { desk in
+      let reason = try desk.need("--reason", "why it is stopped")
+      return CancelItem(try await desk.subject(R4.MedicationRequest.type, "ITEM"), reason: reason)
+    },
+    answer: { _, written in
+      DeskAnswer([JSONMember("item", written.resources.first?.json ?? .null)], "no more of the item is given out")
     })
 }
 

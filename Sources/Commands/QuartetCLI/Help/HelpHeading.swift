@@ -16,7 +16,8 @@ struct HelpHeading {
     HelpHeading(
       title: "Patients",
       commands: [
-        "encounter", "patient", "dispatch", "callback", "appointment", "prescription", "outbox", "encounters", "fhir",
+        "encounter", "patient", "allergy", "dispatch", "callback", "appointment", "prescription", "outbox",
+        "encounters", "fhir",
       ]),
   ]
 

@@ -23,7 +23,10 @@ public struct BookAppointment: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     try view.requireNew(appointment, R4.Appointment.type)
+    if let member = appointment.forbiddingMember { throw .refused(.forbidding("Appointment.\(member)")) }
+    var draft = appointment
     var subject = patient
+    let encounter = encounter ?? appointment.encounter
     if let encounter {
       let found = try view.evidence(R4.Encounter.self, encounter)
       guard let status = found.status, status != .cancelled, status != .enteredInError else {
@@ -32,27 +35,69 @@ public struct BookAppointment: EncounterOperation {
             .invalidTransition, "nothing is booked for an encounter that was cancelled or entered in error",
             about: ["\(R4.Encounter.type)/\(encounter)"]))
       }
-      if subject == nil, let patient = found.patient {
-        let nation = try view.home(of: R4.Encounter.type, encounter)
-        subject = try view.whom(patient, namedIn: nation)
+      if view.isStale(R4.Encounter.type, encounter) {
+        view.warnUnchecked(found.patient, because: "the encounter's nation has no majority")
       }
+      if let own = found.patient, let patient {
+        let stated = JSONValue.reference(R4.Patient.type, patient)
+        _ = try view.patient(stated: stated, in: [:], is: .reference(R4.Patient.type, own), at: "patient")
+      } else if let own = found.patient {
+        subject = try view.whom(own, namedIn: try view.home(of: R4.Encounter.type, encounter))
+      }
+      try draft.setEncounter(encounter)
     }
     guard let subject else { throw .refused(.invalid("patient", "say for whom it is, or for which encounter")) }
     try view.requireExists(R4.Patient.type, subject)
+    try setPatient(subject, in: &draft, &view)
     try view.requireAlive(subject, isOverridden: despiteDeath == true)
     let slot = try view.subject(R4.Slot.self, slot)
     view.note(encounter: encounter, patient: subject)
     try view.take(slot)
-    var draft = appointment
-    let others = draft.json["participant"]?.array ?? []
-    let person: JSONValue = ["actor": .reference(R4.Patient.type, subject), "status": "accepted"]
-    draft.json.setMember("participant", to: .array([person] + others))
-    if let encounter {
-      let others = draft.json["supportingInformation"]?.array ?? []
-      draft.json.setMember(
-        "supportingInformation", to: .array([.reference(R4.Encounter.type, encounter)] + others))
+    var booked = view.booked(draft, in: slot)
+    if let created = appointment.json["created"] { booked.json.setMember("created", to: created) }
+    let made = try view.create(booked, role: "appointment")
+    view.warnOfReplaced(in: appointment.json, by: booked.json, at: made.type, of: made)
+    return made
+  }
+
+  /// Makes the patient a participant, unless the caller has done so. It refuses another patient.
+  private func setPatient(
+    _ id: ResourceID, in draft: inout R4.Appointment, _ view: inout DecisionView
+  ) throws(DecisionStop) {
+    let own = JSONValue.reference(R4.Patient.type, id)
+    var participants = draft.json["participant"]?.array ?? []
+    for (place, participant) in participants.enumerated() {
+      guard let actor = participant["actor"], StatedPatient(actor, in: draft.json).meansPatient else { continue }
+      let path = "Appointment.participant[\(place)]"
+      guard participant["status"] != "declined" else { throw .refused(.forbidding("\(path).status")) }
+      participants[place].setMember(
+        "actor", to: try view.patient(stated: actor, in: draft.json, is: own, at: "\(path).actor"))
+      participants[place].fillMember("status", with: "accepted")
     }
-    return try view.create(view.booked(draft, in: slot), role: "appointment")
+    let isNamed = participants.contains { $0["actor"]?.referenced(R4.Patient.type) != nil }
+    draft.json.setMember(
+      "participant", to: .array((isNamed ? [] : [["actor": own, "status": "accepted"]]) + participants))
+  }
+}
+
+extension R4.Appointment {
+  /// The member by which an appointment says that it must not take place.
+  fileprivate var forbiddingMember: String? {
+    status == .cancelled || status == .enteredInError || status == .noshow ? "status" : nil
+  }
+
+  /// The first encounter in `supportingInformation` is the booking's own. Others may follow it.
+  fileprivate mutating func setEncounter(_ id: ResourceID) throws(DecisionStop) {
+    let stated = json["supportingInformation"]?.array ?? []
+    let named = stated.compactMap { StatedTarget($0) }.filter { $0.type == R4.Encounter.type }.map(\.id)
+    guard named.isEmpty || named.contains(id) else {
+      throw .refused(
+        .contradicting("Appointment.supportingInformation", "names another encounter than the request does"))
+    }
+    let own = stated.filter { $0.referenced(R4.Encounter.type) == id }
+    let others = stated.filter { $0.referenced(R4.Encounter.type) != id }
+    json.setMember(
+      "supportingInformation", to: .array((own.isEmpty ? [.reference(R4.Encounter.type, id)] : own) + others))
   }
 }
 
@@ -149,9 +194,16 @@ extension DecisionView {
     var appointment = draft
     appointment.json.setIntent(nil)
     appointment.setStatus(.booked)
-    appointment.json.setMember("slot", to: [.reference(R4.Slot.type, slot.id)])
-    appointment.json.setMember("start", to: slot.resource.json["start"])
-    appointment.json.setMember("end", to: slot.resource.json["end"])
+    if draft.slot != slot.id || draft.json["slot"]?.array?.count != 1 {
+      appointment.json.setMember("slot", to: [.reference(R4.Slot.type, slot.id)])
+    }
+    // The caller may have written the same moment in another zone.
+    for member in ["start", "end"] {
+      let time = slot.resource.json[member]
+      if time?.instant == nil || draft.json[member]?.instant != time?.instant {
+        appointment.json.setMember(member, to: time)
+      }
+    }
     appointment.json.setMember("created", to: .instant(at))
     return appointment
   }

@@ -48,9 +48,9 @@ extension EncounterStore {
     }
     let done = try await cross(
       .booking(old, to: rebooking.slot, reason: rebooking.reason), R4.Appointment.self, old, as: request, within: clock)
-    return noting(
-      Performed(Written([done.made, done.ended]), nation: nation, revision: done.revision, isRepeat: done.isRepeat),
-      request)
+    let performed = Performed(
+      Written([done.made, done.ended]), nation: nation, revision: done.revision, isRepeat: done.isRepeat)
+    return noting(performed.warning(done.warnings), request)
   }
 }
 
@@ -73,6 +73,7 @@ package struct TakeOverBooking: EncounterOperation {
     _ = try view.next(LifeCycles.appointment, old.status, .cancel, of: "\(R4.Appointment.type)/\(origin)")
     let slot = try view.require(R4.Slot.self, slot)
     view.note(encounter: old.encounter, patient: old.patient)
+    try view.requireAlive(old.patient, isOverridden: true)
     try view.take(slot)
     var draft = old
     for member in ["id", "slot"] { draft.json.setMember(member, to: nil) }

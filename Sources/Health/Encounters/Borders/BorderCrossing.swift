@@ -51,6 +51,7 @@ struct BorderCrossing: Sendable {
     var version: VersionedID?
     var revision: Revision?
     var isRepeat: Bool
+    var warnings: [EncounterWarning] = []
 
     init(recorded: JSONValue, at home: Nation, revision: Revision? = nil, isRepeat: Bool = false) {
       version = VersionedID(recorded: recorded, home: home)
@@ -66,6 +67,8 @@ struct BorderCrossing: Sendable {
     /// Of the last step elsewhere.
     var revision: Revision?
     var isRepeat: Bool
+    /// Those of the steps that made the one and ended the other.
+    var warnings: [EncounterWarning]
   }
 
   enum Beginning: Sendable {
@@ -186,7 +189,7 @@ struct BorderCrossing: Sendable {
     let decided = Decided(
       made: made?.version ?? VersionedID(type: type, id: successor, version: 1),
       ended: ended.version ?? VersionedID(type: type, id: successor, version: 1), revision: made?.revision,
-      isRepeat: ended.isRepeat)
+      isRepeat: ended.isRepeat, warnings: (made?.warnings ?? []) + ended.warnings)
     guard let free = plan.free(successor) else {
       demand = .done(.success(decided))
       return

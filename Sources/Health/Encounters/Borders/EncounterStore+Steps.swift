@@ -57,9 +57,10 @@ extension EncounterStore {
   ) async -> Swift.Result<BorderCrossing.Step, EncounterError> {
     do throws(EncounterError) {
       let done = try await perform(operation, as: request)
-      return .success(
-        BorderCrossing.Step(
-          recorded: done.result.recorded, at: done.nation, revision: done.revision, isRepeat: done.isRepeat))
+      var step = BorderCrossing.Step(
+        recorded: done.result.recorded, at: done.nation, revision: done.revision, isRepeat: done.isRepeat)
+      step.warnings = done.warnings
+      return .success(step)
     } catch {
       return .failure(error)
     }

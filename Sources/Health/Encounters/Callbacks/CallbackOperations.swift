@@ -29,7 +29,9 @@ public struct RequestCallback: EncounterOperation {
     if let open = try view.openWork(encounter).first(where: { $0.value.string == R4.Task.Kind.callback.rawValue }),
       let id = ResourceID(open.id, at: view.home)
     {
-      let task = try merge(&view, into: try view.require(R4.Task.self, id), rank: rank, deadline: deadline)
+      let waiting = try view.require(R4.Task.self, id)
+      view.warnUnless(waiting, isWith: provider)
+      let task = try view.raiseCallback(waiting, to: priority, rank: rank, deadline: deadline)
       return Arranged(encounter: unchanged, made: ["task": task], wasMerged: true)
     }
     var task = R4.Task(.callback, encounter: encounter, patient: loaded.resource.json["subject"], at: view.at)
@@ -38,26 +40,27 @@ public struct RequestCallback: EncounterOperation {
     task.setClock(start: view.at, deadline: deadline)
     return Arranged(encounter: unchanged, made: ["task": try view.createInMinute(task, role: "task")])
   }
+}
 
-  private func merge(
-    _ view: inout DecisionView, into task: Loaded<R4.Task>, rank: Int, deadline: Instant?
+extension DecisionView {
+  /// Makes a callback more urgent and sooner due. It never does the opposite.
+  mutating func raiseCallback(
+    _ task: Loaded<R4.Task>, to priority: Priority, rank: Int, deadline: Instant?
   ) throws(DecisionStop) -> VersionedID {
-    view.warnUnless(task, isWith: provider)
     var changed = task.resource
     if rank < changed.rank ?? .max { changed.setPriority(priority, rank: rank) }
-    if let deadline { changed.bringForward(to: deadline, at: view.at) }
+    if let deadline { changed.bringForward(to: deadline, at: at) }
     guard changed != task.resource else { return VersionedID(type: R4.Task.type, id: task.id, version: task.version) }
-    changed.json.setMember("lastModified", to: .instant(view.at))
-    return try view.update(task, changed)
+    changed.json.setMember("lastModified", to: .instant(at))
+    return try update(task, changed)
   }
 }
 
 extension RequestCallback: FollowedUp {
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
-    warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    await store.warnOfFirstTask(of: provider, clock, isRepeat: isRepeat, warnings: &warnings)
+    await store.warnOfFirstTask(of: provider, clock, &performed)
   }
 }
 
@@ -166,10 +169,9 @@ public struct MoveCallback: EncounterOperation {
 
 extension MoveCallback: FollowedUp {
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
-    warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
-    await store.warnOfFirstTask(of: provider, clock, isRepeat: isRepeat, warnings: &warnings)
+    await store.warnOfFirstTask(of: provider, clock, &performed)
   }
 }
 

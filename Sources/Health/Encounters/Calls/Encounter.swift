@@ -46,6 +46,12 @@ extension R4 {
     public var repeatCaller: RepeatCaller.Answer? {
       json.extension(Self.repeatCallerURL)?["valueCode"]?.string.flatMap { RepeatCaller.Answer(rawValue: $0) }
     }
+    /// Whether a clinician or a crew was with the patient after the triage.
+    var wasAttended: Bool {
+      let statuses = (json["statusHistory"]?.array ?? []).map { $0["status"]?.string } + [json["status"]?.string]
+      return statuses.drop { $0 != EncounterStatus.triaged.rawValue }.contains(EncounterStatus.inProgress.rawValue)
+    }
+
     /// How it ended.
     public var outcome: JSONValue? { json.extension(Vocabulary.outcome)?["valueCodeableConcept"] }
 
@@ -55,7 +61,10 @@ extension R4 {
     static let reasonURL = Vocabulary.extensionBase + "status-reason"
 
     /// Another status from `at` on; the one before goes to the history of statuses with its period.
-    mutating func setStatus(_ status: EncounterStatus, at: Instant) {
+    mutating func setStatus(_ status: EncounterStatus, at time: Instant) {
+      // A stated start may be a little ahead of the cluster's time, and no period may end before it begins.
+      var at = time
+      if let start, start > time, start.seconds(since: time) <= DecisionView.clockSlackSeconds { at = start }
       if let old = self.status {
         guard old != status else { return }
         var history = json["statusHistory"]?.array ?? []

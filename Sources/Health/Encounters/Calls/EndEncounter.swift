@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// Ends an encounter: with an outcome, nothing left to do, and the practice told or a reason why not.
 public struct CloseEncounter: EncounterOperation {
   public static let name = "closeEncounter"
@@ -35,6 +37,7 @@ public struct CloseEncounter: EncounterOperation {
           "the triage gave an ambulance's priority, and no request for one is known: check that none is needed",
           about: [loaded.reference]))
     }
+    view.warnUnlessAttended(loaded)
     var changed = loaded.resource
     changed.json.setExtension(Vocabulary.outcome, "valueCodeableConcept", outcome.concept)
     changed.setStatus(status, at: view.at)
@@ -58,16 +61,10 @@ public struct CloseEncounter: EncounterOperation {
 }
 
 extension CloseEncounter: FollowedUp {
-  /// The decision cannot see tasks that have ended, so it always warns. This takes the warning back if there was one.
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
-    warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    guard let home, warnings.contains(where: { $0.code == .noAmbulance }),
-      let tasks = try? await store.resources(R4.Task.self, of: encounter, in: home, clock),
-      tasks.contains(where: { $0.resource.kind == .dispatch })
-    else { return }
-    warnings.removeAll { $0.code == .noAmbulance }
+    await store.takeBackWarnings(ofEnded: encounter, clock, &performed.warnings)
   }
 }
 
@@ -115,6 +112,8 @@ public struct CancelEncounter: EncounterOperation {
         R4.Encounter.duplicateURL, "valueReference", .reference(R4.Encounter.type, duplicateOf))
       // One incident, one call.
       _ = try view.forgetCall(encounter)
+    } else {
+      view.warnUnlessAttended(loaded)
     }
     changed.setReason(reason)
     changed.setStatus(status, at: view.at)
@@ -122,97 +121,54 @@ public struct CancelEncounter: EncounterOperation {
   }
 }
 
-/// It should never have been recorded. It is kept, hidden by default, and nothing can follow.
-///
-/// Its open prescriptions and its bookings are then cancelled. Warnings name what could not be, and a repeat of the
-/// request tries again.
-public struct MarkEnteredInError: EncounterOperation {
-  public static let name = "markEnteredInError"
-  public var encounter: ResourceID
-  public var reason: String
-
-  public init(_ encounter: ResourceID, reason: String) {
-    self.encounter = encounter
-    self.reason = reason
-  }
-
-  public var home: Nation? { encounter.home }
-
-  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let (loaded, status) = try view.encounter(encounter, .enterInError)
-    try view.requireNoOpenWork(encounter)
-    _ = try view.forgetCall(encounter)
-    var changed = loaded.resource
-    changed.setReason(reason)
-    changed.setStatus(status, at: view.at)
-    return try view.update(loaded, changed, isHidden: true)
+extension CancelEncounter: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
+  ) async {
+    await store.takeBackWarnings(ofEnded: encounter, clock, &performed.warnings)
   }
 }
 
-extension MarkEnteredInError: FollowedUp {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
-    warnings: inout [EncounterWarning]
-  ) async {
-    let reason = "its encounter was entered in error"
-    func withdraw(_ operation: some EncounterOperation, _ about: String) async {
-      var step = request.step("withdraw \(about)").within(clock)
-      step.isNew = false
-      do throws(EncounterError) {
-        try await store.perform(operation, as: step)
-      } catch {
-        warnings.append(EncounterWarning(.notWithdrawn, "it is not cancelled: \(error.message)", about: [about]))
-      }
-    }
-    guard let home else { return }
-    let damage = DamageLog()
-    let reader = store.reportingDamage { damage.note($0) }
-    // Bookings are at home with their slots. An imported id may mean another encounter in another nation.
-    for nation in [home] + Nation.allCases.filter({ $0 != home }) {
-      do throws(EncounterError) {
-        let patience = nation == home ? clock : Deadline(min(clock.rest, .seconds(1)))
-        if nation != home, !encounter.isMadeHere,
-          try await store.bodies(
-            R4.Encounter.type, [ResourceID(encounter.text, at: nation) ?? encounter], near: nation, patience
-          ).count > 0
-        {
-          continue
-        }
-        let bookings = try await reader.resources(R4.Appointment.self, of: encounter, in: nation, patience)
-        var numbers: Set<String> = []
-        for (id, item) in nation == home
-          ? try await reader.resources(R4.MedicationRequest.self, of: encounter, in: home, clock) : []
-        {
-          let about = "\(R4.MedicationRequest.type)/\(id)"
-          if item.status == .completed {
-            warnings.append(EncounterWarning(.notWithdrawn, "it was given out: tell the patient", about: [about]))
-          } else if item.status == .active || item.status == .onHold,
-            numbers.insert(item.group?.value ?? about).inserted
-          {
-            // One request cancels all items of a prescription.
-            await withdraw(CancelPrescription(id, reason: reason), about)
-          }
-        }
-        for (id, booking) in bookings where booking.status == .booked {
-          await withdraw(CancelAppointment(id, reason: reason), "\(R4.Appointment.type)/\(id)")
-        }
-      } catch {
-        let text =
-          error.code == .unauthorised
-          ? "orders may still stand in '\(nation)': repeat the request with a role that may cancel them"
-          : "'\(nation)' does not answer, so orders may still stand there: repeat the request"
-        warnings.append(EncounterWarning(.notWithdrawn, text))
-      }
-    }
-    warnings += damage.rows.map { EncounterWarning(.notWithdrawn, "an order may still stand, because \($0.warning)") }
+extension DecisionView {
+  /// A repeat caller is owed a clinician.
+  fileprivate mutating func warnUnlessAttended(_ encounter: Loaded<R4.Encounter>) {
+    guard encounter.resource.repeatCaller == .yes, !encounter.resource.wasAttended else { return }
+    warnings.append(
+      EncounterWarning(
+        .noClinician,
+        "this is a repeat caller, and no clinician is known to have called back or attended: "
+          + "reopen the encounter and ask for a callback", about: [encounter.reference]))
   }
 }
 
 extension EncounterStore {
-  /// Cancels the orders that still stand for an encounter that was entered in error. Warnings name those that are left.
-  package func withdrawOrders(of marking: MarkEnteredInError, as request: Request) async -> [EncounterWarning] {
-    var warnings: [EncounterWarning] = []
-    await marking.followUp(in: self, request, Deadline(request.deadline), isRepeat: true, warnings: &warnings)
-    return warnings
+  /// A decision cannot see tasks that have ended, so it always warns. This takes a warning back if there was one.
+  fileprivate func takeBackWarnings(
+    ofEnded encounter: ResourceID, _ clock: Deadline, _ warnings: inout [EncounterWarning]
+  )
+    async
+  {
+    guard let home = encounter.home, warnings.contains(where: { [.noAmbulance, .noClinician].contains($0.code) }),
+      let tasks = try? await resources(R4.Task.self, of: encounter, in: home, clock).map(\.resource)
+    else { return }
+    if tasks.contains(where: { $0.kind == .dispatch }) { warnings.removeAll { $0.code == .noAmbulance } }
+    guard warnings.contains(where: { $0.code == .noClinician }) else { return }
+    if await hasReachedClinician(encounter, in: home, tasks, clock) { warnings.removeAll { $0.code == .noClinician } }
+  }
+
+  /// Whether a callback was made, a crew has been there, or somebody has prescribed.
+  private func hasReachedClinician(_ encounter: ResourceID, in home: Nation, _ own: [R4.Task], _ clock: Deadline) async
+    -> Bool
+  {
+    var tasks = own
+    for _ in 0..<Self.handOversMax where !tasks.isEmpty {
+      if tasks.contains(where: { $0.kind != nil && $0.status == .completed }) { return true }
+      let successors = try? await bodies(R4.Task.type, tasks.compactMap(\.successor), near: home, clock)
+      tasks = (successors ?? [:]).values.compactMap { R4.Task(json: $0) }
+    }
+    var hasItem = false
+    let items = KeyRange(prefix: Keys.ofEncounter(encounter, R4.MedicationRequest.type))
+    try? await scan(items, of: home, clock.rest, limit: 1) { _ in hasItem = true }
+    return hasItem
   }
 }

@@ -91,8 +91,7 @@ extension EncounterStore {
   ) async throws(EncounterError) -> [StoredJSON] {
     var places: [StoredJSON] = []
     for request in resources where request.type == R4.ServiceRequest.type {
-      for place in request.json["locationReference"]?.array ?? [] {
-        guard let id = place.referenced(R4.Location.type), !places.contains(where: { $0.id == id }) else { continue }
+      for id in R4.ServiceRequest(json: request.json)?.places ?? [] where !places.contains(where: { $0.id == id }) {
         do {
           let located = try await locate(R4.Location.type, id, near: request.nation, timeout: clock.rest)
           guard let found = try await readIfSound(R4.Location.self, located, includingHidden: true, clock) else {

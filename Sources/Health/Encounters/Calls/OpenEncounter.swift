@@ -16,11 +16,21 @@ public struct OpenEncounter: EncounterOperation {
   /// What is known at the start; status, subject and service are filled in.
   public var encounter: R4.Encounter
   /// `planned`, `arrived` or `in-progress`.
-  public var status: EncounterStatus
+  public var status: EncounterStatus { didSet { isStatusGiven = true } }
+  /// It is no argument, because a request of 0.3.0 must keep its digest.
+  private var isStatusGiven = true
 
-  public init(
-    at service: Service, for subject: Subject, _ encounter: R4.Encounter, status: EncounterStatus = .arrived
-  ) {
+  private enum CodingKeys: CodingKey { case service, subject, encounter, status }
+
+  private static let openings: [EncounterStatus] = [.planned, .arrived, .inProgress]
+
+  /// It begins with the status that `encounter` states, or else as `arrived`.
+  public init(at service: Service, for subject: Subject, _ encounter: R4.Encounter) {
+    self.init(at: service, for: subject, encounter, status: .arrived)
+    isStatusGiven = false
+  }
+
+  public init(at service: Service, for subject: Subject, _ encounter: R4.Encounter, status: EncounterStatus) {
     self.service = service
     self.subject = subject
     self.encounter = encounter
@@ -31,9 +41,10 @@ public struct OpenEncounter: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     try view.requireNew(encounter, "Encounter")
+    var status = status
+    if !isStatusGiven, let stated = encounter.status, Self.openings.contains(stated) { status = stated }
     try view.require(
-      [.planned, .arrived, .inProgress].contains(status), "Encounter.status",
-      "an encounter begins planned, arrived or in-progress")
+      Self.openings.contains(status), "Encounter.status", "an encounter begins planned, arrived or in-progress")
     try view.require(encounter.json["class"] != nil, "Encounter.class", "R4 asks for a class")
     let (patientID, patient) = try subject(&view)
     return try view.open(encounter, of: patientID, patient, at: service.code, status: status)
@@ -104,17 +115,43 @@ extension DecisionView {
     let verdict = try recordCall(of: patient, patientID, by: id, since: at)
     warn(ofAlertsIn: patient, patientID)
     var encounter = draft
-    encounter.setStatus(status, at: at)
-    encounter.setPatient(patientID)
-    if let service { encounter.json.setMember("serviceProvider", to: .organisation(service)) }
+    encounter.json.setMember("status", to: .string(status.rawValue))
+    let subject = try subject(stated: &encounter, of: patientID, patient)
+    if let service, encounter.service != service {
+      let provider = JSONValue.organisation(service).keepingWords(of: draft.json["serviceProvider"])
+      encounter.json.setMember("serviceProvider", to: provider)
+    }
     var period = encounter.json["period"] ?? .object([])
-    period.setMember("start", to: .instant(at))
+    period.setMember("start", to: time(stated: period["start"]))
     encounter.json.setMember("period", to: period)
     encounter.setRepeatCaller(verdict.answer)
     if verdict.answer == .yes { encounter.raiseToCallback() }
     note(encounter: id, patient: patientID)
     let version = try create(encounter, id: id)
+    var stated = draft.json
+    stated.setMember("subject", to: subject)
+    warnOfReplaced(in: stated, by: encounter.json, at: R4.Encounter.type, of: version)
     return Opened(encounter: version, patient: patientID, repeatCaller: verdict)
+  }
+
+  /// Gives a new encounter its patient. A call is never refused for what it says of the patient.
+  ///
+  /// - Returns: the stated subject. If that names a record which was merged into the patient's, it names the patient.
+  private mutating func subject(
+    stated encounter: inout R4.Encounter, of id: ResourceID, _ patient: R4.Patient
+  ) throws(DecisionStop) -> JSONValue? {
+    let given = encounter.json["subject"]
+    encounter.setPatient(id)
+    guard var given else { return nil }
+    let merged = try merged(into: patient, id).records
+    if let named = given.referenced(R4.Patient.type), merged.contains(where: { $0.id == named }) {
+      given.setMember("reference", to: encounter.json["subject"]?["reference"])
+    }
+    let stated = StatedPatient(given, in: encounter.json)
+    let agreement = stated.agreement(with: [id], [patient] + merged.map(\.patient))
+    if agreement == .unconfirmed { warnings.append(.unconfirmedNumber(at: "Encounter.subject", id)) }
+    if agreement != .other { encounter.json.setMember("subject", to: stated.stored(for: id)) }
+    return given
   }
 }
 

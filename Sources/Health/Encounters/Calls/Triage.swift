@@ -20,9 +20,8 @@ public struct RecordTriage: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     let (loaded, status) = try view.encounter(encounter, .triage, isSubject: replacing == nil)
     var response = response
-    response.json.setMember("encounter", to: .reference(R4.Encounter.type, encounter))
-    if let subject = loaded.resource.json["subject"] { response.json.setMember("subject", to: subject) }
-    if response.json["authored"] == nil { response.json.setMember("authored", to: .instant(view.at)) }
+    response.json = try view.filing(response.json, under: loaded, at: R4.QuestionnaireResponse.type)
+    response.json.fillMember("authored", with: .instant(view.at))
     let saved: VersionedID
     if let replacing {
       let before = try view.subject(R4.QuestionnaireResponse.self, replacing)
@@ -35,13 +34,14 @@ public struct RecordTriage: EncounterOperation {
       try view.requireNew(response, R4.QuestionnaireResponse.type)
       saved = try view.createInMinute(response, role: "response")
     }
+    view.warnOfReplaced(in: self.response.json, by: response.json, at: saved.type, of: saved)
     let version = try view.move(loaded, to: status)
     return Arranged(encounter: version, made: ["response": saved])
   }
 }
 
 /// Sets what the triage led to. A repeat caller is given no less than a clinician's callback: a lower priority is
-/// raised to it, and the result says so.
+/// raised to it, and the result says so. An open task of the encounter that is less urgent is raised too.
 public struct SetDisposition: EncounterOperation {
   public static let name = "setDisposition"
   public var encounter: ResourceID
@@ -50,6 +50,12 @@ public struct SetDisposition: EncounterOperation {
   public var priority: Priority
   /// Advice given, if any.
   public var plan: R4.CarePlan?
+  /// It is no argument, so a repeat with other roles is the same request.
+  private var raisesTasks = true
+
+  private enum CodingKeys: CodingKey { case encounter, disposition, priority, plan }
+
+  static let raisingReason = "the triage is more urgent"
 
   public init(
     _ encounter: ResourceID, _ disposition: Coding, priority: Priority, advice plan: R4.CarePlan? = nil
@@ -63,19 +69,47 @@ public struct SetDisposition: EncounterOperation {
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Disposed {
+    if raisesTasks { try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)]) }
     let (loaded, status) = try view.encounter(encounter, .dispose)
     let rank = view.rank(of: priority, for: loaded.resource)
     var changed = loaded.resource
     changed.setDisposition(disposition, priority: priority, rank: rank)
     changed.setStatus(status, at: view.at)
-    if var plan {
+    let version = try view.update(loaded, changed)
+    var disposed = Disposed(encounter: version, rank: rank, wasRaised: rank != priority.rank)
+    if let plan {
       try view.requireNew(plan, R4.CarePlan.type)
-      plan.json.setMember("encounter", to: .reference(R4.Encounter.type, encounter))
-      plan.json.setMember("subject", to: loaded.resource.json["subject"])
-      plan.json.setMember("created", to: .instant(view.at))
-      _ = try view.createInMinute(plan, role: "plan")
+      var stored = plan
+      stored.json = try view.filing(plan.json, under: loaded, at: R4.CarePlan.type)
+      stored.json.fillMember("created", with: .instant(view.at))
+      let made = try view.createInMinute(stored, role: "plan")
+      view.warnOfReplaced(in: plan.json, by: stored.json, at: made.type, of: made)
     }
-    return Disposed(encounter: try view.update(loaded, changed), rank: rank, wasRaised: rank != priority.rank)
+    if raisesTasks {
+      disposed.raisedTasks = try view.raiseTasks(of: encounter, to: priority, rank: rank)
+    } else {
+      view.warnings.append(.notRaised("your roles may not change it"))
+    }
+    return disposed
+  }
+
+  /// The same request without a look at the tasks. It is nil if this is that already.
+  var leavingTasks: SetDisposition? {
+    guard raisesTasks else { return nil }
+    var plain = self
+    plain.raisesTasks = false
+    return plain
+  }
+}
+
+extension SetDisposition: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Disposed>
+  ) async {
+    let told = await store.passOn(
+      priority, place: nil, reason: Self.raisingReason, isEndNews: false, request, clock, warnings: &performed.warnings)
+    let raised = performed.result.raisedTasks
+    performed.result.raisedTasks += told.filter { task in !raised.contains { $0.id == task.id } }
   }
 }
 
@@ -86,6 +120,8 @@ public struct Disposed: RecordedResult {
   public var rank: Int
   /// Whether it was raised to that of a clinician's callback, because of a repeat caller.
   public var wasRaised: Bool
+  /// The open tasks that were raised, and those of other nations' services that were given the priority.
+  public var raisedTasks: [VersionedID] = []
 
   public init(encounter: VersionedID, rank: Int, wasRaised: Bool) {
     self.encounter = encounter
@@ -94,7 +130,10 @@ public struct Disposed: RecordedResult {
   }
 
   public var recorded: JSONValue {
-    ["encounter": encounter.recorded, "rank": .integer(rank), "raised": .bool(wasRaised)]
+    .object(present: [
+      "encounter": encounter.recorded, "rank": .integer(rank), "raised": .bool(wasRaised),
+      "tasks": raisedTasks.isEmpty ? nil : Written(raisedTasks).recorded,
+    ])
   }
 
   public init?(recorded: JSONValue, home: Nation) {
@@ -102,5 +141,6 @@ public struct Disposed: RecordedResult {
       let rank = recorded["rank"]?.int64, let wasRaised = recorded["raised"]?.bool
     else { return nil }
     self.init(encounter: encounter, rank: Int(rank), wasRaised: wasRaised)
+    raisedTasks = recorded["tasks"].flatMap { Written(recorded: $0, home: home) }?.resources ?? []
   }
 }

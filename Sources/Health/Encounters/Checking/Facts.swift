@@ -41,6 +41,11 @@ struct Facts {
   /// Whose it is, if it says so in another way than by a record's id and names no encounter.
   var described: PatientReference?
   var isFoundByEncounter = false
+  /// The encounter of a resource that would be marked with it, and is not marked.
+  var unmarkedPartOf: ResourceID?
+  /// A patient's alerts, and those that the record denies.
+  var alerts: [PatientAlert] = []
+  var deniedAlerts: [PatientAlert] = []
   /// Only a patient has one.
   var identity: PersonIdentity?
   /// The times of a slot that is on offer.
@@ -55,6 +60,7 @@ struct Facts {
     {
       described = reference
     }
+    if json.isMarkedWithItsEncounter, !json.isEnteredInError { unmarkedPartOf = json.encounterReferred }
     switch type {
     case R4.Slot.type:
       guard let slot = R4.Slot(json: json), slot.isOffered, let schedule = slot.schedule,
@@ -80,6 +86,8 @@ struct Facts {
       guard let patient = R4.Patient(json: json) else { return }
       successor = patient.replacedBy
       identity = PersonIdentity(patient: json)
+      alerts = patient.alerts
+      deniedAlerts = patient.deniedAlerts
       replaced = patient.replaced
       intent = patient.intent
     case R4.Communication.type: lease = Lease(json)

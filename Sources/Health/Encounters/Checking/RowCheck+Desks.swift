@@ -14,8 +14,17 @@ extension RowCheck {
     case R4.Appointment.type:
       if facts.status == AppointmentStatus.booked.rawValue { checkEncounterStands(name, facts) }
     case R4.Slot.type: if !head.isImported { checkOverlap(name, facts) }
-    default: break
+    default: checkMarked(name, facts)
     }
+  }
+
+  private mutating func checkMarked(_ name: ResourceName, _ facts: Facts) {
+    guard let id = facts.unmarkedPartOf else { return }
+    let encounter = ResourceName(type: R4.Encounter.type, id: id)
+    guard rows.head(encounter, of: id.home ?? nation)?.head?.isHidden == true else { return }
+    report(
+      17, "it is not marked, though its encounter was entered in error: mark the encounter again", name,
+      ["\(encounter)"], isNote: true)
   }
 
   /// Looks at the slots that begin while this one lasts, in its first day.

@@ -10,6 +10,7 @@ extension RowCheck {
       let reason = people.isEmpty ? "no patient on record fits it" : "several patients fit it"
       report(18, "it is in nobody's record: \(reason)", name, people.map { "\($0.name)" }, isNote: true)
     }
+    checkAlertsWereCarried(name, facts)
     guard let identity = facts.identity, identity.isActive else { return }
     // Rule 10 guards verified numbers.
     for number in identity.numbers where !identity.verified.contains(number) {
@@ -24,6 +25,18 @@ extension RowCheck {
       else { continue }
       report(
         18, "it says that it replaces a record which was not merged into it", name, ["\(other.name)"], isNote: true)
+    }
+  }
+
+  /// Programs up to 0.3.0 could leave a death or restriction behind on a merged record.
+  private mutating func checkAlertsWereCarried(_ name: ResourceName, _ facts: Facts) {
+    guard let id = facts.successor else { return }
+    for alert in [PatientAlert.deceased, .restricted] where facts.alerts.contains(alert) {
+      guard let other = patient(id, near: nation), !(other.facts.alerts + other.facts.deniedAlerts).contains(alert)
+      else { continue }
+      report(
+        18, "it says '\(alert)', and the record that took its place does not: amend that one", name, ["\(other.name)"],
+        isNote: true)
     }
   }
 

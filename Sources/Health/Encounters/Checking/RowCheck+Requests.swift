@@ -37,7 +37,7 @@ extension RowCheck {
   private mutating func owesMessage(_ record: RequestRecord) -> Bool {
     switch record.operation {
     case CloseEncounter.name: return true
-    case IssuePrescription.name, CancelPrescription.name:
+    case IssuePrescription.name, CancelPrescription.name, CancelItem.name:
       for write in record.writes where write.type == R4.MedicationRequest.type {
         let name = ResourceName(type: write.type, id: write.id)
         if rows.body(name, of: nation)?.facts.isElectronic == true { return true }

@@ -116,7 +116,11 @@ extension RowCheck {
       case .callback: return allows(LifeCycles.callback)
       case nil: return true
       }
-    case R4.MedicationRequest.type: return allows(LifeCycles.prescription)
+    case R4.MedicationRequest.type:
+      // Stopping the rest of an item has no event in the table either.
+      let isStopped =
+        before.status == PrescriptionStatus.active.rawValue && now.status == PrescriptionStatus.stopped.rawValue
+      return isStopped || allows(LifeCycles.prescription)
     case R4.Appointment.type: return allows(LifeCycles.appointment)
     case R4.Slot.type:
       // Withdrawing has no event in the table, because a public enum gets no new case.

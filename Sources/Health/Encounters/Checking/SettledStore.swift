@@ -20,6 +20,30 @@ package struct SettledStore {
   /// How many of these were carried out.
   package func count(of requests: Set<Identifier>) -> Int { requests.count { isOnRecord($0) } }
 
+  /// Returns the patient's record that stands for `id` after all merges.
+  package func person(_ id: ResourceID) -> R4.Patient? {
+    var id = id
+    for _ in rows.indices {
+      guard let home = id.home, let json = rows[RowAddress(home, Keys.body(R4.Patient.type, id))]?.json,
+        let patient = R4.Patient(json: json)
+      else { return nil }
+      guard let next = patient.replacedBy else { return patient }
+      id = next
+    }
+    return nil
+  }
+
+  /// Returns what a request's record says, or nil if it was not carried out.
+  package func record(of request: Identifier) -> (operation: String, patient: ResourceID?, warnings: [EncounterWarning])? {
+    for nation in Nation.allCases {
+      guard let bytes = rows[RowAddress(nation, Keys.request(request))]?.value?.bytes,
+        let record = RequestRecord(bytes, request: request, home: nation)
+      else { continue }
+      return (record.operation, record.patient, record.warnings)
+    }
+    return nil
+  }
+
   /// What breaks a rule; what was left half done is none.
   package func faults() -> [String] {
     var check = RowCheck(CheckedRows(.development, all: rows), now: SharedRow.epoch.adding(seconds: .max))

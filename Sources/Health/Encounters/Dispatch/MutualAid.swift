@@ -35,8 +35,9 @@ extension EncounterStore {
         .task(aid.task, to: aid.service, reason: aid.reason), R4.Task.self, aid.task, as: request, within: clock)
       performed = noting(
         Performed(done.made, nation: aid.service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
+      performed.warnings = done.warnings
     }
-    await warnOfFirstTask(of: aid.service, clock, isRepeat: performed.isRepeat, warnings: &performed.warnings)
+    await warnOfFirstTask(of: aid.service, clock, &performed)
     return performed
   }
 }

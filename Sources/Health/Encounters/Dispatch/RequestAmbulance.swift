@@ -1,11 +1,13 @@
+import QuartetBase
+
 /// Asks for an ambulance: a request and a task in the queue of a service. A second request for the same need while the
 /// first is open is merged into it: it raises the priority if it is the higher, and another location becomes where the
-/// patient is now. The task stays in its queue, and a warning says so if that is another service's. When another
-/// nation's service has taken the first over it is refused (`duplicate`), and names the task.
+/// patient is now. The task stays in its queue, and a warning says so if that is another service's. A task that another
+/// nation's service has taken over is given the priority and the place too.
 public struct RequestAmbulance: EncounterOperation {
   public static let name = "requestAmbulance"
   public var encounter: ResourceID
-  /// Whose queue; of the encounter's own nation. ``MutualAid`` carries the task to another's.
+  /// Whose queue. For a service of another nation the task is made at home, and then handed over as by ``MutualAid``.
   public var service: Service
   public var priority: Priority
   public var location: R4.Location
@@ -32,19 +34,14 @@ public struct RequestAmbulance: EncounterOperation {
     let needs = keyPart(need) == nil ? [] : [Keys.task(ofNeed: need, encounter: encounter)]
     try view.need(R4.Encounter.type, encounter, likelyAbsent: needs + [Keys.openWork(encounter)])
     let (loaded, _) = try view.encounter(encounter, .arrange)
-    try view.require(
-      service.nation == view.home, "service", "the queue is of the encounter's own nation: send it on by mutual aid")
-    try view.requireAmbulance(priority)
+    if !priority.isAmbulance(of: service.nation) { try view.requireAmbulance(priority) }
     try view.require(keyPart(need) != nil, "need", "it has 1 to 64 of A-Z, a-z, 0-9, - and .")
     try view.requireNew(location, R4.Location.type)
     if let holder = try view.row(Keys.task(ofNeed: need, encounter: encounter)) {
       return try merge(&view, loaded, into: String(decoding: holder, as: UTF8.self))
     }
-    if let task = try view.workElsewhere(encounter, for: need).first {
-      throw .refused(
-        EncounterError(
-          .duplicate, "another nation's service has taken this over: tell it what has changed, or ask for another need",
-          about: ["\(R4.Task.type)/\(task)"], rule: 4))
+    if let work = try view.workElsewhere(encounter, for: need).first {
+      return try merge(&view, loaded, into: work.task, handedOverFrom: work.origin)
     }
     let patient = loaded.resource.json["subject"]
     let place = try view.createInMinute(location, role: "location")
@@ -56,7 +53,8 @@ public struct RequestAmbulance: EncounterOperation {
 
     var task = R4.Task(.dispatch, encounter: encounter, patient: patient, at: view.at)
     task.json.setMember("focus", to: .reference(R4.ServiceRequest.type, requested.id))
-    task.setService(service.code)
+    // Until another nation has the task, it waits where the desk that has the call can see it.
+    task.setService(service.nation == view.home ? service.code : keyPart(loaded.resource.service) ?? service.code)
     task.setNeed(need)
     task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
     let start = clockStart ?? view.at
@@ -75,6 +73,7 @@ public struct RequestAmbulance: EncounterOperation {
     guard let reference = LocalReference(holder) else { throw .refused(.damaged("a row of an index cannot be read")) }
     var task = try view.require(R4.Task.self, ResourceID(reference.id.text, at: view.home) ?? reference.id)
     view.warnUnless(task, isWith: service)
+    warnOfClock(of: task.resource, task.reference, &view)
     var made = ["task": VersionedID(type: R4.Task.type, id: task.id, version: task.version)]
     if let place = try relocate(&view, task.resource) {
       var changed = task.resource
@@ -89,6 +88,44 @@ public struct RequestAmbulance: EncounterOperation {
     return Arranged(
       encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version), made: made,
       wasMerged: true)
+  }
+
+  /// The same for a task of another nation. The place is recorded here, and the step after the transaction tells the task.
+  private func merge(
+    _ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, into id: ResourceID, handedOverFrom origin: String
+  ) throws(DecisionStop) -> Arranged {
+    guard let origin = ResourceID(origin, at: view.home), let nation = id.home else {
+      throw .refused(.damaged("a row of an index cannot be read"))
+    }
+    let ended = try view.require(R4.Task.self, origin)
+    let task = try view.evidence(R4.Task.self, id)
+    let about = "\(R4.Task.type)/\(id)"
+    if let holder = task.service.flatMap({ Service(nation, $0) }), holder != service {
+      view.warnings.append(
+        EncounterWarning(.handedOver, "\(holder) has taken the task over, and keeps it", about: [about]))
+    }
+    warnOfClock(of: task, about, &view)
+    view.warnings.append(.notPassedOn(to: id))
+    var made = ["task": VersionedID(type: R4.Task.type, id: id, version: 1)]
+    made["location"] = try relocate(&view, ended.resource)
+    // An earlier request with this place may not have reached the task.
+    if made["location"] == nil, let latest = try latestPlace(of: ended.resource, &view), latest != task.movedTo {
+      made["location"] = VersionedID(type: R4.Location.type, id: latest, version: 1)
+    }
+    return Arranged(
+      encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version), made: made,
+      wasMerged: true)
+  }
+
+  /// Returns nil unless the patient has moved since the task was made.
+  private func latestPlace(of task: R4.Task, _ view: inout DecisionView) throws(DecisionStop) -> ResourceID? {
+    guard let focus = task.focus else { return nil }
+    let places = try view.require(R4.ServiceRequest.self, focus).resource.places
+    return places.count > 1 ? places[0] : nil
+  }
+
+  private func warnOfClock(of task: R4.Task, _ about: String, _ view: inout DecisionView) {
+    if let clockStart, clockStart != task.clockStart { view.warnings.append(.replaced("clockStart", of: about)) }
   }
 
   /// Keeps where the patient is now, if that is another place than was known. The request names all, the latest first.
@@ -114,9 +151,41 @@ public struct RequestAmbulance: EncounterOperation {
 
 extension RequestAmbulance: FollowedUp {
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
-    warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    await store.warnOfFirstTask(of: service, clock, isRepeat: isRepeat, warnings: &warnings)
+    if performed.warnings.contains(where: { $0.code == .notPassedOn }) {
+      let told = await store.passOn(
+        priority, place: performed.result.made["location"]?.id, reason: nil, isEndNews: true, request, clock,
+        warnings: &performed.warnings)
+      if let task = told.first { performed.result.made["task"] = task }
+    } else if service.nation != home, !performed.result.wasMerged {
+      await handOver(in: store, request, clock, &performed)
+    } else {
+      await store.warnOfFirstTask(of: service, clock, &performed)
+    }
+  }
+
+  private func handOver<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
+  ) async {
+    guard let task = performed.result.task else { return }
+    var step = request.step("ask \(service.nation)")
+    step.isNew = false
+    // A silent nation must leave time to say where the task waits.
+    step.deadline = clock.rest * 2 / 3
+    do throws(EncounterError) {
+      let aid = try await store.mutualAid(MutualAid(task, to: service, reason: "this service was asked"), as: step)
+      performed.result.made["task"] = aid.result
+      performed.warnings += aid.warnings
+    } catch {
+      let waiting = try? await store.read(R4.Task.self, task, timeout: clock.rest / 2).resource
+      let queue = waiting?.service.flatMap { Service(performed.nation, $0) }?.description ?? "\(performed.nation)"
+      let cause = error.mayPass ? "did not answer" : "has not got the task, because \(error.message)"
+      let place = waiting?.status?.isOpen == false ? "The task has ended at home" : "The task waits in \(queue)"
+      performed.warnings.append(
+        EncounterWarning(
+          .notHandedOver, "\(service) \(cause). \(place): ring that service, or move the task to one that can send",
+          about: ["\(R4.Task.type)/\(task)"]))
+    }
   }
 }

@@ -1,4 +1,5 @@
-/// Makes a task more urgent. Its place in the queue never falls: the clock stays.
+/// Makes a task more urgent. Its place in the queue never falls: the clock stays. If the task was handed over to another
+/// nation, the one that took its place is raised.
 public struct UpgradePriority: EncounterOperation {
   public static let name = "upgradePriority"
   public var task: ResourceID
@@ -21,7 +22,21 @@ public struct UpgradePriority: EncounterOperation {
         .broken(
           rule: 8, "an upgrade must not lower the place in the queue: this would be a downgrade", [loaded.reference]))
     }
-    return try view.reprioritise(loaded, to: priority, reason: reason)
+    guard let successor = loaded.resource.successor else {
+      return try view.reprioritise(loaded, to: priority, reason: reason)
+    }
+    view.warnings.append(.notPassedOn(to: successor))
+    return VersionedID(type: R4.Task.type, id: task, version: loaded.version)
+  }
+}
+
+extension UpgradePriority: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
+  ) async {
+    let told = await store.passOn(
+      priority, place: nil, reason: reason, isEndNews: true, request, clock, warnings: &performed.warnings)
+    if let task = told.first { performed.result = task }
   }
 }
 

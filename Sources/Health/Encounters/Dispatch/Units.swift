@@ -4,8 +4,13 @@ import QuartetJSON
 import QuartetModel
 
 extension Unit {
-  /// The callsign without the hyphens between letters and digits. People type `A-1` for `A1`.
-  static func plain(_ callsign: String) -> String { parts(of: callsign).joined() }
+  /// A request reads a row for each spelling. Real callsigns have two or three parts, and far fewer spellings.
+  private static let spellingsMax: Int = 64
+  /// Numbers are padded with zeros to this many digits at most.
+  private static let digitsMax: Int = 4
+
+  /// The callsign without hyphens between letters and digits, and without leading zeros. People type `A-01` for `A1`.
+  static func plain(_ callsign: String) -> String { parts(of: callsign).map { paddings(of: $0)[0] }.joined() }
 
   /// Whether this unit is meant by a callsign of its service.
   func answers(to other: String?) -> Bool { other.map(Self.plain) == Self.plain(callsign) }
@@ -13,10 +18,22 @@ extension Unit {
   /// The spellings under which this unit may be on a task, its own first.
   var spellings: [String] {
     let parts = Self.parts(of: callsign)
-    // Each further part doubles the rows that a request reads. Real callsigns have two or three.
-    guard parts.count <= 5 else { return callsign == parts.joined() ? [callsign] : [callsign, parts.joined()] }
-    let all = parts.dropFirst().reduce([parts[0]]) { starts, part in starts.flatMap { [$0 + part, $0 + "-" + part] } }
-    return [callsign] + all.filter { $0 != callsign }
+    for forms in [parts.map(Self.paddings), parts.map { [$0] }] {
+      let count = forms.dropFirst().reduce(forms[0].count) { min($0 * $1.count * 2, Self.spellingsMax + 1) }
+      guard count <= Self.spellingsMax else { continue }
+      let all = forms.dropFirst().reduce(forms[0]) { starts, ends in
+        starts.flatMap { start in ends.flatMap { [start + $0, start + "-" + $0] } }
+      }
+      return [callsign] + all.filter { $0 != callsign }
+    }
+    return callsign == parts.joined() ? [callsign] : [callsign, parts.joined()]
+  }
+
+  /// Returns the ways to write one part, the shortest first.
+  private static func paddings(of part: String) -> [String] {
+    guard !part.isEmpty, part.allSatisfy(\.isNumber) else { return [part] }
+    let number = String(part.dropLast().drop { $0 == "0" } + part.suffix(1))
+    return (number.count...max(part.count, digitsMax)).map { String(repeating: "0", count: $0 - number.count) + number }
   }
 
   /// Splits a callsign where letters and digits meet.

@@ -45,13 +45,14 @@ extension DecisionView {
   /// are other keyspaces read; that a task has ended stays true, so that a decision may rest on it.
   ///
   /// - Parameter need: nil for all.
+  /// - Returns: each with the task of the own nation that was handed over.
   mutating func workElsewhere(
     _ encounter: ResourceID, for need: String? = nil
-  ) throws(DecisionStop) -> [ResourceID] {
-    var open: [ResourceID] = []
+  ) throws(DecisionStop) -> [(origin: String, task: ResourceID)] {
+    var open: [(origin: String, task: ResourceID)] = []
     for entry in try sharedRow(from: try row(Keys.openWork(encounter))).entries {
       guard let work = HandedOver(entry.value), need == nil || work.need == need else { continue }
-      if let task = try openTask(from: work.successor) { open.append(task) }
+      if let task = try openTask(from: work.successor) { open.append((entry.id, task)) }
     }
     return open
   }
@@ -70,7 +71,7 @@ extension DecisionView {
 
   /// Refuses while something is still to be done.
   mutating func requireNoOpenWork(_ encounter: ResourceID) throws(DecisionStop) {
-    let open = try openWork(encounter).map(\.id) + workElsewhere(encounter).map(\.text)
+    let open = try openWork(encounter).map(\.id) + workElsewhere(encounter).map(\.task.text)
     guard open.isEmpty else {
       throw .refused(
         .broken(
@@ -117,14 +118,14 @@ extension DecisionView {
 
   /// Sees to it that what a resource refers to that was given exists; what it referred to `before` is not asked again.
   ///
-  /// Of whom and for which encounter it is the operation says: what another system wrote there is replaced.
+  /// The operation itself compares the resource's patient and encounter with its own.
   mutating func requireReferred<Resource: R4Resource>(
     by resource: Resource, before: Resource? = nil
   ) throws(DecisionStop) {
     try requireNoMarks(in: resource.json, besides: before?.json)
     let known = before?.json.localReferences ?? []
     var given = resource.json
-    for member in ["subject", "encounter"] { given.setMember(member, to: nil) }
+    for member in ["subject", "patient", "encounter"] { given.setMember(member, to: nil) }
     for reference in given.localReferences where !known.contains(reference) {
       try requireExists(reference.type, reference.id)
     }
@@ -161,6 +162,14 @@ extension DecisionView {
       } catch {
         throw .refused(.invalid(path, "the number \(error)"))
       }
+    }
+  }
+
+  /// One wrong digit in a code of SNOMED CT or dm+d shows by its check digit. It would name another substance, or none.
+  func requireValidCodes(in concept: JSONValue?, at path: String) throws(DecisionStop) {
+    for (place, coding) in (concept?["coding"]?.array ?? []).enumerated() {
+      guard let fault = SNOMEDCode.fault(system: coding["system"]?.string, code: coding["code"]?.string) else { continue }
+      throw .refused(.invalid("\(path).coding[\(place)].code", "the code \(fault)"))
     }
   }
 

@@ -27,6 +27,8 @@ public struct DecisionView: Sendable {
   /// again.
   var resources: [Key: ReadResource] = [:]
   private var evidence: [RowAddress: Evidence] = [:]
+  /// The evidence that a single node gave without a majority. It may be days old.
+  private var staleRows: Set<RowAddress> = []
   /// Rows that the decision lacked, in the order in which it asked.
   private(set) var wanted: [RowQuestion] = []
   /// What it writes; nil for a deletion.
@@ -91,7 +93,8 @@ public struct DecisionView: Sendable {
   @discardableResult
   private mutating func recall(_ key: Key) -> Bool {
     if rows[key] != nil { return true }
-    guard let row = recent?.row(RowAddress(home, key)) else { return false }
+    guard var row = recent?.row(RowAddress(home, key)) else { return false }
+    row.isRemembered = true
     (rows[key], restsOnMemory) = (row, true)
     return true
   }
@@ -143,6 +146,18 @@ public struct DecisionView: Sendable {
     guard wanted.isEmpty else { throw .incomplete }
   }
 
+  /// Whether what was read of another nation's resource may be out of date.
+  func isStale(_ type: String, _ id: ResourceID) -> Bool {
+    let key = Keys.body(type, id)
+    return staleRows.contains { $0.key == key }
+  }
+
+  /// The nations that were asked for evidence and had no majority.
+  var unheardNations: [Nation] {
+    let unheard = Set(staleRows.map(\.nation) + evidence.filter { $0.value == .silent }.map(\.key.nation))
+    return Nation.allCases.filter(unheard.contains)
+  }
+
   // MARK: For the driver
 
   mutating func learn(_ address: RowAddress, _ answer: RowAnswer) {
@@ -153,6 +168,9 @@ public struct DecisionView: Sendable {
       } else {
         evidence[address] = .row(row?.value?.bytes)
       }
+    case .stale(let row):
+      evidence[address] = .row(row?.value?.bytes)
+      staleRows.insert(address)
     case .silent:
       evidence[address] = .silent
     }
@@ -167,6 +185,7 @@ public struct DecisionView: Sendable {
       (view.recent, view.restsOnMemory) = (recent, restsOnMemory)
     }
     view.evidence = evidence
+    view.staleRows = staleRows
     return view
   }
 
@@ -177,7 +196,14 @@ public struct DecisionView: Sendable {
 
   /// One condition for each row that was read: that it is as it was.
   var compares: [Compare] {
-    pinned.map { Compare(key: $0, relation: .equal, target: .modRevision(rows[$0]?.revision ?? .zero)) }
+    pinned.map { key in
+      let row = rows[key] ?? .absent
+      // A remembered row may be of another history, in which the same revision held other content.
+      guard row.isRemembered, let bytes = row.bytes else {
+        return Compare(key: key, relation: .equal, target: .modRevision(row.revision))
+      }
+      return Compare(key: key, relation: .equal, target: .value(Digest(of: bytes)))
+    }
   }
 
   /// What was written, in key order.
@@ -267,6 +293,8 @@ package struct QuestionPart: Hashable, Sendable {
 package enum RowAnswer: Hashable, Sendable {
   /// The row, or that there is none, as of a revision of its keyspace.
   case row(KeyValue?, at: Revision)
+  /// What one node knew last, because no majority answered. Only evidence is answered so.
+  case stale(KeyValue?)
   /// Nobody answered.
   case silent
 }
@@ -280,6 +308,7 @@ enum Evidence: Hashable, Sendable {
 struct PinnedRow: Hashable, Sendable {
   var bytes: [UInt8]?
   var revision: Revision
+  var isRemembered = false
 
   static let absent = PinnedRow(bytes: nil, revision: .zero)
 }

@@ -61,14 +61,19 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   public func perform<Work: EncounterOperation>(
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
+    let clock = Deadline(request.deadline)
     do throws(EncounterError) {
-      let clock = Deadline(request.deadline)
       try await (operation as? any CheckedFirst)?.check(in: self, request, clock)
-      var performed = try await carryOut(operation, as: request, within: clock)
-      await (operation as? any FollowedUp)?.followUp(in: self, request, clock, isRepeat: performed.isRepeat, warnings: &performed.warnings)
-      return performed
+      let performed = try await carryOut(operation, as: request, within: clock)
+      guard let followed = operation as? any FollowedUp else { return performed }
+      return await followed.followingUp(performed, in: self, request, clock)
     } catch {
-      throw error.told(of: request)
+      // A triage is saved also for a role that may not change the tasks.
+      if error.code == .unauthorised, let plain = (operation as? SetDisposition)?.leavingTasks as? Work {
+        return try await perform(plain, as: request.within(clock))
+      }
+      guard let patient = (operation as? any PatientRecording)?.recorded else { throw error.told(of: request) }
+      throw await explaining(error, of: patient, clock).told(of: request)
     }
   }
 
@@ -79,6 +84,8 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       throw .invalid("id", "the id does not tell where the resource is at home: locate it first")
     }
     guard !request.id.isZero else { throw .invalid("request.id", "a request has a name") }
+    var search = (operation as? any Advised).map { advised in Swift.Task { await advised.advice(from: self, clock) } }
+    defer { search?.cancel() }
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
@@ -89,6 +96,11 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       if case .done(let result) = demand {
         let performed = try result.get().noting(request)
         return performed.warning(performed.warnings + shared)
+      }
+      if performance.isAboutToCommit, let advice = await search?.value {
+        search = nil
+        demand = performance.advised(advice)
+        continue
       }
       guard let left = clock.left else { throw performance.expired() }
       switch demand {
@@ -208,7 +220,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var answers: [RowAnswer] = []
     for place in part.keys.indices {
       if let stale, stale.staleValue[place] != nil || part.need == .wished {
-        answers.append(.row(stale.staleValue[place], at: stale.revision))
+        answers.append(.stale(stale.staleValue[place]))
       } else {
         guard part.need == .wished else { throw error }
         answers.append(.silent)

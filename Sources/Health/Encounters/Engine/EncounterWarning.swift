@@ -23,7 +23,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let deceased = Code("deceased")
     /// The patient's record is restricted.
     public static let restricted = Code("restricted")
-    /// The patient's nation was silent or the record is damaged, so it was not checked for a death or restriction.
+    /// The patient's record was not checked for a death, a restriction or all allergies. The message says why.
     public static let unchecked = Code("unchecked")
     /// The facts of two records contradict each other, or their merge could not be made.
     public static let contradiction = Code("contradiction")
@@ -39,6 +39,26 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let givenOutBefore = Code("given-out-before")
     /// A resource that the operation would have read or changed beside its own is damaged.
     public static let damaged = Code("damaged")
+    /// A member of the caller's resource was not stored as it was given. The message names it.
+    public static let replaced = Code("replaced")
+    /// Not all earlier calls are known, so the caller may be a repeat caller.
+    public static let unheard = Code("unheard")
+    /// The patient has an active allergy.
+    public static let allergy = Code("allergy")
+    /// The patient has an active allergy with the code or name of a prescribed item.
+    public static let allergyToItem = Code("allergy-to-item")
+    /// A triage is more urgent than a waiting task, which could not be raised.
+    public static let notRaised = Code("not-raised")
+    /// A repeat caller's encounter has ended, and no clinician is known to have dealt with it.
+    public static let noClinician = Code("no-clinician")
+    /// The other nation's service has not got the task. It waits in the encounter's nation.
+    public static let notHandedOver = Code("not-handed-over")
+    /// The request went to a task that another service has taken over.
+    public static let handedOver = Code("handed-over")
+    /// A task that another nation's service has taken over may lack the new priority or place.
+    public static let notPassedOn = Code("not-passed-on")
+    /// An encounter was entered in error, and something that was recorded in it is not marked.
+    public static let notMarked = Code("not-marked")
 
     public var description: String { name }
   }

@@ -50,6 +50,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
   private var claimed: [Claim] = []
   private var mayBeApplied = false
   private var tries = 0
+  private var advice = Advice()
   /// Rows to be read again, all as of one revision, for a refusal.
   private var rest: [Key] = []
 
@@ -149,6 +150,18 @@ struct Performance<Work: EncounterOperation>: Sendable {
 
   mutating func paused() -> Demand { decide() }
 
+  /// Whether the demand is the request's own transaction, and not a claim.
+  var isAboutToCommit: Bool { if case .committing = phase { true } else { false } }
+
+  /// Call it instead of sending that transaction. It decides again on the same rows, with the warnings of the advice.
+  mutating func advised(_ advice: Advice) -> Demand {
+    self.advice = advice
+    guard !advice.warnings(about: view.patient).isEmpty else { return send() }
+    view = view.again(isFirstTry: view.isFirstTry, keepingRows: true)
+    phase = .deciding
+    return decide()
+  }
+
   /// The time is over. What the caller may assume is still told truly.
   func expired() -> EncounterError {
     EncounterError(
@@ -192,6 +205,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       if record.undone == nil || !view.request.replacesUndone { return .repeated(record) }
     }
     let result = try work.decide(&view)
+    view.warnings += advice.warnings(about: view.patient)
     let writes = try view.writeStaged()
     let sealed = try seal(&view)
     var record = RequestRecord(

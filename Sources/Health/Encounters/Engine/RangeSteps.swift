@@ -10,9 +10,39 @@ protocol CheckedFirst: EncounterOperation {
 
 /// An operation that has more to do after its transaction. A repeat of the request does that again.
 protocol FollowedUp: EncounterOperation {
-  /// It cannot fail, because the request has been carried out. It says in `warnings` what it could not do.
+  /// It cannot fail, because the request has been carried out. It says in the warnings what it could not do.
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, isRepeat: Bool,
-    warnings: inout [EncounterWarning]
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
   ) async
+}
+
+extension FollowedUp {
+  /// The same for a caller that does not know that `Other` is this operation's result.
+  func followingUp<Store, Other>(
+    _ performed: Performed<Other>, in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline
+  ) async -> Performed<Other> {
+    guard var own = performed as? Performed<Result> else { return performed }
+    await followUp(in: store, request, clock, &own)
+    return own as? Performed<Other> ?? performed
+  }
+}
+
+/// An operation whose caller is warned of things that only ranges of rows tell. They are read while it decides, and
+/// the warnings go into the request's record.
+protocol Advised: EncounterOperation {
+  /// It cannot fail. It says in the warnings what it could not read.
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice
+}
+
+/// What was found out about a patient.
+struct Advice: Sendable {
+  /// Nil if the patient was not found. A warning then says so.
+  var patient: ResourceID?
+  var warnings: [EncounterWarning] = []
+
+  /// The encounter may have been linked to another patient since the search.
+  func warnings(about decided: ResourceID?) -> [EncounterWarning] {
+    guard patient != nil, patient != decided else { return warnings }
+    return [.allergiesUnchecked("the encounter's patient has just changed")]
+  }
 }

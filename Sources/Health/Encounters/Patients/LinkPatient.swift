@@ -17,11 +17,27 @@ public struct LinkPatient: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     let (loaded, _) = try view.encounter(encounter, .arrange)
-    let identified = try view.activePatient(patient)
-    let placeholder = try placeholder(&view, of: loaded, for: identified)
+    var identified = try view.activePatient(patient)
+    var placeholder = try placeholder(&view, of: loaded, for: identified)
+    if let alerting = placeholder?.resource, !alerting.alerts(missingIn: identified).isEmpty {
+      if try view.home(of: R4.Patient.type, patient) == view.home {
+        view.warn(ofGained: identified.takeAlerts(from: alerting), patient)
+        try view.update(try view.require(R4.Patient.self, patient), identified)
+      } else {
+        // Only a merge can carry an alert to another nation.
+        placeholder = nil
+      }
+    }
     view.warn(ofAlertsIn: identified, patient)
     if let before = loaded.resource.patient, let earlier = try view.load(R4.Patient.self, before) {
       view.warn(ifTwoPeople: earlier.resource, identified, about: [before, patient])
+      for alert in earlier.resource.alerts(missingIn: identified) {
+        view.warnings.append(
+          EncounterWarning(
+            .alertChanged,
+            "the earlier record says '\(alert)', and this one does not: merge them if they are one person's",
+            about: [earlier.reference]))
+      }
     }
     let since = try view.forgetCall(encounter) ?? loaded.resource.start ?? view.at
     let verdict = try view.recordCall(of: identified, patient, by: encounter, since: since)

@@ -44,6 +44,13 @@ public struct MergePatients: EncounterOperation {
       throw .refused(
         .invalid("survivor", "the records are of two nations: merge them in two steps, the record that stays first"))
     }
+    // The record that stays has taken its alerts in the step before, and cannot be changed from here.
+    if let alert = loaded.resource.alerts(missingIn: staying).first {
+      throw .refused(
+        EncounterError(
+          .conflict, "the record has come to say '\(alert)' during the merge, and the other does not: merge them anew",
+          about: [loaded.reference]))
+    }
     guard !loaded.resource.replaces(survivor) || survivor < duplicate else {
       throw .refused(
         EncounterError(
@@ -143,16 +150,10 @@ extension EncounterStore {
     guard let home = duplicate.home, merging.survivor.home != home else {
       return try await perform(merging, as: request.within(clock))
     }
-    let before = try? await read(R4.Patient.self, merging.survivor, timeout: min(clock.rest / 4, .seconds(1))).resource
     let done = try await cross(
       .record(duplicate, into: merging.survivor), R4.Patient.self, duplicate, as: request, within: clock)
     var performed = Performed(done.ended, nation: home, revision: done.revision, isRepeat: done.isRepeat)
-    // The steps of a request over a border return no warnings.
-    if var staying = before, let merged = try? await read(R4.Patient.self, duplicate, timeout: clock.rest).resource {
-      performed.warnings =
-        [EncounterWarning(ifTwoPeople: merged, staying, about: [duplicate, merging.survivor])].compactMap { $0 }
-        + staying.takeAlerts(from: merged).map { .gained($0, merging.survivor) }
-    }
+    performed.warnings = done.warnings
     return noting(performed, request)
   }
 

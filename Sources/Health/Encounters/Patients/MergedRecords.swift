@@ -25,6 +25,8 @@ struct MergedRecords {
 
   /// Without the record that took their place, nearest first. Each has a home.
   private(set) var ids: [ResourceID] = []
+  /// Those of them that could be read.
+  private(set) var records: [(id: ResourceID, patient: R4.Patient)] = []
   /// To be read next, all at once.
   private(set) var unread: [Claimed] = []
   /// A record may be claimed in vain before its successor claims it.
@@ -48,6 +50,7 @@ struct MergedRecords {
       case .record(let patient):
         guard let patient, !patient.isActive, patient.replacedBy == claimed.successor else { continue }
         ids.append(claimed.id)
+        records.append((claimed.id, patient))
         next += follow(patient, claimed.id)
       }
     }

@@ -53,10 +53,7 @@ extension EncounterStore {
       if isVerified { await releaseIfGivenUp(number, found, timeout: request.deadline / 4) }
       let others = found.patients.filter { $0.patient != own && !$0.alerts.contains(.merged) }
       guard !others.isEmpty else { continue }
-      warnings.append(
-        EncounterWarning(
-          .sharedNumber, "another record has this number: merge the two if they are one person's, or correct a number",
-          about: others.map { "\(R4.Patient.type)/\($0.patient)" }))
+      warnings.append(.sharedNumber(of: PersonIdentity(patient: patient.json), with: others))
       guard isVerified, !found.patients.contains(where: { $0.patient == own && $0.isVerified }),
         let holder = others.first(where: { $0.isVerified && !$0.alerts.contains(.inactive) })?.patient,
         let claim = try? await store(of: number.scheme.registry).get(

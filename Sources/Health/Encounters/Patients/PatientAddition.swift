@@ -17,12 +17,18 @@ package struct PatientAddition: Hashable, Sendable, Encodable {
     let loaded = try view.require(R4.Patient.self, record)
     var changed = loaded.resource
     let gained = changed.takeAlerts(from: other)
+    // The alert would stay behind on a record that nobody reads.
+    if !gained.isEmpty, changed.replacedBy != nil {
+      throw .refused(
+        EncounterError(
+          .conflict, "the patient's record has just been merged: import it again", about: [loaded.reference]))
+    }
     if !gained.isEmpty { try view.update(loaded, changed) }
     view.warn(ofGained: gained, record)
     var known = changed.json
     known.setMember("active", to: .bool(changed.isActive))
     let left = (patient.members ?? []).filter { member in
-      !["id", "meta", "text", "link"].contains(member.name) && !Self.isCovered(member.value, by: known[member.name])
+      !["id", "meta", "text", "link"].contains(member.name) && known[member.name]?.covers(member.value) != true
     }
     guard !left.isEmpty else { return }
     let warning = EncounterWarning(
@@ -31,20 +37,11 @@ package struct PatientAddition: Hashable, Sendable, Encodable {
         + "use 'quartet patient amend' to take it over", about: [loaded.reference])
     if !view.warnings.contains(warning) { view.warnings.append(warning) }
   }
-
-  /// Whether `known` says everything that `value` says.
-  private static func isCovered(_ value: JSONValue, by known: JSONValue?) -> Bool {
-    switch value {
-    case .array(let elements): elements.allSatisfy { one in known?.array?.contains { isCovered(one, by: $0) } ?? false }
-    case .object(let members): members.allSatisfy { isCovered($0.value, by: known?[$0.name]) }
-    case .null, .bool, .number, .string: value == known
-    }
-  }
 }
 
 extension DecisionView {
-  /// Returns an imported version of a patient with the merges and alerts of the stored one. These may have come from
-  /// another source, so an alert only ends if the new version denies it.
+  /// Returns a new version of a patient with the merges and alerts of the stored one. Its writer may not know of these,
+  /// so an alert only ends if the new version denies it.
   mutating func next(_ patient: R4.Patient, after earlier: R4.Patient, _ id: ResourceID) -> R4.Patient {
     var next = patient
     for replaced in earlier.replaced where !patient.replaces(replaced) && replaced != patient.replacedBy {
@@ -53,9 +50,10 @@ extension DecisionView {
     let kept = next.takeAlerts(from: earlier, except: patient.deniedAlerts)
     for alert in [PatientAlert.deceased, .restricted]
     where earlier.alerts.contains(alert) && !patient.alerts.contains(alert) {
+      let denial = alert == .deceased ? "'deceasedBoolean: false'" : "the label N in 'meta.security'"
       let message =
         kept.contains(alert)
-        ? "the record still says '\(alert)', though this version does not: use 'quartet patient amend' if that is wrong"
+        ? "the record still says '\(alert)', though this version does not: if that is wrong, amend it with \(denial)"
         : "the record said '\(alert)', and this version takes that back"
       warnings.append(EncounterWarning(.alertChanged, message, about: ["\(R4.Patient.type)/\(id)"]))
     }

@@ -38,6 +38,20 @@ extension R4.Patient {
       + (labels.contains { ["U", "N"].contains($0["code"]?.string) } ? [.restricted] : [])
   }
 
+  /// The death and restriction that this record has and `other` lacks.
+  func alerts(missingIn other: R4.Patient) -> [PatientAlert] {
+    [.deceased, .restricted].filter { alerts.contains($0) && !other.alerts.contains($0) }
+  }
+
+  /// Warns of each death or restriction that a caller has stated here, and that was not stored in `record`.
+  package func warnings(ofAlertsNotIn record: R4.Patient, _ name: VersionedID) -> [EncounterWarning] {
+    alerts(missingIn: record).map { alert in
+      EncounterWarning(
+        .factsLeftOut, "the patient is on record, and '\(alert)' was not stored: amend the record",
+        about: [name.reference])
+    }
+  }
+
   /// Copies a death and a restriction from another record of the same person.
   ///
   /// - Returns: the alerts that this record has gained.
@@ -84,6 +98,14 @@ extension DecisionView {
     if patient.alerts.contains(.restricted) {
       warnings.append(EncounterWarning(.restricted, "the record is restricted: read out no details", about: about))
     }
+    if isStale(R4.Patient.type, id) { warnUnchecked(id, because: "the patient's nation has no majority") }
+  }
+
+  mutating func warnUnchecked(_ patient: ResourceID?, because reason: String) {
+    let warning = EncounterWarning(
+      .unchecked, "\(reason), so the record was not checked for a death or restriction",
+      about: patient.map { ["\(R4.Patient.type)/\($0)"] } ?? [])
+    if !warnings.contains(warning) { warnings.append(warning) }
   }
 
   mutating func warn(ifTwoPeople one: R4.Patient, _ other: R4.Patient, about ids: [ResourceID]) {
@@ -93,7 +115,7 @@ extension DecisionView {
   /// Refuses an order for a patient who is recorded as deceased, or warns if the caller has overridden that.
   /// A nation that does not answer does not hold the order up.
   mutating func requireAlive(_ patient: ResourceID?, isOverridden: Bool) throws(DecisionStop) {
-    guard let patient else { return }
+    guard let patient else { return warnUnchecked(nil, because: "no patient's record is named") }
     var (id, nation) = (patient, home)
     for _ in 0..<MergedRecords.countMax {
       guard let found = try lookUp(id, near: nation) else { return }
@@ -110,32 +132,27 @@ extension DecisionView {
       }
       return warn(ofAlertsIn: found.patient, id)
     }
+    warnUnchecked(patient, because: "the patient's merges do not end")
   }
 
-  /// Reads a patient that a resource of `nation` refers to, and warns if a silent nation may have it.
+  /// Reads a patient that a resource of `nation` refers to. It warns if there is none, or if a silent nation may have it.
   private mutating func lookUp(
     _ id: ResourceID, near nation: Nation
   ) throws(DecisionStop) -> (patient: R4.Patient, nation: Nation)? {
     var isUnheard = false
     for home in id.home.map({ [$0] }) ?? [nation] + Nation.allCases.filter({ $0 != nation }) {
       switch try elsewhere(home, Keys.body(R4.Patient.type, id), mustAnswer: false) {
-      case .silent: isUnheard = true
+      case .silent:
+        isUnheard = true
+        warnUnchecked(id, because: "the patient's nation does not answer")
       case .row(nil): break
       case .row(let bytes?):
         if let json = try? JSONValue(parsing: bytes), let patient = R4.Patient(json: json) { return (patient, home) }
-        warnings.append(
-          EncounterWarning(
-            .unchecked, "the patient's record is damaged, so it was not checked for a death or restriction",
-            about: ["\(R4.Patient.type)/\(id)"]))
+        warnUnchecked(id, because: "the patient's record is damaged")
         return nil
       }
     }
-    if isUnheard {
-      warnings.append(
-        EncounterWarning(
-          .unchecked, "the patient's nation does not answer, so the record was not checked for a death or restriction",
-          about: ["\(R4.Patient.type)/\(id)"]))
-    }
+    if !isUnheard { warnUnchecked(id, because: "the patient's record was not found") }
     return nil
   }
 }

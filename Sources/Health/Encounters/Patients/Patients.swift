@@ -21,6 +21,11 @@ public struct PatientsFound: Hashable, Sendable {
     public var isVerified: Bool
     /// Show these to the person who asked.
     public var alerts: [PatientAlert] = []
+    /// The facts in which the record contradicts what was asked for, such as `given name`. It may be a twin's.
+    public var differences: [String] = []
+    /// Whether it has the number that ``EncounterStore/match(_:timeout:)`` was given, and is that person's beyond doubt.
+    public var isSamePerson = false
+    var identity: PersonIdentity?
   }
 
   public struct KeyspaceRevision: Hashable, Sendable {
@@ -61,7 +66,8 @@ extension EncounterStore {
         } else {
           found.patients.append(
             PatientsFound.Match(
-              patient: patient, agreement: nil, isVerified: current.contains(where: \.isVerified), alerts: record.alerts))
+              patient: patient, agreement: nil, isVerified: current.contains(where: \.isVerified), alerts: record.alerts,
+              identity: PersonIdentity(patient: record.json)))
         }
       }
     }
@@ -129,12 +135,16 @@ extension EncounterStore {
       return (agreements: agreements, revision: revision, records: try await Self.patients(Array(agreements.keys), in: store, patience))
     }
     var matches: [PatientsFound.Match] = []
+    let person = PersonIdentity(patient: R4.Patient(demographics).json)
     for (nation, answer) in answers.heard {
       for (id, agreement) in answer.agreements {
         guard let patient = ResourceID(id, at: nation) else { continue }
         if answer.records[id] == nil { reportDamage(Keys.body(R4.Patient.type, patient), of: nation) }
         let alerts = answer.records[id]?.alerts ?? []
-        matches.append(PatientsFound.Match(patient: patient, agreement: agreement, isVerified: false, alerts: alerts))
+        var match = PatientsFound.Match(patient: patient, agreement: agreement, isVerified: false, alerts: alerts)
+        match.identity = answer.records[id].map { PersonIdentity(patient: $0.json) }
+        match.compare(with: person)
+        matches.append(match)
       }
     }
     matches.sort { ($1.agreement ?? 0, $0.patient) < ($0.agreement ?? 0, $1.patient) }
@@ -156,10 +166,12 @@ extension EncounterStore {
     let number = found.resource.numbers.first { $0.isVerified }?.number
     let person = found.resource.spelled
     var marks = CallerMarks(number: number, person, of: CallerMarks.name(found.id, at: found.nation), secrets)
-    marks.merged = await merged(into: found, clock).names
+    let (records, unheard) = await merged(into: found, clock)
+    marks.merged = records.names
     var tally = CallTally(
       marks: marks, Likeness(person, secrets), call: nil, windowStart: at.adding(seconds: -RepeatCaller.windowSeconds))
     let keys = tally.keys
+    for nation in unheard { tally.missed(nation) }
     for nation in Nation.allCases {
       let patience = min(clock.rest, .seconds(1))
       guard let rows = try? await store(of: nation).get(keys, options: ReadOptions(timeout: patience)) else {
@@ -175,7 +187,10 @@ extension EncounterStore {
   }
 
   /// The records that were merged into one. A silent nation is not waited for.
-  private func merged(into patient: Found<R4.Patient>, _ clock: Deadline) async -> MergedRecords {
+  private func merged(
+    into patient: Found<R4.Patient>, _ clock: Deadline
+  ) async -> (records: MergedRecords, unheard: [Nation]) {
+    var unheard: [Nation] = []
     var records = MergedRecords(into: patient.resource, patient.id)
     while !records.unread.isEmpty {
       let unread = records.unread
@@ -190,9 +205,10 @@ extension EncounterStore {
         }
         return await group.reduce(into: []) { $0.append($1) }.sorted { $0.place < $1.place }.map(\.answer)
       }
+      for case (let claimed, .silent) in zip(unread, answers) { unheard.append(claimed.nation) }
       records.learn(answers)
     }
-    return records
+    return (records, unheard)
   }
 
   /// Nations where an id means another resource: imported ids are not told apart by nation, and a reference means the own

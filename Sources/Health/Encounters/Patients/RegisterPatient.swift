@@ -21,7 +21,8 @@ public struct RegisterPatient: EncounterOperation {
   }
 }
 
-/// Replaces what is recorded of a patient: a traced number, a corrected name.
+/// Replaces what is recorded of a patient: a traced number, a corrected name. A death or restriction stays unless the new
+/// version denies it.
 public struct AmendPatient: EncounterOperation {
   public static let name = "amendPatient"
   public var id: ResourceID
@@ -44,6 +45,9 @@ public struct AmendPatient: EncounterOperation {
           .invalidTransition, "the record was replaced: amend the one that took its place",
           about: ["\(R4.Patient.type)/\(replacedBy)"]))
     }
+    if let stated = patient.json["id"], stated.string != id.text, patient.id.map(loaded.resource.replaces) != true {
+      throw .refused(.contradicting("Patient.id", "names another patient than the request does"))
+    }
     try view.requireReferred(by: patient, before: loaded.resource)
     let differences = PersonIdentity(patient: patient.json).contradictions(
       with: PersonIdentity(patient: loaded.resource.json))
@@ -52,9 +56,7 @@ public struct AmendPatient: EncounterOperation {
         EncounterWarning(
           .contradiction, "the \(text) have changed: check that it is the same person", about: [loaded.reference]))
     }
-    // Whoever writes the demographics anew does not undo a merge.
-    var changed = patient
-    for replaced in loaded.resource.replaced where !patient.replaces(replaced) { changed.setReplaces(replaced, true) }
+    var changed = view.next(patient, after: loaded.resource, id)
     changed.json.setIntent(loaded.resource.intent)
     return try view.update(loaded, changed)
   }

@@ -2,6 +2,8 @@ import QuartetIdentifiers
 
 /// Issues a prescription of one to four items. A number is used once for ever, and a second use is refused
 /// (`duplicate`). A token's number is unique in all four nations, and a paper form's in its own nation.
+///
+/// It warns of the patient's active allergies, and issues the prescription all the same.
 public struct IssuePrescription: EncounterOperation {
   public static let name = "issuePrescription"
   public static let itemsMax = 4
@@ -45,8 +47,10 @@ public struct IssuePrescription: EncounterOperation {
 
     var written: [VersionedID] = []
     for (place, item) in items.enumerated() {
-      let issued = issued(item, of: number, place: place + 1, subject: subject, at: view.at)
-      written.append(try view.create(issued, role: "item-\(place)"))
+      let issued = try issued(item, of: number, place: place, for: loaded, &view)
+      let made = try view.create(issued, role: "item-\(place)")
+      view.warnOfReplaced(in: item.json, by: issued.json, at: "items[\(place)]", of: made)
+      written.append(made)
     }
     if form == .electronic, let first = written.first {
       let message = R4.Communication(
@@ -69,20 +73,9 @@ public struct IssuePrescription: EncounterOperation {
       try view.require(
         item.json["medicationCodeableConcept"] != nil || item.json["medicationReference"] != nil,
         "items[\(place)].medication[x]", "R4 asks for the medication")
-      try checkMedication(item, "items[\(place)].medicationCodeableConcept", view)
-    }
-  }
-
-  /// A pharmacy would be told of another medicine, or of none: one wrong digit of a code of dm+d shows by its check
-  /// digit.
-  private func checkMedication(
-    _ item: R4.MedicationRequest, _ path: String, _ view: DecisionView
-  ) throws(DecisionStop) {
-    for (place, coding) in (item.json["medicationCodeableConcept"]?["coding"]?.array ?? []).enumerated() {
-      guard let fault = SNOMEDCode.fault(system: coding["system"]?.string, code: coding["code"]?.string) else {
-        continue
-      }
-      throw .refused(.invalid("\(path).coding[\(place)].code", "the code \(fault)"))
+      try view.requireValidCodes(
+        in: item.json["medicationCodeableConcept"], at: "items[\(place)].medicationCodeableConcept")
+      if let member = item.forbiddingMember { throw .refused(.forbidding("items[\(place)].\(member)")) }
     }
   }
 
@@ -97,25 +90,64 @@ public struct IssuePrescription: EncounterOperation {
   }
 
   private func issued(
-    _ item: R4.MedicationRequest, of number: String, place: Int, subject: JSONValue, at: Instant
-  ) -> R4.MedicationRequest {
-    var item = item
-    item.setStatus(.active)
-    if item.json["intent"] == nil { item.json.setMember("intent", to: "order") }
-    item.json.setMember("subject", to: subject)
-    item.json.setMember("encounter", to: .reference(R4.Encounter.type, encounter))
-    item.json.setMember("authoredOn", to: .instant(at))
-    item.json.setMember("groupIdentifier", to: .identifier(form.system, number))
-    let others = (item.json["identifier"]?.array ?? []).filter {
-      $0["system"]?.string != Vocabulary.prescriptionItem
+    _ stated: R4.MedicationRequest, of number: String, place: Int, for encounter: Loaded<R4.Encounter>,
+    _ view: inout DecisionView
+  ) throws(DecisionStop) -> R4.MedicationRequest {
+    let path = "items[\(place)]"
+    if let member = memberWithOtherNumber(in: stated, than: number) {
+      throw .refused(.contradicting("\(path).\(member)", "gives another prescription number than the request does"))
     }
-    let own = JSONValue.identifier(Vocabulary.prescriptionItem, "\(number)/\(place)")
-    item.json.setMember("identifier", to: .array([own] + others))
-    if let pharmacy {
-      var request = item.json["dispenseRequest"] ?? .object([])
-      request.setMember("performer", to: .organisation(pharmacy))
-      item.json.setMember("dispenseRequest", to: request)
+    var item = stated
+    item.setStatus(.active)
+    item.json.fillMember("intent", with: "order")
+    item.json = try view.filing(item.json, under: encounter, at: path)
+    item.json.setMember("authoredOn", to: view.time(stated: item.json["authoredOn"]))
+    if item.form != form || item.group?.value != number {
+      item.json.setMember("groupIdentifier", to: .identifier(form.system, number))
+    }
+    let own = JSONValue.identifier(Vocabulary.prescriptionItem, "\(number)/\(place + 1)")
+    let identifiers = item.json["identifier"]?.array ?? []
+    let others = identifiers.filter { !isSameSystem($0["system"]?.string, Vocabulary.prescriptionItem) }
+    item.json.setMember("identifier", to: .array([identifiers.first { $0.covers(own) } ?? own] + others))
+    if let pharmacy, item.pharmacy != pharmacy {
+      let identifier = item.json["dispenseRequest"]?["performer"]?["identifier"]
+      let isODS = identifier?["system"] == nil || item.pharmacy != nil
+      if isODS, let code = identifier?["value"]?.string, codeText(code) != pharmacy {
+        throw .refused(
+          .contradicting("\(path).dispenseRequest.performer", "names another pharmacy than the request does"))
+      }
+      item.setPharmacy(pharmacy)
     }
     return item
+  }
+
+  /// Other systems put the prescription's number into `identifier`. Their own ids of orders are no such numbers.
+  private func memberWithOtherNumber(in item: R4.MedicationRequest, than number: String) -> String? {
+    func isOther(_ text: String) -> Bool {
+      form == .electronic ? (try? PrescriptionNumber(text).text) != number : codeText(text) != codeText(number)
+    }
+    func givesOtherNumber(_ identifier: JSONValue) -> Bool {
+      guard let value = identifier["value"]?.string else { return false }
+      let system = identifier["system"]?.string
+      if isSameSystem(system, Vocabulary.prescriptionItem) {
+        return isOther(String(value[..<(value.lastIndex(of: "/") ?? value.endIndex)]))
+      }
+      return PrescriptionForm.allCases.contains { isSameSystem(system, $0.system) } && isOther(value)
+    }
+    if var group = item.json["groupIdentifier"] {
+      group.fillMember("system", with: .string(form.system))
+      if givesOtherNumber(group) { return "groupIdentifier" }
+    }
+    return (item.json["identifier"]?.array ?? []).contains(where: givesOtherNumber) ? "identifier" : nil
+  }
+}
+
+extension R4.MedicationRequest {
+  /// The member by which an item says that it must not be given out. A draft is issued, with a warning.
+  fileprivate var forbiddingMember: String? {
+    if json["doNotPerform"]?.bool == true { return "doNotPerform" }
+    if let status, [.onHold, .cancelled, .completed, .enteredInError, .stopped].contains(status) { return "status" }
+    // R4 says that these intents authorise nobody to act.
+    return ["proposal", "plan", "option"].contains(json["intent"]?.string) ? "intent" : nil
   }
 }

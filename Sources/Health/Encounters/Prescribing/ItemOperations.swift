@@ -26,8 +26,11 @@ public struct CancelPrescription: EncounterOperation {
       ids.flatMap {
         [Keys.head(R4.MedicationRequest.type, $0), Keys.body(R4.MedicationRequest.type, $0)]
       })
-    for id in ids {
-      let item = try view.require(R4.MedicationRequest.self, id)
+    var items: [Loaded<R4.MedicationRequest>] = []
+    for id in ids { items.append(try view.require(R4.MedicationRequest.self, id)) }
+    // An item that was cancelled by itself does not keep the others from being cancelled.
+    let left = items.filter { $0.resource.status != .cancelled }
+    for item in left.isEmpty ? items : left {
       let status = try view.next(LifeCycles.prescription, item.resource.status, .cancel, of: item.reference)
       guard !item.resource.isPartlyGiven else {
         throw .refused(
@@ -37,13 +40,31 @@ public struct CancelPrescription: EncounterOperation {
       changed.setStatus(status, reason: reason)
       written.append(try view.update(item, changed))
     }
-    if form == .electronic {
-      let message = R4.Communication(
-        .prescriptions, about: .reference(R4.MedicationRequest.type, item), encounter: loaded.resource.encounter,
-        patient: loaded.resource.json["subject"], recipients: loaded.resource.pharmacy.map { [$0] } ?? [], at: view.at)
-      written.append(try view.create(message, role: "message"))
-    }
-    return Written(written)
+    return Written(written + (try view.tellPharmacy(ofCancelled: loaded)))
+  }
+}
+
+/// Stops one item, or what is left of it. The prescription's other items stay as they are.
+///
+/// The item becomes `cancelled`, or `stopped` if a part of it was given out.
+public struct CancelItem: EncounterOperation {
+  public static let name = "cancelItem"
+  public var item: ResourceID
+  public var reason: String
+
+  public init(_ item: ResourceID, reason: String) {
+    self.item = item
+    self.reason = reason
+  }
+
+  public var home: Nation? { item.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    let loaded = try view.item(item)
+    let cancelled = try view.next(LifeCycles.prescription, loaded.resource.status, .cancel, of: loaded.reference)
+    var changed = loaded.resource
+    changed.setStatus(changed.isPartlyGiven ? .stopped : cancelled, reason: reason)
+    return Written([try view.update(loaded, changed)] + (try view.tellPharmacy(ofCancelled: loaded)))
   }
 }
 
@@ -75,7 +96,20 @@ public struct RecordDispense: EncounterOperation {
     let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
     var changed = loaded.resource
     changed.setStatus(status)
-    if !isWhole { changed.setPartlyGiven() }
+    if !isWhole {
+      changed.setPartlyGiven()
+      // The rest is this pharmacy's work, so the item moves to its list.
+      if let first = changed.pharmacy, first != pharmacy {
+        view.warnings.append(
+          EncounterWarning(
+            .replaced,
+            "'dispenseRequest.performer' is now \(pharmacy), and the item has left the list of the first pharmacy",
+            about: [loaded.reference]))
+        changed.setPharmacy(pharmacy)
+      } else if changed.pharmacy == nil {
+        changed.setPharmacy(pharmacy)
+      }
+    }
     return Written([try view.update(loaded, changed), try view.create(given, role: "dispense")])
   }
 
@@ -106,6 +140,17 @@ public struct RecordDispense: EncounterOperation {
 }
 
 extension DecisionView {
+  /// Returns the message that a cancellation owes. One of a paper form owes none.
+  fileprivate mutating func tellPharmacy(ofCancelled item: Loaded<R4.MedicationRequest>) throws(DecisionStop)
+    -> [VersionedID]
+  {
+    guard item.resource.form == .electronic else { return [] }
+    let message = R4.Communication(
+      .prescriptions, about: .reference(R4.MedicationRequest.type, item.id), encounter: item.resource.encounter,
+      patient: item.resource.json["subject"], recipients: item.resource.pharmacy.map { [$0] } ?? [], at: at)
+    return [try create(message, role: "message")]
+  }
+
   /// The item that the operation is about, which must have been issued here.
   fileprivate mutating func item(_ id: ResourceID) throws(DecisionStop) -> Loaded<R4.MedicationRequest> {
     let loaded = try subject(R4.MedicationRequest.self, id)

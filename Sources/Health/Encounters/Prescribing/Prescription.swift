@@ -55,6 +55,12 @@ extension R4 {
     private static let givenURL = Vocabulary.extensionBase + "given-out-partly"
     /// Whether a pharmacy has recorded that it gave out a part: R4 has no status for that.
     var isPartlyGiven: Bool { json.extension(Self.givenURL)?["valueBoolean"]?.bool ?? false }
+    mutating func setPharmacy(_ code: String) {
+      var request = json["dispenseRequest"] ?? .object([])
+      request.setMember("performer", to: JSONValue.organisation(code).keepingWords(of: request["performer"]))
+      json.setMember("dispenseRequest", to: request)
+    }
+
     mutating func setPartlyGiven() { json.setExtension(Self.givenURL, "valueBoolean", true) }
 
     mutating func setStatus(_ status: PrescriptionStatus, reason: String? = nil) {

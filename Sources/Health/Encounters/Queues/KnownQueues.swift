@@ -13,9 +13,9 @@ final class KnownQueues: Sendable {
 
 extension EncounterStore {
   /// Warns if the task that has just joined a service's queue is its first. No desk watches a mistyped service.
-  func warnOfFirstTask(of service: Service, _ clock: Deadline, isRepeat: Bool, warnings: inout [EncounterWarning]) async
-  {
-    guard !knownQueues.contains(service), !warnings.contains(where: { $0.code == .inAnotherQueue }) else { return }
+  func warnOfFirstTask<Result>(of service: Service, _ clock: Deadline, _ performed: inout Performed<Result>) async {
+    let hasJoined = !performed.warnings.contains { $0.code == .inAnotherQueue }
+    guard hasJoined, !knownQueues.contains(service) else { return }
     let (keyspace, key) = (store(of: service.nation), Keys.knownQueue(service.code))
     // The task is safe already, so the caller must not wait long for a warning.
     let clock = Deadline(min(clock.rest, .seconds(1)))
@@ -31,12 +31,12 @@ extension EncounterStore {
             .count
         }
         if tasks < 2 {
-          warnings.append(
+          performed.warnings.append(
             EncounterWarning(.firstTask, "no earlier task of \(service) is known: check that a desk watches this queue")
           )
         }
         // A repeat of a request changes no row.
-        if isRepeat { return }
+        if performed.isRepeat { return }
         try await keyspace.put(key, [UInt8](), options: WriteOptions(timeout: clock.rest))
       }
       knownQueues.insert(service)
@@ -49,7 +49,7 @@ extension EncounterStore {
 extension DecisionView {
   /// Warns if a request for `service` was merged into a task that waits with another service.
   mutating func warnUnless(_ task: Loaded<R4.Task>, isWith service: Service) {
-    guard let holder = task.resource.service, holder != service.code else { return }
+    guard let holder = task.resource.service, holder != service.code || home != service.nation else { return }
     warnings.append(
       EncounterWarning(
         .inAnotherQueue, "the open task is with \(home)/\(holder), not with \(service), and it stays there",

@@ -37,9 +37,12 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
     self.init(row)
   }
 
+  /// Whether it asks for an ambulance, in the words of any nation.
+  var isAmbulance: Bool { system != Vocabulary.urgency }
+
   /// Whether it asks for an ambulance in the words of a nation's own service.
   func isAmbulance(of nation: Nation) -> Bool {
-    system != Vocabulary.urgency && Priority(nation, code)?.system == system
+    isAmbulance && Priority(nation, code)?.system == system
   }
 
   private init(_ row: Row) {

@@ -14,16 +14,6 @@ public struct QueueSummary: Hashable, Sendable {
   public var rank: Int?
 }
 
-extension JSONValue {
-  /// The words and the postcode of a Location. A long text is cut short.
-  var placeText: String? {
-    let words = (self["description"] ?? self["name"] ?? self["address"]?["text"])?.string
-    let postcode = self["address"]?["postalCode"]?.string
-    let parts = [words?.shortened(to: TextLimit.place), postcode?.shortened(to: TextLimit.code)].compactMap(\.self)
-    return parts.isEmpty ? nil : parts.joined(separator: ", ")
-  }
-}
-
 extension EncounterStore {
   /// All queues of a nation in which something waits: ambulances first, then callbacks, each by service.
   public func queues(in nation: Nation, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [QueueSummary]

@@ -25,12 +25,16 @@ extension EncounterStore {
       try await store.get(Keys.indexKeys, options: options).revision
     }.silent.map(\.nation)
     do {
-      return PartialAnswer(
-        value: try await read(over { AnsweringKeyspace(store: $1, isSilent: silent.contains($0)) }), silent: silent)
+      return PartialAnswer(value: try await read(without(silent)), silent: silent)
     } catch let error as EncounterError where error.code == .notFound && !silent.isEmpty {
       let names = silent.map { "'\($0)'" }.joined(separator: " and ")
       throw EncounterError(.unavailable, "it was not found, and \(names) did not answer: ask again", about: error.about)
     }
+  }
+
+  /// Returns a store for reading in which the keyspaces of these nations are empty.
+  func without(_ silent: [Nation]) -> EncounterStore<AnsweringKeyspace<Store>> {
+    over { AnsweringKeyspace(store: $1, isSilent: silent.contains($0)) }
   }
 }
 

@@ -4,8 +4,8 @@ package import QuartetJSON
 /// Creates a patient, an encounter and findings about one person, all or nothing, by the rules of the other operations.
 package struct SaveResources: EncounterOperation {
   package static let name = "saveResources"
-  /// No operation owns these types, so they can be written as they are.
-  package static let findingTypes: [String] = ["Observation", "Condition", "Procedure"]
+  /// These types have no life cycle here, so they can be written as they are.
+  package static let findingTypes: [String] = ["Observation", "Condition", "Procedure", R4.AllergyIntolerance.type]
   package static let types: [String] = [R4.Patient.type, R4.Encounter.type] + findingTypes
 
   package struct Entry: Hashable, Sendable, Encodable {
@@ -75,34 +75,16 @@ package struct SaveResources: EncounterOperation {
       try view.requireValidNumbers(patient)
       return try view.create(patient, id: id).id
     }
-    let type = body.resourceType ?? ""
-    guard let subject = body["subject"]?.referenced(R4.Patient.type) else {
-      throw .refused(.invalid("\(type).subject", "it must refer to a patient of this store, as Patient/ID"))
-    }
+    guard let encounter = R4.Encounter(json: body) else { return try view.createFinding(body, id) }
+    let subject = try view.namedPatient(in: body)
     let patient = try view.activePatient(subject)
-    if let encounter = R4.Encounter(json: body) {
-      guard let status = encounter.status, [.planned, .arrived, .inProgress].contains(status) else {
-        throw .refused(.invalid("Encounter.status", "an encounter begins planned, arrived or in-progress"))
-      }
-      try view.require(
-        body["serviceProvider"] == nil || encounter.service.map(Service.isCode) == true, "Encounter.serviceProvider",
-        "name the service by an identifier of the system \(Vocabulary.odsCode)")
-      _ = try view.open(encounter, of: subject, patient, at: encounter.service, status: status)
-      return subject
+    guard let status = encounter.status, [.planned, .arrived, .inProgress].contains(status) else {
+      throw .refused(.invalid("Encounter.status", "an encounter begins planned, arrived or in-progress"))
     }
-    if let named = body["encounter"] {
-      guard let encounter = named.referenced(R4.Encounter.type) else {
-        throw .refused(.invalid("\(type).encounter", "it must refer to an encounter of this store, as Encounter/ID"))
-      }
-      let found = try view.evidence(R4.Encounter.self, encounter)
-      try view.require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
-      try view.require(found.patient == subject, "\(type).subject", "the encounter is about another patient")
-      view.note(encounter: encounter, patient: subject)
-    }
-    guard try view.fresh(Keys.head(type, id)) == nil else {
-      throw .refused(.damaged("a new resource is there before its request", ["\(type)/\(id)"]))
-    }
-    try view.stageFinding(body, type, id, replacing: nil)
+    try view.require(
+      body["serviceProvider"] == nil || encounter.service.map(Service.isCode) == true, "Encounter.serviceProvider",
+      "name the service by an identifier of the system \(Vocabulary.odsCode)")
+    _ = try view.open(encounter, of: subject, patient, at: encounter.service, status: status)
     return subject
   }
 }
@@ -112,7 +94,7 @@ extension SaveResources: PatientRecording {
   var amended: ResourceID? { nil }
 }
 
-/// Stores another version of an observation, condition or procedure. Its patient and its encounter stay.
+/// Stores another version of an observation, condition, procedure or allergy. Its patient and its encounter stay.
 package struct ReviseFinding: EncounterOperation {
   package static let name = "reviseFinding"
   package let id: ResourceID
@@ -132,7 +114,7 @@ package struct ReviseFinding: EncounterOperation {
     if let expected = view.request.expectedVersion, expected != before.head.version {
       throw .refused(.wrongVersion(before.head.version, not: expected, of: "\(type)/\(id)"))
     }
-    for member in ["subject", "encounter"]
+    for member in [json.patientMember, "encounter"]
     where json[member]?["reference"] != before.body[member]?["reference"]
       || json[member]?["identifier"] != before.body[member]?["identifier"]
     {
@@ -142,31 +124,67 @@ package struct ReviseFinding: EncounterOperation {
           about: ["\(type)/\(id)"], path: "\(type).\(member)"))
     }
     try view.requireReferred(by: AnyResource(json), before: AnyResource(before.body))
-    view.note(
-      encounter: json["encounter"]?.referenced(R4.Encounter.type), patient: json["subject"]?.referenced(R4.Patient.type)
-    )
+    view.note(encounter: json.encounterReferred, patient: json[json.patientMember]?.referenced(R4.Patient.type))
     try view.stageFinding(json, type, id, replacing: before)
     return VersionedID(type: type, id: id, version: before.head.version + 1)
   }
 }
 
 extension DecisionView {
+  /// Stores a new finding as it is, and returns its patient.
+  @discardableResult
+  mutating func createFinding(_ body: JSONValue, _ id: ResourceID) throws(DecisionStop) -> ResourceID {
+    let type = body.resourceType ?? ""
+    let subject = try namedPatient(in: body)
+    var own = JSONValue.reference(R4.Patient.type, subject)
+    if let named = body["encounter"] {
+      guard let encounter = named.referenced(R4.Encounter.type) else {
+        throw .refused(.invalid("\(type).encounter", "it must refer to an encounter of this store, as Encounter/ID"))
+      }
+      let found = try evidence(R4.Encounter.self, encounter)
+      try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
+      if type == R4.AllergyIntolerance.type {
+        let nation = try home(of: R4.Encounter.type, encounter)
+        try require(nation == home, "\(type).encounter", "an allergy is at home with its encounter, in '\(nation)'")
+      }
+      try requireExists(R4.Patient.type, subject)
+      own = found.json["subject"] ?? [:]
+      note(encounter: encounter, patient: subject)
+    } else {
+      _ = try activePatient(subject)
+      note(encounter: encounter, patient: subject)
+    }
+    _ = try patient(stated: body[body.patientMember], in: body, is: own, at: "\(type).\(body.patientMember)")
+    guard try fresh(Keys.head(type, id)) == nil else {
+      throw .refused(.damaged("a new resource is there before its request", ["\(type)/\(id)"]))
+    }
+    try stageFinding(body, type, id, replacing: nil)
+    return subject
+  }
+
+  fileprivate func namedPatient(in body: JSONValue) throws(DecisionStop) -> ResourceID {
+    guard let patient = body[body.patientMember]?.referenced(R4.Patient.type) else {
+      let path = "\(body.resourceType ?? "").\(body.patientMember)"
+      throw .refused(.invalid(path, "it must refer to a patient of this store, as Patient/ID"))
+    }
+    return patient
+  }
+
   fileprivate mutating func stageFinding(
     _ json: JSONValue, _ type: String, _ id: ResourceID, replacing before: StoredResource?
   )
     throws(DecisionStop)
   {
-    // Other operations replace these two members, so the usual check passes over what they hold.
-    for var member in [json["subject"], json["encounter"]].compactMap(\.self) {
+    // The usual check passes over what these two members hold.
+    for var member in [json[json.patientMember], json["encounter"]].compactMap(\.self) {
       member.setMember("reference", to: nil)
       for reference in member.localReferences { try requireExists(reference.type, reference.id) }
     }
     var body = json
     body.setMember("id", to: .string(id.text))
-    let statuses = [json["status"]] + (json["verificationStatus"]?["coding"]?.array ?? []).map { $0["code"] }
     stage(
       Staged(
-        type: type, id: id, before: before, body: body, isHidden: statuses.contains("entered-in-error"),
+        type: type, id: id, before: before, body: body, isHidden: json.isEnteredInError,
         isImported: before?.head.isImported ?? false))
   }
 }
@@ -180,6 +198,9 @@ private struct AnyResource: R4Resource {
 }
 
 extension JSONValue {
+  /// The member in which an encounter or a finding names its patient.
+  fileprivate var patientMember: String { resourceType == R4.AllergyIntolerance.type ? "patient" : "subject" }
+
   /// FHIR's rules for transactions name references and URIs. An identifier's value stays, as it names something beyond the bundle.
   private static let links: Set<String> = ["reference", "url", "valueUri", "valueUrl", "valueCanonical"]
 

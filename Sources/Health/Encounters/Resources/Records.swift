@@ -27,6 +27,9 @@ extension R4 {
     public var status: String? { json["status"]?.string }
     public var encounter: ResourceID? { referenced("encounter", Encounter.type) }
     public var patient: ResourceID? { referenced("subject", Patient.type) }
+    /// Where the patient is and was, the latest first.
+    var places: [ResourceID] { (json["locationReference"]?.array ?? []).compactMap { $0.referenced(Location.type) } }
+
     mutating func setStatus(_ status: String) { json.setMember("status", to: .string(status)) }
   }
 

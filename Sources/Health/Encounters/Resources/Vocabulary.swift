@@ -33,6 +33,9 @@ public enum Vocabulary {
   /// The code of such a tag names the nation where a resource is to be at home.
   package static let homeTag = "https://quartet.example/CodeSystem/home"
 
+  static let allergyStatus = "http://terminology.hl7.org/CodeSystem/allergyintolerance-clinical"
+  static let allergyVerification = "http://terminology.hl7.org/CodeSystem/allergyintolerance-verification"
+  static let conditionVerification = "http://terminology.hl7.org/CodeSystem/condition-ver-status"
   static let extensionBase = "https://quartet.example/StructureDefinition/"
   static let outcome = "https://fhir.hl7.org.uk/StructureDefinition/Extension-UKCore-OutcomeOfAttendance"
   static let numberVerification = "https://fhir.hl7.org.uk/StructureDefinition/Extension-UKCore-NHSNumberVerificationStatus"

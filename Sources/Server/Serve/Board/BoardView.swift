@@ -37,6 +37,7 @@ struct BoardView: Sendable {
       self = known.staleValue
       readAt = Clock.now() - known.age
       json.setMember("problem", to: problem)
+      json.setMember("age_is_least", to: .bool(known.isAgeLeast))
     }
     json.setMember("age_ms", to: readAt.map { .integer((Clock.now() - $0).milliseconds) })
     json.setMember("now", to: .integer(Clock.wall().milliseconds))

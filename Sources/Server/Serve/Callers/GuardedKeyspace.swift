@@ -17,6 +17,8 @@ final class Ledger: Sendable {
     var refusal: Problem?
     var failure: Problem?
     var clusterTime: WallTime?
+    /// The resources that a search by patient has left out, although they may be the patient's.
+    var doubtful: [String] = []
     var reads: [(keyspace: String, query: ReadRequest.Query)] = []
   }
 

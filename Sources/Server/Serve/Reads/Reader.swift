@@ -10,6 +10,10 @@ struct Reader: Sendable {
     var json: JSONValue
     var headers: HTTPHeaders = [:]
 
+    mutating func tag(doubtful names: [String]) {
+      if !names.isEmpty { json.tag("doubtful", "These may be this patient's too: \(names.joined(separator: ", "))") }
+    }
+
     var response: HTTPResponse {
       var response = HTTPResponse.fhir(.ok, json)
       for field in headers.fields { response.headers.set(field.name, field.value) }
@@ -78,28 +82,8 @@ struct Reader: Sendable {
     _ = try await read(R4.Patient.type, id)
     let record = try await store.record(of: id, timeout: timeout)
     var answer = try await bundle(of: names(record.resources), page)
-    if !record.doubtful.isEmpty {
-      answer.json.tag("doubtful", "These may be this patient's too: \(record.doubtful.joined(separator: ", "))")
-    }
+    answer.tag(doubtful: record.doubtful)
     return answer
-  }
-
-  func match(_ patient: R4.Patient) async throws -> Answer {
-    let matches = try await store.matchPatients(patient.demographics, timeout: timeout).patients
-    guard matches.count <= Page.countMax else { throw Problem.tooMuch("too many patients match: give more details") }
-    let scores = Dictionary(matches.map { ($0.patient, $0.agreement ?? 0) }) { first, _ in first }
-    let found = try await store.current(matches.map { (R4.Patient.type, $0.patient) }, timeout: timeout)
-    let entries = try found.map { version -> JSONValue in
-      var entry = entry(version)
-      let score = try JSONValue(parsing: "\(Double(scores[version.name.id] ?? 0) / 5)")
-      entry.setMember("search", to: ["mode": "match", "score": score])
-      return entry
-    }
-    return Answer(
-      json: .object(present: [
-        "resourceType": "Bundle", "type": "searchset", "total": .integer(entries.count),
-        "entry": .list(entries + damageEntries),
-      ]))
   }
 
   /// Makes one page of a list. `names` is the whole list, or its first ``Page/rowsNeeded``.
@@ -137,7 +121,7 @@ struct Reader: Sendable {
     resources.map { ($0.type, ResourceID($0.id.text, at: $0.nation) ?? $0.id) }
   }
 
-  private func entry(_ version: StoredVersion) -> JSONValue {
+  func entry(_ version: StoredVersion) -> JSONValue {
     ["fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served, "search": ["mode": "match"]]
   }
 }

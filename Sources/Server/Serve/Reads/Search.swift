@@ -3,6 +3,7 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetIdentifiers
 import QuartetJSON
+import Synchronization
 
 /// A search that an index can answer.
 struct Search: Sendable {
@@ -89,6 +90,8 @@ struct Search: Sendable {
     } catch let error as EncounterError where error.code == .notFound {
       // Nothing refers to a resource that is not there.
     }
-    return try await reader.bundle(of: ids.map { (type, $0) }, page, isWhole: ids.count < page.rowsNeeded)
+    var answer = try await reader.bundle(of: ids.map { (type, $0) }, page, isWhole: ids.count < page.rowsNeeded)
+    answer.tag(doubtful: reader.ledger.facts.withLock { $0.doubtful })
+    return answer
   }
 }

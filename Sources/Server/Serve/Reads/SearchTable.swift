@@ -1,6 +1,8 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetIdentifiers
+import QuartetJSON
+import Synchronization
 
 // Lists have parameters of their own, because `status` or `owner` would promise more than the indexes hold.
 extension Search {
@@ -13,7 +15,7 @@ extension Search {
     return [byID] + table.filter { $0.type == type }
   }
 
-  private static let table: [Search] = patients + encounters + parts + tasks + bookings + prescribing
+  private static let table: [Search] = patients + encounters + parts + ofPatients + tasks + bookings + prescribing
 
   private static func reference(_ name: String, to type: String) -> Parameter {
     Parameter(name: name, kind: "reference", form: "\(type)/ID")
@@ -28,15 +30,15 @@ extension Search {
   }
 
   static func patientNumber(_ text: String) -> PatientNumber? {
-    guard let (system, digits) = halves(text, at: "|"), let scheme = PatientNumber.Scheme(system: system) else {
-      return nil
-    }
-    return try? PatientNumber(digits, as: scheme)
+    // The range of a number tells its scheme.
+    guard let (system, digits) = halves(text, at: "|") else { return try? PatientNumber(text) }
+    return PatientNumber.Scheme(system: system).flatMap { try? PatientNumber(digits, as: $0) }
   }
 
   private static let patients: [Search] = [
     Search(
-      "Patient", Parameter(name: "identifier", kind: "token", form: "SYSTEM|NUMBER of a valid NHS, CHI or H&C number")
+      "Patient",
+      Parameter(name: "identifier", kind: "token", form: "NUMBER or SYSTEM|NUMBER of a valid NHS, CHI or H&C number")
     ) {
       try await $0.store.findPatients(try $0.value(patientNumber), timeout: $0.timeout).patients.map(\.patient)
     }
@@ -57,7 +59,7 @@ extension Search {
 
   private static let partsNamingEncounter: [String] = [
     "Task", "ServiceRequest", "MedicationRequest", "QuestionnaireResponse", "CarePlan", "Communication", "Observation",
-    "Condition", "Procedure",
+    "Condition", "Procedure", "AllergyIntolerance",
   ]
 
   private static let parts: [Search] =
@@ -67,6 +69,19 @@ extension Search {
       Search(type, reference(name, to: "Encounter")) {
         let ids = try await $0.store.parts(type, of: try await $0.reference(to: "Encounter"), timeout: $0.timeout)
         return try await $0.reader.visible(type, ids)
+      }
+    }
+
+  private static let typesWithSubject: [String] = ["MedicationRequest", "Condition", "Observation", "Procedure"]
+
+  private static let ofPatients: [Search] =
+    ((typesWithSubject + ["AllergyIntolerance", "Appointment"]).map { ($0, "patient") }
+    + typesWithSubject.map { ($0, "subject") }).map { type, name in
+      Search(type, reference(name, to: "Patient")) { question in
+        let patient = try await question.reference(to: "Patient")
+        let record = try await question.store.record(of: patient, only: type, timeout: question.timeout)
+        question.reader.ledger.facts.withLock { $0.doubtful = record.doubtful }
+        return record.resources.filter { !$0.json.isEnteredInError }.map(\.id)
       }
     }
 

@@ -91,10 +91,12 @@ struct Arguments: Sendable {
   var nation: Nation { get throws { try one("nation") { $0.string.flatMap { Nation($0) } } } }
   var due: Instant { get throws { try one("due") { $0.string.flatMap { Instant($0) } } } }
 
-  func priority(in nation: Nation?) throws -> Priority {
+  /// The code may be that of any of the nations. The first that has it counts.
+  func priority(in nations: Nation?...) throws -> Priority {
     try one("priority") { json in
       guard let code = json.string else { return nil }
-      return nation.flatMap { Priority($0, code) } ?? Priority.Urgency(rawValue: code).map { Priority($0) }
+      let own = nations.compactMap { nation in nation.flatMap { Priority($0, code) } }
+      return own.first ?? Priority.Urgency(rawValue: code).map { Priority($0) }
     }
   }
 }

@@ -5,7 +5,7 @@ import QuartetJSON
 
 // The names are those of the library's operations, as in the audit.
 extension Operation {
-  static let all: [Operation] = calls + patients + dispatch + callbacks + bookings + prescribing + messages
+  static let all: [Operation] = calls + patients + allergies + dispatch + callbacks + bookings + prescribing + messages
 
   private static let reason = Parameter("reason")
   private static let lease = Parameter("lease", "integer", "The number that the claim returned.")
@@ -14,7 +14,10 @@ extension Operation {
   private static let due = Parameter("due", "instant")
   private static let despiteDeath = Parameter("despiteDeath", "boolean").optional
   private static let claim: [Parameter] = [Parameter("holder"), Parameter("seconds", "integer").optional]
-  private static let firstStatus = Parameter("status", "code", "planned, arrived (the default) or in-progress").optional
+  private static let firstStatus = Parameter(
+    "status", "code",
+    "planned, arrived or in-progress. The default is the status that the encounter states, or else arrived."
+  ).optional
   private static let priority = Parameter(
     "priority", "code",
     "the nation's own code, as C2 or red, or " + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
@@ -30,9 +33,9 @@ extension Operation {
       let subject: OpenEncounter.Subject =
         try $0.given.has("patient", ratherThan: "newPatient")
         ? .patient(try await $0.reference("patient", to: "Patient")) : .new(try $0.given.resource("newPatient"))
-      return try OpenEncounter(
-        at: $0.given.service("service"), for: subject, $0.given.resource("encounter"),
-        status: $0.given.choice("status", or: .arrived))
+      var opening = try OpenEncounter(at: $0.given.service("service"), for: subject, $0.given.resource("encounter"))
+      if $0.given.has("status") { opening.status = try $0.given.choice("status") }
+      return opening
     },
     Operation(
       on: "Encounter", "Saves the answers of the triage so far.",
@@ -42,7 +45,7 @@ extension Operation {
         $0.id, $0.given.resource("response"), replacing: $0.optionalReference("replacing", to: "QuestionnaireResponse"))
     },
     Operation(
-      on: "Encounter", "Sets what the triage led to.",
+      on: "Encounter", "Sets what the triage led to, and raises the open tasks that are less urgent.",
       [Parameter("disposition", "Coding"), priority, Parameter("plan", "CarePlan").optional]
     ) {
       try SetDisposition(
@@ -112,9 +115,24 @@ extension Operation {
     },
   ]
 
+  private static let allergies: [Operation] = [
+    Operation(
+      on: "Patient", "Records an allergy or intolerance.",
+      [Parameter("allergy", "AllergyIntolerance"), .reference("encounter", to: "Encounter").optional]
+    ) {
+      try await RecordAllergy(
+        $0.given.resource("allergy"), of: $0.id, in: $0.optionalReference("encounter", to: "Encounter"))
+    },
+    Operation(
+      on: "AllergyIntolerance", "Ends an allergy, so that prescribers are not warned of it.",
+      [.choice("status", EndAllergy.Ending.self), reason]
+    ) { try EndAllergy($0.id, as: $0.given.choice("status"), reason: $0.given.reason) },
+  ]
+
   private static let dispatch: [Operation] = [
     Operation(
-      on: "Encounter", "Asks for an ambulance. A second request for the same need raises the first.",
+      on: "Encounter",
+      "Asks a service of any nation for an ambulance. A second request for the same need raises the first.",
       [
         .service("service"), priority, Parameter("location", "Location"), Parameter("need").optional,
         Parameter("clockStart", "instant").optional,
@@ -122,8 +140,8 @@ extension Operation {
     ) {
       let service = try $0.given.service("service")
       var request = try RequestAmbulance(
-        for: $0.id, from: service, $0.given.priority(in: service.nation), at: $0.given.resource("location"),
-        clockStart: $0.given.instant("clockStart"))
+        for: $0.id, from: service, $0.given.priority(in: service.nation, $0.id.home),
+        at: $0.given.resource("location"), clockStart: $0.given.instant("clockStart"))
       request.need = try $0.given.optionalText("need") ?? request.need
       return request
     },
@@ -242,7 +260,7 @@ extension Operation {
 
   private static let prescribing: [Operation] = [
     Operation(
-      on: "Encounter", "Issues a prescription. Its number can be used once.",
+      on: "Encounter", "Issues a prescription, and warns of active allergies. Its number can be used once.",
       [
         Parameter("number"), .choice("form", PrescriptionForm.self),
         Parameter("items", "MedicationRequest").times(1, 4),
@@ -264,6 +282,9 @@ extension Operation {
     ) { try RecordDispense($0.id, by: $0.given.text("pharmacy"), isWhole: $0.given.flag("isWhole") ?? true) },
     Operation(on: "MedicationRequest", "Takes the whole prescription back.", [reason]) {
       try CancelPrescription($0.id, reason: $0.given.reason)
+    },
+    Operation(on: "MedicationRequest", "Stops this item, or what is left of it. The other items stay.", [reason]) {
+      try CancelItem($0.id, reason: $0.given.reason)
     },
   ]
 

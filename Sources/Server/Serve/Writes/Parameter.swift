@@ -91,18 +91,26 @@ extension Claimed: OperationOutput {
 
 extension Disposed: OperationOutput {
   static var outputs: [Parameter] {
-    VersionedID.outputs(called: "encounter") + [Parameter("rank", "integer"), Parameter("wasRaised", "boolean")]
+    VersionedID.outputs(called: "encounter") + [
+      Parameter("rank", "integer"),
+      Parameter("wasRaised", "boolean", "A repeat caller's rank was raised to a callback's."),
+      Parameter("raisedTask", "Reference", "An open task that was given the higher priority.").times(0, .max),
+    ]
   }
 
-  var values: [[JSONValue]] { encounter.values + [[.integer(rank)], [.bool(wasRaised)]] }
+  var values: [[JSONValue]] { encounter.values + [[.integer(rank)], [.bool(wasRaised)], raisedTasks.map(\.link)] }
 }
 
 extension Opened: OperationOutput {
   static var outputs: [Parameter] {
     VersionedID.outputs(called: "encounter") + [
       Parameter("patient", "Reference"),
-      Parameter("repeatCaller", "code", "no, yes, or partial if a nation did not answer"),
+      Parameter(
+        "repeatCaller", "code",
+        "yes after two earlier calls in 96 hours; partial if these may be somebody else's, so ask the caller; otherwise no"
+      ),
       Parameter("earlier", "Reference").times(0, .max),
+      Parameter("unheard", "code", "A nation whose earlier calls are not all known. Ask the caller.").times(0, .max),
     ]
   }
 
@@ -110,6 +118,7 @@ extension Opened: OperationOutput {
     encounter.values + [
       [["reference": .string("Patient/\(patient)")]], [.string(repeatCaller.answer.rawValue)],
       repeatCaller.earlier.map { ["reference": .string("Encounter/\($0)")] },
+      repeatCaller.unheard.map { .string("\($0)") },
     ]
   }
 }

@@ -47,7 +47,7 @@ struct Writer: Sendable {
     guard person.numbers.contains(number) else {
       throw Problem.invalid("Patient.identifier", "the patient does not have the number of the condition")
     }
-    if let existing = try await holder(of: number, like: person) { return existing }
+    if let existing = try await holder(of: number, like: patient) { return existing }
     guard person.verified.contains(number) else {
       throw Problem.invalid(
         "Patient.identifier",
@@ -58,32 +58,38 @@ struct Writer: Sendable {
       for other in person.verified where other != number {
         if try await !store.findPatients(other, timeout: call.timeout).patients.isEmpty { isAnotherTaken = true }
       }
-      if let existing = try await holder(of: number, like: person) { return existing }
+      if let existing = try await holder(of: number, like: patient) { return existing }
       if isAnotherTaken { throw error }
       throw Problem.unavailable("another request is registering one of this patient's numbers: ask again")
     }
   }
 
-  private func holder(of number: PatientNumber, like person: PersonIdentity) async throws -> HTTPResponse? {
+  private func holder(of number: PatientNumber, like patient: JSONValue) async throws -> HTTPResponse? {
+    let person = PersonIdentity(patient: patient)
     let damage = DamageLog()
     let store = store.reportingDamage { damage.note($0) }
     let found = try await store.findPatients(number, timeout: call.timeout)
     if let nation = found.silent.first {
       throw Problem.unavailable("'\(nation)' does not answer, and may know the patient")
     }
-    let records = try await store.current(found.patients.map { (R4.Patient.type, $0.patient) }, timeout: call.timeout)
-      .filter { PersonIdentity(patient: $0.json).isActive }
+    let people = try await store.people(among: found, timeout: call.timeout).filter(\.identity.isActive)
+    let records = try await store.current(people.map { (R4.Patient.type, $0.id) }, timeout: call.timeout)
     // The patient may be the one whose record cannot be read, and must not be registered a second time.
     if records.isEmpty, let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
-    guard let record = records.first else { return nil }
-    guard records.count == 1 else {
+    guard let record = records.first, let holder = people.first else { return nil }
+    guard people.count == 1 else {
       throw Problem(.preconditionFailed, "duplicate", "several patients have this number")
     }
-    guard PersonIdentity(patient: record.json).agreesInBirthDate(with: person) != false else {
-      throw Problem(.conflict, "anothers-record", "\(record.name.reference) has this number and another date of birth")
+    if let doubt = person.doubt(thatItIs: holder.identity) {
+      throw Problem(
+        .conflict, "anothers-record", "\(record.name.reference) has this number, and \(doubt): check who it is")
     }
     var response = HTTPResponse.fhir(.ok, record)
     response.headers.set("location", "\(call.base)/\(record.name.location)")
+    // The record is returned as it is, so an alert that the caller has brought must not vanish without a word.
+    if let stated = R4.Patient(json: patient), let stored = R4.Patient(json: record.json) {
+      response.add(stated.warnings(ofAlertsNotIn: stored, record.name))
+    }
     return response
   }
 
@@ -122,8 +128,17 @@ struct Writer: Sendable {
       return SaveResources.Entry(try Call.validated(json, .whole), placeholder: entry["fullUrl"]?.string)
     }
     let performed = try await save(entries)
-    let responses = performed.result.resources.map { name -> JSONValue in
-      ["response": ["status": "201 Created", "location": .string(name.location), "etag": .string(name.entityTag)]]
+    let names = performed.result.resources
+    let responses = names.map { name -> JSONValue in
+      // The first entry also has the warnings that are about none of the entries.
+      let warnings = performed.warnings.filter { warning in
+        name == (names.first { warning.about.contains($0.reference) } ?? names[0])
+      }
+      let response = JSONValue.object(present: [
+        "status": "201 Created", "location": .string(name.location), "etag": .string(name.entityTag),
+        "outcome": warnings.isEmpty ? Optional.none : .success("It is stored.", warnings: warnings),
+      ])
+      return ["response": response]
     }
     return HTTPResponse.fhir(
       .ok, ["resourceType": "Bundle", "type": "transaction-response", "entry": .array(responses)]
@@ -151,7 +166,9 @@ struct Writer: Sendable {
     let statedHomes = (nonPatients + resources).compactMap { contentHome.statedHome(of: $0) }
     if let nation = statedHomes.first { return nation }
 
-    for (member, type) in [("encounter", R4.Encounter.type), ("subject", R4.Patient.type)] {
+    for (member, type) in [
+      ("encounter", R4.Encounter.type), ("subject", R4.Patient.type), ("patient", R4.Patient.type),
+    ] {
       let references = resources.compactMap { $0[member]?["reference"]?.string }
       guard let reference = references.first(where: { $0.hasPrefix("\(type)/") }) else { continue }
       guard let id = Notation.reference(reference, to: type, base: call.base) else { continue }
@@ -208,7 +225,7 @@ struct Writer: Sendable {
       return HTTPResponse.fhir(.ok, .success(text, warnings: performed.warnings)).noting(performed)
     } catch  where error.code == .invalidTransition {
       guard try await store.newest(R4.Encounter.type, id, timeout: call.timeout).isHidden else { throw error }
-      return .fhir(.ok, .success(text, warnings: await store.withdrawOrders(of: marking, as: request)))
+      return .fhir(.ok, .success(text, warnings: await store.withdrawParts(of: marking.encounter, as: request)))
     }
   }
 
@@ -229,8 +246,21 @@ extension HTTPResponse {
   func noting<Result>(_ performed: Performed<Result>) -> HTTPResponse {
     var response = self
     if performed.isRepeat { response.headers.set("x-repeat", "true") }
-    for warning in performed.warnings { response.headers.append("x-warning", warning.code.name) }
+    if let time = performed.clusterTime { response.headers.set("x-cluster-time", "\(time)") }
+    if let time = performed.statedTime { response.headers.set("x-stated-time", "\(time)") }
+    response.add(performed.warnings)
     return response
+  }
+
+  /// Proxies and clients refuse long headers. An answer that may have more warnings has them in its body too.
+  private static let warningTextsMax: Int = 8
+
+  fileprivate mutating func add(_ warnings: [EncounterWarning]) {
+    var codes: Set<EncounterWarning.Code> = []
+    for warning in warnings where codes.insert(warning.code).inserted { headers.append("x-warning", warning.code.name) }
+    for warning in warnings.prefix(Self.warningTextsMax) {
+      headers.append("x-warning-text", "\(warning.code): \(warning)".shortened(to: TextLimit.name))
+    }
   }
 }
 

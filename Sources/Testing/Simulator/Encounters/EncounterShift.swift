@@ -8,7 +8,7 @@ import QuartetWire
 /// request from several clients, while others are given up half way.
 ///
 /// What is judged: every request happens once, with one result, whoever sent it and how often; no claim, number or need is
-/// given to two; and at the end, by the check of the whole store, every rule of the domain, in what the nodes hold.
+/// given to two; no alert is lost or passed in silence; and at the end, by the check of the whole store, every rule of the domain, in what the nodes hold.
 struct EncounterShift {
   private struct Job {
     var wish: Int
@@ -198,7 +198,7 @@ struct EncounterShift {
       // Beside the encounters stand the keys of the world's own last writes.
       for row in rows(nation) where !row.key.bytes.starts(with: Array("key-".utf8)) { store.take(row, of: nation) }
     }
-    if let fault = store.faults().first { return fault }
+    if let fault = store.faults().first ?? wishes.alertViolation(in: store) { return fault }
     for (wish, outcome) in outcomes.enumerated() where outcome.result != nil {
       if !store.isOnRecord(wishes.request(of: wish)) { return "\(wishes.name(of: wish)) was carried out and is not on record" }
     }

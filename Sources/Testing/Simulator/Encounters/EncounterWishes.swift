@@ -21,6 +21,7 @@ package final class EncounterWishes {
     var appointments: [ResourceID] = []
     var items: [ResourceID] = []
     var messages: [ResourceID] = []
+    var alerts = AlertLedger()
   }
 
   private var random: SplitMix64
@@ -31,6 +32,8 @@ package final class EncounterWishes {
   private var wishes: [(name: String, requests: [Identifier], send: () -> any RequestOnItsWay)] = []
   /// What goes over a border, of late: for other clients to find half done.
   private var crossings: [(wish: RequestOverBorder.Wish, request: Request)] = []
+  /// The record that the latest wish merges into another nation's. An alert on it meets that merge half way.
+  private var beingMerged: ResourceID?
   /// Who was given what is given once: claims by their number, numbers of prescriptions.
   private var owners: [String: Int] = [:]
   /// Two were given the same.
@@ -42,6 +45,9 @@ package final class EncounterWishes {
   package func name(of wish: Int) -> String { wishes[wish].name }
   package func request(of wish: Int) -> Identifier { wishes[wish].requests[0] }
   package var requests: Set<Identifier> { Set(wishes.flatMap(\.requests)) }
+  /// Returns a death or restriction that was lost, or that an order has passed without a warning.
+  package func alertViolation(in store: SettledStore) -> String? { pools.alerts.violation(in: store) }
+
   /// Begins the request of a wish, from the start, as another process would.
   package func send(_ wish: Int) -> any RequestOnItsWay { wishes[wish].send() }
 
@@ -94,6 +100,7 @@ package final class EncounterWishes {
       }
     }
     wishes.append((name, [request.id], send))
+    pools.alerts.wished(name, as: [request.id])
     return place
   }
 
@@ -121,7 +128,10 @@ package final class EncounterWishes {
     let send = { [unowned self] () -> any RequestOnItsWay in
       RequestOverBorder(wish, from: beginning, as: request) { then(&self.pools, $0) }
     }
-    wishes.append(("\(beginning) over a border \(place)", RequestOverBorder.requests(of: wish, as: request), send))
+    let name = "\(beginning) over a border \(place)"
+    let requests = RequestOverBorder.requests(of: wish, as: request)
+    wishes.append((name, requests, send))
+    pools.alerts.wished(name, as: requests)
     return place
   }
 
@@ -135,7 +145,8 @@ package final class EncounterWishes {
   /// Nil when there is nothing yet for it to be about.
   package func draw() -> Int? {
     guard !pools.encounters.isEmpty else { return open() }
-    switch random.below(15) {
+    if let duplicate = beingMerged.take(), random.oneIn(2) { return alert(on: duplicate) }
+    switch random.below(16) {
     case 0: return open()
     case 1: return care()
     case 2, 3: return dispatch()
@@ -147,6 +158,7 @@ package final class EncounterWishes {
     case 11: return overBorders()
     case 12: return papers()
     case 13: return messages()
+    case 14: return alerts()
     default: return ends()
     }
   }
@@ -187,9 +199,28 @@ package final class EncounterWishes {
   }
 
   private func merge(_ one: ResourceID, into other: ResourceID) -> Int? {
-    guard one.home != other.home else { return wish(MergePatients(one, into: other)) }
     // Both ways: two desks may each keep their own nation's record.
-    return cross(.merge(random.oneIn(2) ? MergePatients(one, into: other) : MergePatients(other, into: one)))
+    let merging = random.oneIn(2) ? MergePatients(one, into: other) : MergePatients(other, into: one)
+    func note(_ pools: inout Pools) { pools.alerts.acknowledged(mergeOf: merging.duplicate, into: merging.survivor) }
+    guard one.home != other.home else { return wish(merging) { pools, _ in note(&pools) } }
+    beingMerged = merging.duplicate
+    return cross(.merge(merging)) { pools, _ in note(&pools) }
+  }
+
+  private func alerts() -> Int? {
+    guard let one = any(pools.patients), let other = any(pools.patients) else { return nil }
+    return one.home == other.home ? alert(on: one) : merge(one, into: other)
+  }
+
+  private func alert(on id: ResourceID) -> Int? {
+    var record = R4.Patient(unknown: nil)
+    let alert: PatientAlert = random.oneIn(2) ? .deceased : .restricted
+    if alert == .deceased {
+      record.json.setMember("deceasedBoolean", to: true)
+    } else {
+      record.json.setMember("meta", to: ["security": [["code": "R"]]])
+    }
+    return wish(AmendPatient(id, to: record)) { pools, _ in pools.alerts.acknowledged(alert, of: id) }
   }
 
   private func care() -> Int? {
@@ -200,11 +231,11 @@ package final class EncounterWishes {
       let steps = MoveEncounter.Step.allCases
       return wish(MoveEncounter(encounter, steps[random.below(steps.count)]))
     case 2:
-      let urgencies = Priority.Urgency.allCases
+      let priorities = Priority.Urgency.allCases.map { Priority($0) } + [priority(encounter.home ?? .england, isHigher: true)]
       return wish(
         SetDisposition(
           encounter, Coding(system: Vocabulary.pathwaysDisposition, code: "Dx06"),
-          priority: Priority(urgencies[random.below(urgencies.count)])))
+          priority: priorities[random.below(priorities.count)]))
     default:
       return wish(TransferCare(encounter, to: service(Nation.allCases[random.below(4)]), reason: "nearer"))
     }
@@ -281,7 +312,9 @@ package final class EncounterWishes {
       }
     }
     guard let appointment = any(pools.appointments), !random.oneIn(2) else {
-      return wish(BookAppointment(slot, for: encounter)) { $0.appointments.add($1.id) }
+      var booking = BookAppointment(slot, for: encounter)
+      booking.despiteDeath = random.oneIn(2)
+      return wish(booking) { $0.appointments.add($1.id) }
     }
     switch random.below(4) {
     case 0:
@@ -333,17 +366,20 @@ package final class EncounterWishes {
       let place = UInt32(random.below(4) + count / 40)
       guard let number = try? PrescriptionNumber(first: place, organisation: "A83008", last: place) else { return nil }
       let items = (0...random.below(2)).map { _ in Self.item }
-      return wish(IssuePrescription(for: encounter, number: number.text, .electronic, items, to: "FH542")) {
-        pools, written in
+      var issuing = IssuePrescription(for: encounter, number: number.text, .electronic, items, to: "FH542")
+      issuing.despiteDeath = random.oneIn(2)
+      return wish(issuing) { pools, written in
         for made in written.resources {
           if made.type == R4.MedicationRequest.type { pools.items.add(made.id) }
           if made.type == R4.Communication.type { pools.messages.add(made.id) }
         }
       }
     }
-    return random.oneIn(2)
-      ? wish(CancelPrescription(item, reason: "allergy"))
-      : wish(RecordDispense(item, by: "FH542", isWhole: random.oneIn(2)))
+    switch random.below(4) {
+    case 0: return wish(CancelPrescription(item, reason: "allergy"))
+    case 1: return wish(CancelItem(item, reason: "allergy"))
+    default: return wish(RecordDispense(item, by: "FH542", isWhole: random.oneIn(2)))
+    }
   }
 
   private func ends() -> Int? {

@@ -115,7 +115,7 @@ import Testing
     let issued = try await shift.json(
       "encounter", "prescribe", call, "--medicine", "39720311000001101", "--dosage", "two", "--pharmacy", "FQ111",
       "--organisation", "X26")
-    #expect(warnings(issued) == ["unchecked"])
+    #expect(warnings(issued) == ["unchecked", "unchecked"])
   }
 
   @Test("A second source's death and restriction are kept until a source denies them; its other facts are named")

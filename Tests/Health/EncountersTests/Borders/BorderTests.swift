@@ -23,9 +23,8 @@ struct BorderTests {
     let close = CloseEncounter(
       encounter, outcome: Coding(system: "http://snomed.info/sct", code: "182992009"), message: .send(to: ["A83008"]))
     func requireHeld(by holder: ResourceID) async throws {
-      let second = try await ward.refusal(of: ask())
-      #expect(second.code == .duplicate)
-      #expect(second.about == ["Task/\(holder)"])
+      let second = try await ward.run(ask())
+      #expect(second.wasMerged && second.task == holder)
       let early = try await ward.refusal(of: close)
       #expect(early.rule == 6)
       #expect(early.about == ["Task/\(holder)"])

@@ -92,6 +92,11 @@ import Testing
       CorrectNumber(of: one, to: number("9434765919"), isVerified: true),
       SaveResources(at: .wales, [SaveResources.Entry(["resourceType": "Patient"], placeholder: "urn:uuid:1")]),
       ReviseFinding(one, to: ["resourceType": "Observation"]),
+      CancelItem(one, reason: "why"),
+      RecordAllergy(resource(), of: one, in: other),
+      EndAllergy(one, as: .refuted, reason: "why"),
+      MarkPartInError(type: "Condition", id: one),
+      PassOnToTask(task: one, priority: urgency, place: other, reason: "why"),
     ]
   }()
 

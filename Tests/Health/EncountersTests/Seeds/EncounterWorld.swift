@@ -88,6 +88,11 @@ final class EncounterWorld {
     }
     let known = records.intersection(wishes.requests.map { Keys.request($0) })
     if known != records { violations.append("\(records.count) requests are on record, of which \(known.count) were made") }
+    var settled = SettledStore()
+    for nation in Nation.allCases {
+      for row in ward.keyspace(nation).rows { settled.take(row, of: nation) }
+    }
+    if let violation = wishes.alertViolation(in: settled) { violations.append(violation) }
     let report = try await ward.store.check()
     violations += report.faults.filter { !$0.isNote }.map(\.description)
   }
@@ -154,7 +159,7 @@ final class EncounterWorld {
       let newest = await keyspace.newest
       let old = await keyspace.row(question.address.key, asOf: Revision(1 + random.next(upperBound: newest)))
       // That a row is missing proves nothing when the answer is old.
-      if old.row != nil || question.need == .wished { return .row(old.row, at: old.revision) }
+      if old.row != nil || question.need == .wished { return .stale(old.row) }
     }
     // The revision is one of the request's own keyspace.
     let row = await keyspace.row(question.address.key, asOf: question.need == .pinned ? revision : .zero)

@@ -5,8 +5,11 @@ extension EncounterCommands {
   static let dispatch = DeskCommand(
     "dispatch", "Ask for an ambulance",
     discussion: """
-      Puts a task in the queue of a service of the encounter's nation, and prints the task's id. A second request for the \
-      same need is merged into the open one and raises its priority if it is the higher.
+      Puts a task in the queue of a service, and prints the task's id. A second request for the same need is merged into \
+      the open one, also after a hand-over: it passes on the place, and raises the priority if it is the higher.
+
+      The service may be another nation's. If that nation does not answer, a warning says so, and the task waits in the \
+      queue of the encounter's own service.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -51,7 +54,7 @@ extension EncounterDesk {
   fileprivate func dispatch() async throws -> ExitCode {
     let encounter = try await resource(R4.Encounter.type, invocation.required(0), called: "ENCOUNTER")
     let service = try neededService("--service", "whose queue it joins")
-    let priority = try neededPriority(service.nation)
+    let priority = try neededPriority(service.nation, or: encounter.home)
     let location = R4.Location(try need("--to", "where the patient is"), postcode: invocation.text("--postcode"))
     let asked = try await perform(
       RequestAmbulance(

@@ -41,8 +41,9 @@ extension EncounterCommands {
   static let enterInError = DeskCommand(
     "entered-in-error", "Mark an encounter as one that should never have been recorded",
     discussion: """
-      It is kept, hidden, and counted as no call; nothing can follow. The same as 'quartet encounter close \
-      --entered-in-error'.
+      It is kept, hidden, and counted as no call; nothing can follow. Its open orders are cancelled, and its findings, \
+      triage and advice are marked too. Run it again for what a warning names as left. The same as 'quartet encounter \
+      close --entered-in-error'.
       """,
     arguments: [DeskWords.encounter], options: [DeskWords.reason] + DeskWords.writing,
     examples: [
@@ -101,8 +102,22 @@ extension EncounterDesk {
 
   fileprivate func enterInError() async throws -> ExitCode {
     let reason = try need("--reason", "why it should never have been recorded")
-    let done = try await perform(
-      MarkEnteredInError(try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason))
+    let marking = MarkEnteredInError(try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason)
+    let done = try await perform { (request) async throws(EncounterError) in
+      do throws(EncounterError) {
+        return try await store.perform(marking, as: request)
+      } catch {
+        guard error.code == .invalidTransition else { throw error }
+        let left = await store.withdrawParts(of: marking.encounter, as: request)
+        for warning in left where !invocation.isJSON { console.say("warning: \(warning)") }
+        var refusal = error
+        refusal.message =
+          "it is entered in error already, and "
+          + (left.isEmpty ? "all that belongs to it is withdrawn now" : "warnings remain")
+        refusal.about += left.flatMap(\.about)
+        throw refusal
+      }
+    }
     report(done, DeskAnswer("encounter", done.result, "entered in error: kept, and hidden"))
     return done.exit
   }

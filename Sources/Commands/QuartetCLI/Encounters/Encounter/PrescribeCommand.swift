@@ -10,6 +10,8 @@ extension EncounterCommands {
       Of one medicine, or of one to four items out of a file; to a pharmacy electronically, or on a paper form. Without \
       --number an electronic one gets a number that follows from the request id, so that a repeat has the same. A number \
       that was used before is refused: an electronic one wherever it was, a form's in the nation whose form it is.
+
+      It warns of the patient's active allergies, and issues the prescription all the same. Quartet knows no drug classes.
       """,
     arguments: [DeskWords.encounter],
     options: [

@@ -6,7 +6,8 @@ extension EncounterCommands {
     "triage", "Save answers of a triage, set what it led to, or both",
     discussion: """
       The first saved triage takes the encounter in progress; the disposition makes it triaged. A repeat caller is given no \
-      less than a clinician's callback: a lower priority is raised to it.
+      less than a clinician's callback: a lower priority is raised to it. An open task or callback that is less urgent than the \
+      disposition is raised too.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -45,27 +46,29 @@ extension EncounterDesk {
     } else if invocation.text("--priority") != nil || invocation.text("--advice") != nil {
       throw CommandFailure.usage("--priority and --advice go with --disposition")
     }
+    var saved: Performed<Arranged>?
     if let answers {
       let replacing = try await resource(R4.QuestionnaireResponse.type, option: "--replacing")
-      let saved = try await perform(RecordTriage(encounter, answers, replacing: replacing))
-      guard setting != nil else {
-        let response = saved.result.made["response"]
-        report(
-          saved,
-          [JSONMember("encounter", saved.result.encounter.json), JSONMember("response", response?.json ?? .null)],
-          ["\(response?.id.text ?? "")"])
-        return .ok
-      }
+      saved = try await perform(RecordTriage(encounter, answers, replacing: replacing))
+    }
+    let response = saved?.result.made["response"]
+    let responseMembers = response.map { [JSONMember("response", $0.json)] } ?? []
+    if let saved, setting == nil {
+      report(saved, [JSONMember("encounter", saved.result.encounter.json)] + responseMembers, [response?.id.text ?? ""])
     }
     guard let setting else { return .ok }
-    let set = try await perform(setting, step: answers == nil ? nil : "disposition")
+    var set = try await perform(setting, step: answers == nil ? nil : "disposition")
+    set.warnings = (saved?.warnings ?? []) + set.warnings
+    let result = set.result
     report(
       set,
       [
-        JSONMember("encounter", set.result.encounter.json), JSONMember("rank", .integer(set.result.rank)),
-        JSONMember("raised", .bool(set.result.wasRaised)),
-      ],
-      ["rank \(set.result.rank)" + (set.result.wasRaised ? ", raised to a clinician's callback: a repeat caller" : "")])
+        JSONMember("encounter", result.encounter.json), JSONMember("rank", .integer(result.rank)),
+        JSONMember("raised", .bool(result.wasRaised)),
+        JSONMember("raised_tasks", .array(result.raisedTasks.map(\.json))),
+      ] + responseMembers,
+      ["rank \(result.rank)" + (result.wasRaised ? ", raised to a clinician's callback: a repeat caller" : "")]
+        + result.raisedTasks.map { "task \($0.id) has this priority or a higher one now" })
     return .ok
   }
 

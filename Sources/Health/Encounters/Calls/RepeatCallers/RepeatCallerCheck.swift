@@ -11,7 +11,7 @@ extension DecisionView {
     of patient: R4.Patient, _ id: ResourceID, by encounter: ResourceID, since: Instant
   ) throws(DecisionStop) -> RepeatCaller {
     var marks = marks(of: patient, id)
-    marks.merged = try merged(into: patient, id)
+    marks.merged = try merged(into: patient, id).names
     var tally = CallTally(
       marks: marks, Likeness(patient.spelled, secrets), call: encounter,
       windowStart: since.adding(seconds: -RepeatCaller.windowSeconds))
@@ -29,8 +29,7 @@ extension DecisionView {
     if let unheardOf { _ = try fresh(unheardOf) }
     for row in rows {
       switch try elsewhere(row.nation, row.key, mustAnswer: false) {
-      case .silent: tally.missed(row.nation)
-      case .row(nil): break
+      case .silent, .row(nil): break
       case .row(let bytes?):
         // Many callers share a row, so a damaged one must not hold up their calls.
         if let calls = SharedRow(calls: bytes) {
@@ -40,12 +39,18 @@ extension DecisionView {
         }
       }
     }
+    for nation in unheardNations { tally.missed(nation) }
     try countCall(marks, by: encounter, since: since)
-    return tally.verdict
+    let verdict = tally.verdict
+    if !verdict.unheard.isEmpty, verdict.answer != .yes {
+      let names = verdict.unheard.map { "'\($0)'" }.joined(separator: " and ")
+      warnings.append(EncounterWarning(.unheard, "not all earlier calls in \(names) are known: ask the caller"))
+    }
+    return verdict
   }
 
-  /// Names of the records whose calls are this patient's as well. Of a nation that does not answer they are done without.
-  private mutating func merged(into patient: R4.Patient, _ id: ResourceID) throws(DecisionStop) -> [String] {
+  /// The records that were merged into this one. Of a nation that does not answer they are done without.
+  mutating func merged(into patient: R4.Patient, _ id: ResourceID) throws(DecisionStop) -> MergedRecords {
     var records = MergedRecords(into: patient, id)
     while !records.unread.isEmpty {
       let rows = records.unread.map { RowAddress($0.nation, Keys.body(R4.Patient.type, $0.id)) }
@@ -60,7 +65,7 @@ extension DecisionView {
       }
       records.learn(answers)
     }
-    return records.names
+    return records
   }
 
   /// Counts a call for those that follow, without a question about those before.

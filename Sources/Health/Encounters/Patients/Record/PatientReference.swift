@@ -95,8 +95,9 @@ extension IndexEntries {
   }
 
   /// Whether a resource is found through its encounter, and needs no filing row. An operation gives it the
-  /// encounter's patient, except that a booking may name another.
+  /// encounter's patient, except that a booking of an older program may name another. An allergy is always filed.
   static func isFoundByEncounter(_ json: JSONValue, isImported: Bool) -> Bool {
-    !isImported && json.resourceType != R4.Appointment.type && json.encounterReferred != nil
+    let isAlwaysFiled = json.resourceType == R4.Appointment.type || json.resourceType == R4.AllergyIntolerance.type
+    return !isImported && !isAlwaysFiled && json.encounterReferred != nil
   }
 }

@@ -73,7 +73,8 @@ struct RecordReader<Store: KeyValueStore> {
   private func wasLinked(_ encounter: StoredJSON, awayFrom reference: PatientReference) async throws(EncounterError)
     -> Bool
   {
-    guard reference.json != encounter.json["subject"] else { return false }
+    let isSameRecord = reference.record != nil && reference.record == PatientReference(in: encounter.json)?.record
+    guard !isSameRecord, reference.json != encounter.json["subject"] else { return false }
     var before: JSONValue?
     for note in try await store.history(encounter.type, encounter.id, timeout: timeout()).reversed() {
       let version = try await store.read(R4.Encounter.self, encounter.id, version: note.version, timeout: timeout())
@@ -154,7 +155,7 @@ struct RecordReader<Store: KeyValueStore> {
   }
 
   /// An imported id means the resource of the nation that refers to it, or else the only one elsewhere.
-  private mutating func find(
+  mutating func find(
     _ type: String, _ id: ResourceID, near nation: Nation?
   ) async throws(EncounterError) -> StoredJSON? {
     if let home = id.home ?? nation, let found = try await load([ResourceName(type: type, id: id)], of: home).first {
@@ -164,6 +165,28 @@ struct RecordReader<Store: KeyValueStore> {
     var found: [StoredJSON] = []
     for home in Nation.allCases { found += try await load([ResourceName(type: type, id: id)], of: home) }
     return found.count == 1 ? found[0] : nil
+  }
+
+  /// Reads resources of all nations at once, so that ``load(_:of:)`` need not wait. Their ids must tell their homes.
+  mutating func preload(_ names: [ResourceName]) async throws(EncounterError) {
+    var missing: [RowAddress: String] = [:]
+    for name in names {
+      guard let nation = name.id.home else { continue }
+      let address = RowAddress(nation, Keys.body(name.type, name.id))
+      if bodies[address] == nil { missing[address] = name.type }
+    }
+    let keys = Dictionary(grouping: missing.keys, by: \.nation).mapValues { $0.map(\.key).sorted() }
+    let (store, options) = (store, ReadOptions(timeout: timeout()))
+    let answers = try await store.inEachNation { (nation) async throws(QuartetError) -> [KeyValue?] in
+      guard let keys = keys[nation] else { return [] }
+      return try await store.store(of: nation).get(keys, options: options).value
+    }
+    for (nation, rows) in try answers.all() {
+      for (key, row) in zip(keys[nation] ?? [], rows) {
+        let address = RowAddress(nation, key)
+        bodies.updateValue(row.flatMap { store.resource(missing[address] ?? "", in: $0, of: nation) }, forKey: address)
+      }
+    }
   }
 
   /// Returns those of the resources that exist.

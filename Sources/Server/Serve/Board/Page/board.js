@@ -186,7 +186,7 @@ function draw() {
   byID("banner").hidden = !stale && !trouble;
   const cause = view?.problem ? "The cluster does not answer." : "The server does not answer.";
   setText(byID("banner-text"), stale ? `⚠ NOT LIVE. ${cause} New calls may be missing. Do not dispatch from this board.` : trouble);
-  setText(byID("banner-age"), stale && view?.tasks ? `Age of the lists: ${span((view.age_ms ?? 0) + performance.now() - heardAt)}` : "");
+  setText(byID("banner-age"), stale && view?.tasks ? `Age of the lists: ${view.age_is_least ? "at least " : ""}${span((view.age_ms ?? 0) + performance.now() - heardAt)}` : "");
   setText(byID("link"), stale ? "✕ Not live" : view ? "● Live" : "Not connected");
   setText(byID("clock"), view ? new Date(clusterNow()).toLocaleTimeString("en-GB") : "");
   for (const control of byID("desk").querySelectorAll("button")) control.disabled = stale;

@@ -1,0 +1,80 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// `quartet patient list`: one kind of resource from a patient's whole record.
+extension PatientCommands {
+  private static let kinds: KeyValuePairs<String, String> = [
+    "allergies": R4.AllergyIntolerance.type, "medicines": R4.MedicationRequest.type, "conditions": "Condition",
+    "observations": "Observation", "procedures": "Procedure", "appointments": R4.Appointment.type,
+  ]
+
+  static let list: DeskCommand = DeskCommand(
+    "list", "List a patient's allergies, medicines, conditions, observations or appointments",
+    discussion: """
+      It covers all four nations and all records that were merged, and leaves out what was entered in error. Medicines \
+      are the items of prescriptions. Exit code 75 when a nation did not answer.
+      """,
+    arguments: [
+      patient, ArgumentSpec("KIND", kinds.map(\.key).joined(separator: ", ") + ".", .one, .word(kinds.map(\.key))),
+    ],
+    options: DeskWords.asking,
+    examples: [.init("quartet patient list ID medicines", "What was prescribed, and how far each item is.")],
+    work: { desk in
+      guard let type = kinds.first(where: { $0.key == desk.invocation.required(1) })?.value else {
+        throw CommandFailure.usage("KIND takes \(kinds.map(\.key).joined(separator: ", "))")
+      }
+      return try await desk.listOfPatient(type)
+    })
+}
+
+extension EncounterDesk {
+  func listOfPatient(_ type: String) async throws -> ExitCode {
+    let patient = try await subject(R4.Patient.type, "PATIENT")
+    let timeout = try invocation.timeout()
+    let found = try await despiteSilence { store in
+      // An empty list for a mistyped id would say that the patient has no allergies.
+      _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
+      return try await store.record(of: patient, only: type, timeout: timeout)
+    }
+    let resources = found.value.resources.filter { !$0.json.isEnteredInError }
+    if invocation.isJSON {
+      console.json([
+        "patient": .string("Patient/\(found.value.patient)"), "resources": .array(resources.map(\.json)),
+        "doubtful": .array(found.value.doubtful.map { .string($0) }), "silent": found.silent.json,
+      ])
+      return report(silent: found.silent)
+    }
+    var table = TextTable(["ID", "STATUS", "WHEN", "WHAT"])
+    for resource in resources {
+      let cells = [Self.status(of: resource.json), Self.time(of: resource.json), Self.words(of: resource.json)]
+      table.add([resource.id.text] + cells.map { $0?.shortened(to: TextLimit.name) ?? "-" })
+    }
+    console.write(table.text)
+    for name in found.value.doubtful { console.say("warning: \(name) may be this patient's too") }
+    return report(silent: found.silent)
+  }
+
+  private static func status(of resource: JSONValue) -> String? {
+    if R4.AllergyIntolerance(json: resource)?.isActive == true { return "active" }
+    let codes = ["clinicalStatus", "verificationStatus"].compactMap { resource[$0]?["coding"]?[0]?["code"]?.string }
+    return resource["status"]?.string ?? (codes.isEmpty ? nil : codes.joined(separator: ", "))
+  }
+
+  private static func time(of resource: JSONValue) -> String? {
+    let members = ["start", "authoredOn", "effectiveDateTime", "performedDateTime", "recordedDate", "onsetDateTime"]
+    guard let text = members.lazy.compactMap({ resource[$0]?.string }).first else { return nil }
+    return Instant(text)?.shown ?? text
+  }
+
+  private static func words(of resource: JSONValue) -> String? {
+    let concept = resource["code"] ?? resource["medicationCodeableConcept"] ?? resource["reaction"]?[0]?["substance"]
+    let coding = concept?["coding"]?[0]
+    let medicine = resource["medicationReference"]
+    let texts: [JSONValue?] = [
+      concept?["text"], coding?["display"], coding?["code"], medicine?["display"], medicine?["reference"],
+      resource["description"],
+    ]
+    return texts.lazy.compactMap { $0?.string }.first
+  }
+}

@@ -1,0 +1,85 @@
+import QuartetIdentifiers
+public import QuartetJSON
+
+extension R4 {
+  /// An allergy or intolerance of a patient.
+  public struct AllergyIntolerance: R4Resource {
+    public static let type: String = "AllergyIntolerance"
+    public var json: JSONValue
+
+    public init?(json: JSONValue) {
+      guard json.resourceType == Self.type else { return nil }
+      self.json = json
+    }
+
+    /// A new one, to be recorded. What else is known may be put into ``json``.
+    ///
+    /// - Parameters:
+    ///   - substance: usually a code of dm+d or SNOMED CT. Prescriptions are compared with it.
+    ///   - text: the substance in words.
+    public init(to substance: Coding?, text: String? = nil) {
+      json = .resource(Self.type)
+      var code = substance?.concept ?? [:]
+      if let text { code.setMember("text", to: .string(text)) }
+      if code != [:] { json.setMember("code", to: code) }
+    }
+
+    public var patient: ResourceID? { referenced("patient", Patient.type) }
+    public var encounter: ResourceID? { referenced("encounter", Encounter.type) }
+
+    /// Whether a prescriber must be told of it. Without a status it counts as active.
+    public var isActive: Bool {
+      let clinical = json["clinicalStatus"]?.codes ?? []
+      let hasEnded = !clinical.contains("active") && !clinical.isDisjoint(with: ["inactive", "resolved"])
+      let verification = json["verificationStatus"]?.codes ?? []
+      return !hasEnded && verification.isDisjoint(with: ["refuted", "entered-in-error"]) && !statesAbsence
+    }
+
+    /// SNOMED CT's codes for no known allergy: at all, or to drugs, food, the environment or latex.
+    private static let absences: Set<String> = ["716186003", "409137002", "429625007", "428607008", "716184000"]
+
+    private var statesAbsence: Bool {
+      let codes = json["code"]?.codes ?? []
+      return !codes.isEmpty && codes.isSubset(of: Self.absences) && json["reaction"] == nil
+    }
+
+    /// What the patient reacts to, as CodeableConcepts.
+    var substances: [JSONValue] {
+      ([json["code"]] + (json["reaction"]?.array ?? []).map { $0["substance"] }).compactMap(\.self)
+    }
+
+    /// Whether a medicine has the code or the very name of a substance. Quartet knows no classes or ingredients.
+    func isTo(_ medicine: JSONValue) -> Bool {
+      let (codes, names) = (medicine.systemsAndCodes, medicine.names)
+      return substances.contains { !$0.systemsAndCodes.isDisjoint(with: codes) || !$0.names.isDisjoint(with: names) }
+    }
+  }
+}
+
+extension JSONValue {
+  private var codings: [JSONValue] { self["coding"]?.array ?? [] }
+
+  /// The codes of a CodeableConcept, in any system.
+  var codes: Set<String> { Set(codings.compactMap { $0["code"]?.string }) }
+
+  /// The codes of dm+d are those of SNOMED CT, so both count as one system. So does a code without a system.
+  fileprivate var systemsAndCodes: Set<[String]> {
+    Set(
+      codings.compactMap { coding in
+        guard let code = coding["code"]?.string else { return nil }
+        let system = coding["system"]?.string ?? ""
+        let isSNOMED = SNOMEDCode.systems.contains { isSameSystem(system, $0) }
+        return [isSNOMED ? "" : system, codeText(code)]
+      })
+  }
+
+  fileprivate var names: Set<String> {
+    let texts = ([self["text"]] + codings.map { $0["display"] }).compactMap { $0?.string }
+    return Set(texts.map(codeText)).subtracting([""])
+  }
+}
+
+extension PatientRecord {
+  /// The person's allergies, with those that have ended. ``R4/AllergyIntolerance/isActive`` tells them apart.
+  public var allergies: [R4.AllergyIntolerance] { resources.compactMap { R4.AllergyIntolerance(json: $0.json) } }
+}

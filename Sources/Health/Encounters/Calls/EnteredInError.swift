@@ -1,0 +1,298 @@
+import QuartetBase
+package import QuartetJSON
+import QuartetModel
+
+/// It should never have been recorded. It is kept, hidden by default, and nothing can follow.
+///
+/// Its open orders are then cancelled, and what was recorded in it is marked as entered in error too. Warnings name
+/// what is left, and a repeat of the request tries again.
+public struct MarkEnteredInError: EncounterOperation {
+  public static let name = "markEnteredInError"
+  public var encounter: ResourceID
+  public var reason: String
+
+  public init(_ encounter: ResourceID, reason: String) {
+    self.encounter = encounter
+    self.reason = reason
+  }
+
+  public var home: Nation? { encounter.home }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let (loaded, status) = try view.encounter(encounter, .enterInError)
+    try view.requireNoOpenWork(encounter)
+    _ = try view.forgetCall(encounter)
+    var changed = loaded.resource
+    changed.setReason(reason)
+    changed.setStatus(status, at: view.at)
+    return try view.update(loaded, changed, isHidden: true)
+  }
+}
+
+extension MarkEnteredInError: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
+  ) async {
+    performed.warnings += await store.withdrawParts(of: encounter, as: request.within(clock))
+  }
+}
+
+/// Marks one resource that was recorded in such an encounter.
+struct MarkPartInError: EncounterOperation {
+  static let name = "markPartInError"
+  var type: String
+  var id: ResourceID
+
+  var home: Nation? { id.home }
+
+  func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
+    guard before.body.isMarkedWithItsEncounter, !before.body.isEnteredInError else {
+      return VersionedID(type: type, id: id, version: before.head.version)
+    }
+    var body = before.body
+    body.markEnteredInError()
+    view.note(encounter: body.encounterReferred, patient: PatientReference(in: body)?.record)
+    view.stage(
+      Staged(type: type, id: id, before: before, body: body, isHidden: true, isImported: before.head.isImported))
+    return VersionedID(type: type, id: id, version: before.head.version + 1)
+  }
+}
+
+extension JSONValue {
+  /// The statuses of these types tell what has happened outside the store, such as that a medicine was given out.
+  fileprivate static let typesWithLifeCycle: Set<String> = [
+    R4.Encounter.type, R4.Task.type, R4.MedicationRequest.type, R4.MedicationDispense.type, R4.Appointment.type,
+    R4.Communication.type,
+  ]
+  /// These types have a `verificationStatus` of this system in the place of a `status`.
+  private static let verificationSystems: [String: String] = [
+    "Condition": Vocabulary.conditionVerification, R4.AllergyIntolerance.type: Vocabulary.allergyVerification,
+  ]
+  private static let errorCode: String = "entered-in-error"
+
+  package var isEnteredInError: Bool {
+    self["status"]?.string == Self.errorCode || self["verificationStatus"]?.codes.contains(Self.errorCode) == true
+  }
+
+  /// Whether a resource of an encounter is marked when that is entered in error.
+  var isMarkedWithItsEncounter: Bool {
+    guard let type = resourceType, !Self.typesWithLifeCycle.contains(type) else { return false }
+    return Self.verificationSystems[type] != nil || self["status"]?.string != nil
+      || SaveResources.findingTypes.contains(type) || type == R4.QuestionnaireResponse.type || type == R4.CarePlan.type
+  }
+
+  mutating func markEnteredInError() {
+    guard let system = Self.verificationSystems[resourceType ?? ""] else {
+      setMember("status", to: .string(Self.errorCode))
+      return
+    }
+    setMember("verificationStatus", to: .concept(system, Self.errorCode))
+    // R4 forbids a clinical status beside it.
+    setMember("clinicalStatus", to: nil)
+  }
+}
+
+extension EncounterStore {
+  /// Cancels the orders of an encounter that was entered in error, and marks what was recorded in it.
+  ///
+  /// - Returns: warnings that name what is left.
+  package func withdrawParts(of encounter: ResourceID, as request: Request) async -> [EncounterWarning] {
+    guard let home = encounter.home else { return [] }
+    let damage = DamageLog()
+    let withdrawal = Withdrawal(
+      store: reportingDamage { damage.note($0) }, encounter: encounter, request: request,
+      clock: Deadline(request.deadline))
+    var warnings: [EncounterWarning] = []
+    // Bookings are at home with their slots, and a finding may name a home of its own.
+    for nation in [home] + Nation.allCases.filter({ $0 != home }) { warnings += await withdrawal.run(in: nation) }
+    for row in damage.rows {
+      let isOrder = row.key.parts.contains { Withdrawal<Store>.orderTypes.contains($0) }
+      warnings.append(
+        isOrder
+          ? EncounterWarning(.notWithdrawn, "an order may still stand, because \(row.warning)")
+          : EncounterWarning(.notMarked, "a resource may not be marked, because \(row.warning)"))
+    }
+    return warnings
+  }
+}
+
+/// Takes back what belongs to one encounter, each resource in a transaction of its own.
+private struct Withdrawal<Store: KeyValueStore>: Sendable {
+  let store: EncounterStore<Store>
+  let encounter: ResourceID
+  let request: Request
+  let clock: Deadline
+
+  static var orderTypes: [String] { [R4.MedicationRequest.type, R4.Appointment.type] }
+  private static var reason: String { "its encounter was entered in error" }
+  private static var markingsAtOnce: Int { 16 }
+
+  func run(in nation: Nation) async -> [EncounterWarning] {
+    let patience = nation == encounter.home ? clock : Deadline(min(clock.rest, .seconds(1)))
+    var ids: [String: [ResourceID]] = [:]
+    do throws(EncounterError) {
+      if try await hasNamesake(in: nation, patience) { return [] }
+      try await store.scan(Keys.ofEncounter(encounter), of: nation, patience.rest) { row in
+        if let name = row.key.resource(at: nation) { ids[name.type, default: []].append(name.id) }
+      }
+    } catch {
+      return [Self.warning(ofOrdersIn: nation, after: error)]
+    }
+    let untouched = [R4.Encounter.type, R4.Task.type, R4.MedicationDispense.type]
+    let types = ids.keys.filter { !untouched.contains($0) }.sorted()
+    // A role may lack the right to one type, so each is read by itself.
+    return await withTaskGroup(of: (type: String, warnings: [EncounterWarning]).self) { group in
+      for type in types {
+        let ids = ids[type] ?? []
+        group.addTask { (type, await withdraw(type, ids, in: nation)) }
+      }
+      return await group.reduce(into: []) { $0.append($1) }.sorted { $0.type < $1.type }.flatMap(\.warnings)
+    }
+  }
+
+  /// An imported id may mean another encounter in another nation.
+  private func hasNamesake(in nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
+    guard nation != encounter.home, !encounter.isMadeHere, let id = ResourceID(encounter.text, at: nation) else {
+      return false
+    }
+    return try await !store.bodies(R4.Encounter.type, [id], near: nation, clock).isEmpty
+  }
+
+  private func withdraw(_ type: String, _ ids: [ResourceID], in nation: Nation) async -> [EncounterWarning] {
+    let bodies: [ResourceID: JSONValue]
+    do {
+      bodies = try await store.bodies(type, ids, near: nation, clock)
+    } catch {
+      if Self.orderTypes.contains(type) { return [Self.warning(ofOrdersIn: nation, after: error)] }
+      return [Self.notMarked(ids.map { "\(type)/\($0)" }, after: error)]
+    }
+    var parts: [(id: ResourceID, json: JSONValue)] = []
+    for id in ids {
+      if let json = bodies[id], json.resourceType == type {
+        parts.append((id, json))
+      } else {
+        store.reportDamage(Keys.body(type, id), of: nation)
+      }
+    }
+    switch type {
+    case R4.MedicationRequest.type: return await cancelItems(parts)
+    case R4.Appointment.type: return await cancelBookings(parts)
+    case R4.Communication.type: return await stopMessages(parts)
+    default: return await mark(type, parts)
+    }
+  }
+
+  // MARK: Orders
+
+  private func cancelItems(_ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
+    let items = parts.compactMap { part in R4.MedicationRequest(json: part.json).map { (id: part.id, item: $0) } }
+    let prescriptions = Dictionary(grouping: items) { $0.item.group?.value ?? $0.id.text }
+    var warnings: [EncounterWarning] = []
+    for (_, items) in prescriptions.sorted(by: { $0.key < $1.key }) {
+      let open = items.filter { $0.item.status == .active || $0.item.status == .onHold }
+      let givenOut = items.filter { $0.item.status == .completed || $0.item.isPartlyGiven }
+      for (id, _) in givenOut {
+        warnings.append(
+          EncounterWarning(
+            .notWithdrawn, "it was given out: tell the patient", about: ["\(R4.MedicationRequest.type)/\(id)"]))
+      }
+      // The pharmacy gets one message if the whole prescription can be cancelled.
+      if givenOut.isEmpty, let first = open.first, first.item.form != nil {
+        warnings += await cancel(CancelPrescription(first.id, reason: Self.reason), R4.MedicationRequest.type, first.id)
+        continue
+      }
+      for (id, _) in open {
+        warnings += await cancel(CancelItem(id, reason: Self.reason), R4.MedicationRequest.type, id)
+      }
+    }
+    return warnings
+  }
+
+  private func cancelBookings(_ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
+    var warnings: [EncounterWarning] = []
+    for (id, json) in parts where R4.Appointment(json: json)?.status == .booked {
+      warnings += await cancel(CancelAppointment(id, reason: Self.reason), R4.Appointment.type, id)
+    }
+    return warnings
+  }
+
+  private func cancel(_ operation: some EncounterOperation, _ type: String, _ id: ResourceID) async
+    -> [EncounterWarning]
+  {
+    guard let error = await failure(of: operation, type, id) else { return [] }
+    return [EncounterWarning(.notWithdrawn, "it is not cancelled: \(error.message)", about: ["\(type)/\(id)"])]
+  }
+
+  private static func warning(ofOrdersIn nation: Nation, after error: EncounterError) -> EncounterWarning {
+    let text =
+      error.code == .unauthorised
+      ? "orders may still stand in '\(nation)': repeat the request with a role that may cancel them"
+      : "'\(nation)' does not answer, so orders may still stand there: repeat the request"
+    return EncounterWarning(.notWithdrawn, text)
+  }
+
+  // MARK: What was recorded
+
+  /// The practice would file the message under the wrong patient.
+  private func stopMessages(_ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
+    var warnings: [EncounterWarning] = []
+    for (id, json) in parts {
+      guard let message = R4.Communication(json: json), message.channel == .postEvent else { continue }
+      let about = ["\(R4.Communication.type)/\(id)"]
+      if message.status == .preparation {
+        let error = await failure(of: GiveUpMessage(id, reason: Self.reason), R4.Communication.type, id)
+        if let error { warnings.append(Self.notMarked(about, after: error)) }
+      } else if message.status == .inProgress || message.status == .completed {
+        warnings.append(EncounterWarning(.notMarked, "the practice was told of it: tell it of the error", about: about))
+      }
+    }
+    return warnings
+  }
+
+  private func mark(_ type: String, _ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
+    let unmarked = parts.filter { $0.json.isMarkedWithItsEncounter && !$0.json.isEnteredInError }.map(\.id)
+    var failures: [ResourceID: EncounterError] = [:]
+    for start in stride(from: 0, to: unmarked.count, by: Self.markingsAtOnce) {
+      await withTaskGroup(of: (id: ResourceID, error: EncounterError?).self) { group in
+        for id in unmarked[start...].prefix(Self.markingsAtOnce) {
+          group.addTask { (id, await failure(of: MarkPartInError(type: type, id: id), type, id)) }
+        }
+        for await (id, error) in group { failures[id] = error }
+      }
+    }
+    var warnings: [EncounterWarning] = []
+    let left = failures.keys.sorted()
+    if let first = left.first, let error = failures[first] {
+      warnings.append(Self.notMarked(left.map { "\(type)/\($0)" }, after: error))
+    }
+    let marked = parts.map(\.id).filter { failures[$0] == nil }
+    if type == R4.AllergyIntolerance.type, !marked.isEmpty {
+      warnings.append(
+        EncounterWarning(
+          .alertChanged, "its allergies count as entered in error too: record those that are true again",
+          about: marked.map { "\(type)/\($0)" }))
+    }
+    return warnings
+  }
+
+  private static func notMarked(_ about: [String], after error: EncounterError) -> EncounterWarning {
+    let advice = error.code == .unauthorised ? "with a role that may change it" : "to try again"
+    return EncounterWarning(
+      .notMarked, "this still stands, though its encounter was entered in error: repeat the request \(advice)",
+      about: about)
+  }
+
+  private func failure(of operation: some EncounterOperation, _ type: String, _ id: ResourceID) async
+    -> EncounterError?
+  {
+    var step = request.step("withdraw \(type)/\(id)").within(clock)
+    step.isNew = false
+    do {
+      try await store.perform(operation, as: step)
+      return nil
+    } catch {
+      return error
+    }
+  }
+}

@@ -1,0 +1,44 @@
+import QuartetJSON
+
+extension DecisionView {
+  /// Raises the open tasks of an encounter that are less urgent than its new triage. It warns of those that it cannot.
+  ///
+  /// - Parameter rank: that of the priority, or a more urgent one for a repeat caller.
+  mutating func raiseTasks(of encounter: ResourceID, to priority: Priority, rank: Int) throws(DecisionStop)
+    -> [VersionedID]
+  {
+    guard let bytes = try row(Keys.openWork(encounter)) else { return [] }
+    guard let entries = SharedRow(bytes)?.entries else {
+      warnings.append(.notRaised("the list of the encounter's tasks is damaged"))
+      return []
+    }
+    if priority.isAmbulance {
+      warnings += entries.compactMap { HandedOver($0.value) }.map { .notPassedOn(to: $0.successor) }
+    }
+    let ids = entries.filter { HandedOver($0.value) == nil }.compactMap { ResourceID($0.id, at: home) }
+    try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })
+    var raised: [VersionedID] = []
+    for id in ids {
+      guard let task = try loadUnlessDamaged(R4.Task.self, id), task.resource.status?.isOpen == true else { continue }
+      let isCallback = task.resource.kind == .callback
+      guard (isCallback ? rank : priority.rank) < task.resource.rank ?? .max else { continue }
+      if isCallback {
+        let deadline = priority.targetSeconds.map { at.adding(seconds: $0) }
+        raised.append(try raiseCallback(task, to: priority, rank: rank, deadline: deadline))
+      } else if priority.isAmbulance {
+        raised.append(try reprioritise(task, to: priority, reason: SetDisposition.raisingReason))
+      } else {
+        warnings.append(.notRaised("'\(priority.code)' is no priority of an ambulance", about: [task.reference]))
+      }
+    }
+    return raised
+  }
+}
+
+extension EncounterWarning {
+  static func notRaised(_ reason: String, about: [String] = []) -> EncounterWarning {
+    EncounterWarning(
+      .notRaised, "a waiting task may be less urgent than this triage, and was not raised, because \(reason)",
+      about: about)
+  }
+}

@@ -1,0 +1,93 @@
+public import QuartetBase
+import QuartetIdentifiers
+import QuartetJSON
+
+// `PersonIdentity.doubt(thatItIs:)` is the one rule that says who is the same person. The import, registering, a
+// conditional create and a match all go by it.
+
+extension PatientsFound.Match {
+  /// Compares the record with the person who is asked for.
+  mutating func compare(with person: PersonIdentity) {
+    guard let identity else { return }
+    let sharesNumber = person.agreesInNumber(with: identity)
+    differences = (sharesNumber == false ? ["number"] : []) + person.contradictions(with: identity).map(\.rawValue)
+    isSamePerson = sharesNumber == true && person.doubt(thatItIs: identity) == nil
+  }
+}
+
+extension EncounterStore {
+  /// Finds the people who have one of a patient's numbers, or who agree in three of the five demographics.
+  /// The best match comes first.
+  public func match(_ patient: R4.Patient, timeout: Interval = .seconds(5)) async throws(EncounterError)
+    -> PatientsFound
+  {
+    let deadline = Deadline(timeout)
+    let person = PersonIdentity(patient: patient.json, at: clock())
+    var found = PatientsFound(patients: [], revisions: [])
+    if person.numbers.isEmpty || PatientSearch(patient.demographics.spelled, secrets).isPossible {
+      do {
+        found = try await matchPatients(patient.demographics, timeout: deadline.rest / (person.numbers.isEmpty ? 1 : 2))
+      } catch {
+        // The search by number names the silent nations too.
+        guard error.code == .unavailable, !person.numbers.isEmpty else { throw error }
+      }
+    }
+    for number in person.numbers {
+      let holders = try await findPatients(number, timeout: deadline.rest)
+      found.silent += holders.silent.filter { !found.silent.contains($0) }
+      if found.revisions.isEmpty { found.revisions = holders.revisions }
+      for (id, identity) in try await people(among: holders, timeout: deadline.rest) where identity.isActive {
+        let known = found.patients.first { $0.patient == id && $0.patient.home == id.home }
+        let record = try await read(R4.Patient.self, id, timeout: deadline.rest).resource
+        var match = PatientsFound.Match(
+          patient: id, agreement: known?.agreement, isVerified: identity.verified.contains(number),
+          alerts: record.alerts)
+        match.identity = identity
+        found.patients = [match] + found.patients.filter { $0 != known }
+      }
+    }
+    for place in found.patients.indices { found.patients[place].compare(with: person) }
+    found.patients = found.patients.filter(\.isSamePerson) + found.patients.filter { !$0.isSamePerson }
+    return found
+  }
+
+  /// Returns each person among the holders of a number once, by the record that stayed after all merges.
+  package func people(among found: PatientsFound, timeout: Interval) async throws(EncounterError)
+    -> [(id: ResourceID, identity: PersonIdentity)]
+  {
+    let deadline = Deadline(timeout)
+    var reader = RecordReader(self) { deadline.rest }
+    return try await reader.people(found).map { ($0.id, $0.identity) }
+  }
+
+  /// The refusal of a number advises to use the record that has it. That must not be said of another person's.
+  func explaining(_ refusal: EncounterError, of patient: R4.Patient, _ clock: Deadline) async -> EncounterError {
+    guard refusal.code == .duplicate, refusal.rule == 10,
+      let holder = refusal.about.first.flatMap({ LocalReference($0) }),
+      let record = try? await read(R4.Patient.self, holder.id, timeout: min(clock.rest, .seconds(1)))
+    else { return refusal }
+    let differences = PersonIdentity(patient: patient.json).contradictions(
+      with: PersonIdentity(patient: record.resource.json))
+    guard let text = differences.text else { return refusal }
+    var explained = refusal
+    explained.message =
+      "another record has this number, and seems to be another person's, as the two differ in \(text): "
+      + "do not use that record, and correct the number that is wrong"
+    return explained
+  }
+}
+
+extension EncounterWarning {
+  static func sharedNumber(of person: PersonIdentity, with others: [PatientsFound.Match]) -> EncounterWarning {
+    let identities = others.compactMap(\.identity)
+    var advice = "merge the two if they are one person's, or correct a number"
+    if let text = identities.lazy.compactMap({ person.contradictions(with: $0).text }).first {
+      advice = "it seems to be another person's, as the two differ in \(text), so correct the number that is wrong"
+    } else if identities.allSatisfy({ person.doubt(thatItIs: $0) == nil }) {
+      advice = "it seems to be the same person's, so merge the two"
+    }
+    return EncounterWarning(
+      .sharedNumber, "another record has this number: \(advice)",
+      about: others.map { "\(R4.Patient.type)/\($0.patient)" })
+  }
+}

@@ -1,0 +1,290 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+/// Finds the resources that may be a person's. ``RecordReader`` says which of them are.
+struct RecordSearch<Store: KeyValueStore> {
+  private var reader: RecordReader<Store>
+  private let person: RecordReader<Store>.Person
+  private let scanning: [Nation]
+  /// The only type that is looked for, if there is one.
+  private let type: String?
+  /// The rows of the ranges that were read.
+  private var rowsRead: [Nation: [KeyRange: [KeyValue]]] = [:]
+  /// The ids of the person's records.
+  private var ids: [ResourceID] = []
+  private var records: [RecordReader<Store>.Record] = []
+
+  private var store: EncounterStore<Store> { reader.store }
+  private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
+
+  init(
+    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, scanning: [Nation],
+    timeout: @escaping () -> Interval
+  ) async throws(EncounterError) {
+    var located = patient
+    do {
+      located = try await store.locate(R4.Patient.type, patient, timeout: timeout())
+    } catch  where error.code == .notFound {
+      // An imported resource may name somebody who is not on record.
+    }
+    reader = RecordReader(store, timeout: timeout)
+    self.scanning = scanning
+    self.type = type
+    person = try await reader.person(located, near: nil)
+    try await findRecords()
+  }
+
+  /// Walks from the record that stayed back through all merges. Either side of a merge may be the only one to say so.
+  private mutating func findRecords() async throws(EncounterError) {
+    var merged: [ResourceID: [ResourceID]] = [:]
+    for nation in scanning {
+      try await scan("r/\(R4.Patient.type)/", of: nation) { name, json in
+        if let successor = R4.Patient(json: json)?.replacedBy { merged[successor, default: []].append(name.id) }
+      }
+    }
+    guard let first = try await reader.patient(person.id, near: person.home) else { return ids = [person.id] }
+    records = [first]
+    var seen: Set = [first.key]
+    var place = 0
+    while place < records.count {
+      let record = records[place]
+      place += 1
+      var candidates = merged[record.id] ?? []
+      if type != nil { try await readAhead(for: records[(place - 1)...]) }
+      candidates += try await filed(under: [Self.mergesPrefix(record.id)]).map(\.id)
+      for id in record.resource.replaced { candidates += Nation.allCases.compactMap { ResourceID(id.text, at: $0) } }
+      try await reader.preload(candidates.map { ResourceName(type: R4.Patient.type, id: $0) })
+      for id in candidates {
+        guard let other = try await reader.patient(id), !seen.contains(other.key),
+          try await reader.person(of: other).key == person
+        else { continue }
+        seen.insert(other.key)
+        records.append(other)
+      }
+    }
+    ids = Set(records.map(\.id)).sorted()
+  }
+
+  private static func mergesPrefix(_ id: ResourceID) -> String { Keys.filing(id) + "\(R4.Patient.type)/" }
+
+  /// Reads in one round all the ranges that ``record()`` will begin with for these records.
+  private mutating func readAhead(for records: ArraySlice<RecordReader<Store>.Record>) async throws(EncounterError) {
+    let ids = records.map(\.id)
+    let filings = ids.map(Self.mergesPrefix) + narrowed(ids.map { Keys.filing($0) } + numberPrefixes(of: records))
+    _ = try await rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) })
+  }
+
+  /// The filing prefixes of the person's records and of all numbers that these have or had.
+  private var prefixes: [String] { ids.map { Keys.filing($0) } + numberPrefixes(of: records[...]) }
+
+  private func numberPrefixes(of records: ArraySlice<RecordReader<Store>.Record>) -> [String] {
+    let numbers = records.flatMap(\.resource.allNumbers)
+    return Set(numbers.map { Keys.filing(number: store.secrets.code(of: $0.number)) }).sorted()
+  }
+
+  /// Narrows prefixes to the type that is looked for, and to the encounters that lead to it.
+  private func narrowed(_ prefixes: [String]) -> [String] {
+    guard let type else { return prefixes }
+    let types = isForAllergies ? [type] : [type, R4.Encounter.type]
+    return prefixes.flatMap { prefix in types.map { "\(prefix)\($0)/" } }
+  }
+
+  /// An allergy is filed under the record that it names. So its encounter matters only after a link to another
+  /// patient, and it is at home with that encounter.
+  private var isForAllergies: Bool { type == R4.AllergyIntolerance.type }
+
+  // MARK: Answers
+
+  mutating func record() async throws(EncounterError) -> PatientRecord {
+    var names = records.map { ResourceName(type: R4.Patient.type, id: $0.id) }
+    let (wanted, index) = (Set(prefixes), index)
+    for nation in scanning {
+      for prefix in narrowed(["r/"]) {
+        try await scan(prefix, of: nation) { name, json in
+          if index.filingPrefix(json, PatientReference(in: json)).map(wanted.contains) == true { names.append(name) }
+        }
+      }
+    }
+    names += try await filed(under: narrowed(prefixes))
+    names += try await rows(ids.map { Keys.ofPatient($0) }).compactMap { nation, row in
+      row.key.lastPart.flatMap { ResourceID($0, at: nation) }.map { ResourceName(type: R4.Encounter.type, id: $0) }
+    }
+    var found = PatientRecord(patient: person.id, resources: [], doubtful: [])
+    var seen: Set<RowAddress> = []
+    if let type {
+      let calls = names.filter { $0.type == R4.Encounter.type }.map(\.id)
+      try await judge(names.filter { $0.type == type } + parts(type, of: calls), &found, &seen)
+    } else {
+      try await judge(names, &found, &seen)
+      let calls = found.resources.filter { $0.type == R4.Encounter.type }.map { Keys.ofEncounter($0.id) }
+      try await judge(self.names(in: try await rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
+      try await addPlaces(to: &found)
+    }
+    found.resources.sort { ($0.nation.rawValue, $0.type, $0.id) < ($1.nation.rawValue, $1.type, $1.id) }
+    found.doubtful.sort()
+    return found
+  }
+
+  private mutating func parts(_ type: String, of encounters: [ResourceID]) async throws(EncounterError)
+    -> [ResourceName]
+  {
+    var ranges: [Nation: [KeyRange]] = [:]
+    for encounter in encounters {
+      for nation in Nation.allCases where !isForAllergies || nation == encounter.home {
+        ranges[nation, default: []].append(KeyRange(prefix: Keys.ofEncounter(encounter, type)))
+      }
+    }
+    return names(in: try await rows(ranges))
+  }
+
+  /// A place names nobody. It belongs to the patient whose request for help names it.
+  private mutating func addPlaces(to found: inout PatientRecord) async throws(EncounterError) {
+    let named = found.resources.flatMap { resource in
+      (R4.ServiceRequest(json: resource.json)?.places ?? []).map { (id: $0, near: resource.nation) }
+    }
+    try await reader.preload(named.map { ResourceName(type: R4.Location.type, id: $0.id) })
+    var known = Set(found.resources.filter { $0.type == R4.Location.type })
+    for (id, nation) in named {
+      guard let place = try await reader.find(R4.Location.type, id, near: nation) else { continue }
+      if known.insert(place).inserted { found.resources.append(place) }
+    }
+  }
+
+  private mutating func judge(
+    _ names: [ResourceName], _ found: inout PatientRecord, _ seen: inout Set<RowAddress>
+  ) async throws(EncounterError) {
+    try await reader.preload(names)
+    var resources: [StoredJSON] = []
+    for nation in Nation.allCases {
+      let fresh = names.filter {
+        $0.id.home == nation && seen.insert(RowAddress(nation, Keys.body($0.type, $0.id))).inserted
+      }
+      let loaded = try await reader.load(fresh, of: nation)
+      let there = Set(loaded.map { ResourceName(type: $0.type, id: $0.id) })
+      for name in fresh where !there.contains(name) { store.reportDamage(Keys.body(name.type, name.id), of: nation) }
+      resources += loaded
+    }
+    let encounters = resources.compactMap { resource in
+      resource.json.encounterReferred.flatMap { ResourceID($0.text, at: resource.nation) }
+    }
+    try await reader.preload(encounters.map { ResourceName(type: R4.Encounter.type, id: $0) })
+    for resource in resources {
+      let owner = try await reader.owner(of: resource)
+      if owner == person {
+        found.resources.append(resource)
+      } else if owner?.home == nil {
+        found.doubtful.append("\(resource.type)/\(resource.id)")
+      }
+    }
+  }
+
+  mutating func encounters(limit: Int) async throws(EncounterError) -> [EncounterFound] {
+    var found: [EncounterFound] = []
+    for id in ids {
+      let (store, timeout) = (store, reader.timeout())
+      let clock = Deadline(timeout)
+      let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
+        try await store.list(
+          EncounterFound.self, Keys.ofPatient(id), by: store.listReader(of: nation, clock), limit: limit)
+      }
+      for (nation, listed) in try answers.all() where !listed.isEmpty {
+        // An imported id may mean somebody else in this nation.
+        guard let meant = ResourceID(id.text), try await reader.person(meant, near: nation) == person else { continue }
+        found += listed.map(\.item)
+      }
+    }
+    var others = PatientRecord(patient: person.id, resources: [], doubtful: [])
+    var seen: Set<RowAddress> = []
+    let byNumber = prefixes.dropFirst(ids.count).map { $0 + "\(R4.Encounter.type)/" }
+    try await judge(try await filed(under: byNumber), &others, &seen)
+    found += others.resources.compactMap { EncounterFound($0.id, resource: $0.json) }.filter {
+      $0.status != .enteredInError
+    }
+    func place(_ one: EncounterFound) -> Int64 {
+      one.isStartKnown || one.partialStart != nil ? -one.start.milliseconds : 1
+    }
+    return Array(found.sorted { (place($0), $0.encounter) < (place($1), $1.encounter) }.prefix(limit))
+  }
+
+  // MARK: Rows
+
+  private mutating func filed(under prefixes: [String]) async throws(EncounterError) -> [ResourceName] {
+    names(in: try await rows(prefixes.map { KeyRange(prefix: Key($0)) }))
+  }
+
+  /// The keys end with a type and an id.
+  private func names(in rows: [(nation: Nation, row: KeyValue)]) -> [ResourceName] {
+    rows.compactMap { nation, row in
+      let name = row.key.resource(at: nation)
+      if name == nil { store.reportDamage(row.key, of: nation) }
+      return name
+    }
+  }
+
+  /// Reads the ranges in all four nations at once.
+  private mutating func rows(_ ranges: [KeyRange]) async throws(EncounterError) -> [(nation: Nation, row: KeyValue)] {
+    try await rows(Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, ranges) }))
+  }
+
+  private mutating func rows(_ ranges: [Nation: [KeyRange]]) async throws(EncounterError)
+    -> [(nation: Nation, row: KeyValue)]
+  {
+    let rangesAtOnce = 64
+    let missing = Dictionary(
+      uniqueKeysWithValues: ranges.map { nation, ranges in (nation, ranges.filter { rowsRead[nation]?[$0] == nil }) })
+    for start in stride(from: 0, to: missing.values.map(\.count).max() ?? 0, by: rangesAtOnce) {
+      let (store, options) = (store, ReadOptions(timeout: reader.timeout()))
+      let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
+        let some = (missing[nation] ?? []).dropFirst(start).prefix(rangesAtOnce)
+        return try await Self.read(some, from: store.store(of: nation), options)
+      }
+      for (nation, rows) in try answers.all() { rowsRead[nation, default: [:]].merge(rows) { first, _ in first } }
+    }
+    return Nation.allCases.flatMap { nation in
+      (ranges[nation] ?? []).flatMap { rowsRead[nation]?[$0] ?? [] }.map { (nation, $0) }
+    }
+  }
+
+  private static func read(_ ranges: ArraySlice<KeyRange>, from keyspace: Store, _ options: ReadOptions)
+    async throws(QuartetError) -> [KeyRange: [KeyValue]]
+  {
+    let results = await withTaskGroup(of: RangeRows.self) { group in
+      for range in ranges { group.addTask { await RangeRows(range, of: keyspace, options) } }
+      return await group.reduce(into: []) { $0.append($1) }
+    }
+    if let error = results.lazy.compactMap(\.error).first { throw error }
+    return Dictionary(results.map { ($0.range, $0.rows) }) { first, _ in first }
+  }
+
+  private func scan(
+    _ prefix: String, of nation: Nation, _ body: (ResourceName, JSONValue) -> Void
+  ) async throws(EncounterError) {
+    let query = RangeQuery(range: KeyRange(prefix: Key(prefix)))
+    var pages = store.store(of: nation).pages(query, size: 200, options: ReadOptions(timeout: reader.timeout()))
+      .makeAsyncIterator()
+    while let page = try await store.reading({ () async throws(QuartetError) in try await pages.next() }) {
+      for row in page.value.items {
+        if let name = row.key.resource(at: nation), let json = row.json { body(name, json) }
+      }
+    }
+  }
+}
+
+/// All rows of one range, or why they could not be read.
+private struct RangeRows: Sendable {
+  let range: KeyRange
+  private(set) var rows: [KeyValue] = []
+  private(set) var error: QuartetError?
+
+  init(_ range: KeyRange, of keyspace: some KeyValueStore, _ options: ReadOptions) async {
+    self.range = range
+    var pages = keyspace.pages(RangeQuery(range: range), options: options).makeAsyncIterator()
+    do throws(QuartetError) {
+      while let page = try await pages.next() { rows += page.value.items }
+    } catch {
+      self.error = error
+    }
+  }
+}

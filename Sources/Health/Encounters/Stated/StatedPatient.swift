@@ -1,0 +1,166 @@
+import QuartetBase
+import QuartetIdentifiers
+import QuartetJSON
+
+/// What a caller's Reference says about the patient of a resource.
+struct StatedPatient {
+  enum Agreement {
+    case same
+    /// It gives a number that the person's records neither have nor contradict.
+    case unconfirmed
+    case other
+  }
+
+  let json: JSONValue
+  let target: StatedTarget?
+  /// What its identifier, and the patient that it contains, say of the person.
+  private let identities: [PersonIdentity]
+  private let isContainedPatient: Bool
+
+  init(_ reference: JSONValue, in resource: JSONValue) {
+    json = reference
+    target = StatedTarget(reference)
+    var described: [JSONValue] = []
+    if let text = reference["reference"]?.string, text.hasPrefix("#") {
+      let contained = resource["contained"]?.array ?? []
+      described = contained.filter { $0["id"]?.string == String(text.dropFirst()) && R4.Patient(json: $0) != nil }
+    }
+    isContainedPatient = !described.isEmpty
+    if let identifier = reference["identifier"] {
+      described.append(["resourceType": .string(R4.Patient.type), "identifier": [identifier]])
+    }
+    identities = described.map { PersonIdentity(patient: $0) }
+  }
+
+  var numbers: [PatientNumber] { identities.flatMap(\.numbers) }
+
+  /// Whether it means a patient, in a place where it could mean a clinician or a service too.
+  var meansPatient: Bool {
+    target?.type == R4.Patient.type || json["type"]?.string == R4.Patient.type || isContainedPatient || !numbers.isEmpty
+  }
+
+  /// Whether a patient's record must be read to judge it.
+  var givesFacts: Bool { !identities.isEmpty }
+
+  /// - Parameters:
+  ///   - ids: the person's records.
+  ///   - records: those of them that were read.
+  func agreement(with ids: Set<ResourceID>, _ records: [R4.Patient]) -> Agreement {
+    if let type = json["type"]?.string, !type.hasSuffix(R4.Patient.type) { return .other }
+    let facts = agreementOfFacts(with: records)
+    guard let target else { return facts }
+    guard target.type == R4.Patient.type else { return .other }
+    if ids.contains(target.id) { return facts }
+    // Another system has ids of its own. Its patient is known by a number alone.
+    let isForeign = !target.isRelative && !target.id.isMadeHere
+    return isForeign && !numbers.isEmpty && facts == .same ? .same : .other
+  }
+
+  private func agreementOfFacts(with records: [R4.Patient]) -> Agreement {
+    let known = records.map { PersonIdentity(patient: $0.json) }
+    var agreement = Agreement.same
+    for identity in identities {
+      if !known.isEmpty, known.allSatisfy({ !identity.contradictions(with: $0).isEmpty }) { return .other }
+      guard !identity.numbers.isEmpty else { continue }
+      let verdicts = known.map { identity.agreesInNumber(with: $0) }
+      if verdicts.contains(true) { continue }
+      if verdicts.contains(false) { return .other }
+      agreement = .unconfirmed
+    }
+    let identifiers = records.flatMap { $0.json["identifier"]?.array ?? [] }
+    let isOtherLocalID = numbers.isEmpty && json["identifier"]?.contradicts(identifiers: identifiers) == true
+    return isOtherLocalID ? .other : agreement
+  }
+
+  /// Returns what is stored once it is known to mean the patient `own`.
+  func stored(for own: ResourceID) -> JSONValue {
+    guard target?.isRelative == true, let reference = json["reference"] else {
+      return json.completed(by: .reference(R4.Patient.type, own))
+    }
+    return json.completed(by: ["reference": reference])
+  }
+}
+
+extension DecisionView {
+  /// Returns what is stored as a resource's patient. It refuses a stated Reference to another person than `own`.
+  ///
+  /// It reads nothing if the caller names the same record, or none.
+  mutating func patient(stated: JSONValue?, in resource: JSONValue, is own: JSONValue, at path: String)
+    throws(DecisionStop) -> JSONValue
+  {
+    guard let stated else { return own }
+    let refusal = EncounterError.contradicting(path, "names another patient than the request is about")
+    guard let id = own.referenced(R4.Patient.type) else {
+      // An imported encounter may describe its patient without a record, so only the words can be compared.
+      for member in ["reference", "identifier"] {
+        if let value = stated[member], own[member]?.covers(value) != true { throw .refused(refusal) }
+      }
+      return stated.completed(by: own)
+    }
+    let patient = StatedPatient(stated, in: resource)
+    if !patient.givesFacts, patient.agreement(with: [id], []) == .same { return patient.stored(for: id) }
+    let records = try records(ofPerson: id, mayInclude: patient.target)
+    let ids = Set(records.keys).union([id])
+    switch patient.agreement(with: ids, Array(records.values)) {
+    case .same: break
+    case .other: throw .refused(refusal)
+    case .unconfirmed:
+      guard try !isRegistered(patient.numbers, forOtherThan: ids) else { throw .refused(refusal) }
+      warnings.append(.unconfirmedNumber(at: path, id))
+    }
+    return patient.stored(for: id)
+  }
+
+  /// Returns the records of one person after all merges. `target` is among them if it was merged into one of them.
+  private mutating func records(ofPerson id: ResourceID, mayInclude target: StatedTarget?)
+    throws(DecisionStop) -> [ResourceID: R4.Patient]
+  {
+    var chain = try successors(of: id)
+    guard let last = chain.last else { return [:] }
+    chain += try merged(into: last.patient, last.id).records
+    // The record that stays does not name a placeholder that a link has replaced.
+    if let target, target.type == R4.Patient.type, target.isRelative || target.id.isMadeHere,
+      !chain.contains(where: { $0.id == target.id })
+    {
+      let other = try successors(of: target.id)
+      if other.last?.id == last.id { chain += other }
+    }
+    return Dictionary(chain.map { ($0.id, $0.patient) }) { first, _ in first }
+  }
+
+  /// Returns a record and those that took its place one after the other. It ends before one that is not stored.
+  private mutating func successors(of first: ResourceID) throws(DecisionStop) -> [(id: ResourceID, patient: R4.Patient)]
+  {
+    var chain: [(id: ResourceID, patient: R4.Patient)] = []
+    var next: ResourceID? = first
+    while let id = next, chain.count < MergedRecords.countMax {
+      do {
+        chain.append((id, try evidence(R4.Patient.self, id)))
+      } catch {
+        guard case .refused(let refusal) = error, refusal.code == .notFound else { throw error }
+        break
+      }
+      next = chain.last?.patient.replacedBy
+    }
+    return chain
+  }
+
+  private mutating func isRegistered(_ numbers: [PatientNumber], forOtherThan ids: Set<ResourceID>)
+    throws(DecisionStop) -> Bool
+  {
+    for number in numbers {
+      let key = Keys.claim(ofNumber: secrets.code(of: number))
+      guard case .row(let bytes?) = try elsewhere(number.scheme.registry, key, mustAnswer: false) else { continue }
+      if let claim = ClaimRow(bytes), let owner = LocalReference(claim.owner), !ids.contains(owner.id) { return true }
+    }
+    return false
+  }
+}
+
+extension EncounterWarning {
+  static func unconfirmedNumber(at path: String, _ patient: ResourceID) -> EncounterWarning {
+    EncounterWarning(
+      .contradiction, "'\(path)' gives a number that the patient's record does not have: check who it is",
+      about: ["\(R4.Patient.type)/\(patient)"])
+  }
+}

@@ -1,0 +1,71 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// The parameters of `Patient/$match`.
+struct MatchQuestion: Sendable {
+  let patient: R4.Patient
+  let isOnlyCertain: Bool
+  let count: Int?
+
+  init(_ parameters: JSONValue) throws {
+    let inputs = [
+      Parameter("resource", "Patient"), Parameter("onlyCertainMatches", "boolean").optional,
+      Parameter("count", "integer", "It is 1 or more.").optional,
+    ]
+    let given = try Arguments(parameters, for: inputs)
+    patient = try given.resource("resource")
+    isOnlyCertain = try given.flag("onlyCertainMatches") ?? false
+    count = try given.all("count") { $0.int64.flatMap { $0 > 0 ? Int(clamping: $0) : nil } }.first
+  }
+}
+
+extension Reader {
+  func match(_ question: MatchQuestion) async throws -> Answer {
+    let all = try await store.match(question.patient, timeout: timeout).patients
+    let ranked = all.filter { $0.isSamePerson || !question.isOnlyCertain }.sorted { $0.percent > $1.percent }
+    let matches = ranked.prefix(question.count ?? .max)
+    guard matches.count <= Page.countMax else { throw Problem.tooMuch("too many patients match: give more details") }
+    let found = try await store.current(matches.map { (R4.Patient.type, $0.patient) }, timeout: timeout)
+    let entries = try found.map { version -> JSONValue in
+      var entry = entry(version)
+      let match = matches.first { $0.patient == version.name.id && $0.patient.home == version.name.id.home }
+      entry.setMember("search", to: try match?.search)
+      return entry
+    }
+    return Answer(
+      json: .object(present: [
+        "resourceType": "Bundle", "type": "searchset", "total": .integer(ranked.count - matches.count + entries.count),
+        "entry": .list(entries + damageEntries),
+      ]))
+  }
+}
+
+extension PatientsFound.Match {
+  /// A record that contradicts the question may be a twin's, however much else agrees.
+  fileprivate var percent: Int {
+    if isSamePerson { return 100 }
+    // A record that was found by its number alone counts like the least agreement that finds one.
+    let percent = 20 * (agreement ?? 3)
+    return differences.isEmpty ? percent : percent / 2
+  }
+
+  private var grade: String {
+    if isSamePerson { return "certain" }
+    return percent >= 80 ? "probable" : "possible"
+  }
+
+  /// The member `search` of the match's entry.
+  fileprivate var search: JSONValue {
+    get throws {
+      let grade: JSONValue = [
+        "url": "http://hl7.org/fhir/StructureDefinition/match-grade", "valueCode": .string(grade),
+      ]
+      let facts = differences.map { fact -> JSONValue in
+        ["url": "https://quartet.example/StructureDefinition/differs-in", "valueString": .string(fact)]
+      }
+      let score = try JSONValue(parsing: "\(Double(percent) / 100)")
+      return ["extension": .array([grade] + facts), "mode": "match", "score": score]
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+import QuartetTesting
+import Testing
+
+@testable import QuartetServe
+
+@Suite("What FHIR tells of a patient")
+struct ServeSafetyTests {
+  private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
+
+  private func caller() throws -> FHIRCaller {
+    try .with(role: "call-handling", on: EncounterStore { keyspaces[Int($0.rawValue) - 1] }.erased)
+  }
+
+  private func brother(of sister: JSONValue) -> JSONValue {
+    sister.with("name", [["family": "Okafor", "given": ["Ben"]]]).with("gender", "male")
+  }
+
+  @Test("A conditional create returns no twin's record, and says if it leaves an alert out")
+  func conditionalCreate() async throws {
+    let (caller, sister) = (try caller(), try Sample.patient("9434765919"))
+    _ = try await caller.create(sister)
+    let condition = "if-none-exist: identifier=\(Sample.nhs)|9434765919"
+    let refusal = try await caller.send("POST", "Patient", brother(of: sister), condition)
+    #expect(refusal.verdict == "409 anothers-record" && refusal.text.contains("given name and gender"))
+    let found = try await caller.send("POST", "Patient", sister.with("deceasedBoolean", true), condition)
+    #expect(found.status == 200 && found.headers["x-warning"] == "facts-left-out")
+  }
+
+  @Test("A match is certain only for the same person")
+  func match() async throws {
+    let (caller, sister) = (try caller(), try Sample.patient("9434765919"))
+    let own = try await caller.create(sister)
+    let namesake = try await caller.create(Sample.patient("9434765870"))
+    func grades(_ patient: JSONValue, _ more: JSONValue...) async throws -> [String] {
+      let question: JSONValue = [
+        "resourceType": "Parameters", "parameter": .array([["name": "resource", "resource": patient]] + more),
+      ]
+      return try await (caller.send("POST", "Patient/$match", question).json?["entry"]?.array ?? []).map {
+        "\($0["resource"]?.name ?? "") \($0["search"]?["extension"]?[0]?["valueCode"]?.string ?? "")"
+      }
+    }
+    #expect(try await grades(sister) == ["\(own) certain", "\(namesake) possible"])
+    #expect(try await grades(sister, ["name": "count", "valueInteger": 1]) == ["\(own) certain"])
+    #expect(try await grades(brother(of: sister)).allSatisfy { $0.hasSuffix("possible") })
+    #expect(try await grades(brother(of: sister), ["name": "onlyCertainMatches", "valueBoolean": true]) == [])
+  }
+
+  @Test("Plain writes give the text of their warnings, and a call names a silent nation")
+  func warnings() async throws {
+    let caller = try caller()
+    let patient = try await caller.create(Sample.patient("9434765919").with("deceasedBoolean", true))
+    let encounter = Sample.encounter.with("status", "arrived").with("subject", ["reference": .string(patient)])
+    #expect(
+      try await caller.send("POST", "Encounter", encounter).headers["x-warning-text"]?.contains("is deceased") == true)
+    let entry: JSONValue = ["resource": encounter, "request": ["method": "POST", "url": "Encounter"]]
+    let answer = try await caller.send(
+      "POST", "/fhir/R4", ["resourceType": "Bundle", "type": "transaction", "entry": [entry]])
+    #expect(answer.json?["entry"]?[0]?["response"]?["outcome"]?.text().contains("is deceased") == true)
+    keyspaces[2].intercept { _ in .refused }
+    let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
+    #expect(try await caller.does("Encounter/$openEncounter", opening).values("unheard") == ["wales"])
+  }
+}
