@@ -63,4 +63,17 @@ struct ServeSafetyTests {
     let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
     #expect(try await caller.does("Encounter/$openEncounter", opening).values("unheard") == ["wales"])
   }
+
+  @Test("A search for the allergies of nobody says so, and a repeated conditional create finds its own record")
+  func nobodyAndRepeat() async throws {
+    let (caller, sister) = (try caller(), try Sample.patient("9434765919"))
+    for id in ["9434765919", "e-" + String(repeating: "a", count: 26)] {
+      #expect(try await caller.get("AllergyIntolerance?patient=\(id)").text().contains("there is no such Patient"))
+    }
+    let headers = ["if-none-exist: identifier=\(Sample.nhs)|9434765919", "x-request-id: \(Identifier.random())"]
+    let made = try #require(try await caller.send("POST", "Patient", bytes: sister.serialized(), headers).json)
+    let corrected = made.with("name", [["family": "Okafor", "given": ["Ida"]]])
+    try await caller.does("\(#require(made.name))/$amendPatient", ["patient": corrected])
+    #expect(try await caller.send("POST", "Patient", bytes: sister.serialized(), headers).status == 200)
+  }
 }

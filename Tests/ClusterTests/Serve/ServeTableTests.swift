@@ -112,11 +112,12 @@ private final class TableWalk {
       ["allergy": R4.AllergyIntolerance(to: nil, text: "nuts").json, "encounter": .string(call)]
     ).reference("resource")
     let plain = try await caller.create([
-      "resourceType": "AllergyIntolerance", "patient": ["reference": .string(patient)],
+      "resourceType": "AllergyIntolerance", "code": ["text": "dust"], "patient": ["reference": .string(patient)],
     ])
     try await expect("AllergyIntolerance?encounter=\(call)", finds: [allergy])
     try await expect("AllergyIntolerance?patient=\(patient)", finds: [allergy, plain])
     try await run("\(allergy)/$endAllergy", ["status": "resolved", "reason": "outgrown"])
+    try await expect("AllergyIntolerance?patient=\(patient)&clinical-status=active", finds: [plain])
     for type in ["Observation", "Condition", "Procedure"] {
       var finding = Sample.observation(of: patient, in: call).with("resourceType", .string(type))
       finding = finding.with("status", ["Observation": "final", "Procedure": "completed"][type])

@@ -56,7 +56,9 @@ extension EncounterDesk {
   }
 
   private static func status(of resource: JSONValue) -> String? {
-    if R4.AllergyIntolerance(json: resource)?.isActive == true { return "active" }
+    if R4.AllergyIntolerance(json: resource)?.isActive == true {
+      return resource["criticality"]?.string == "high" ? "active, high risk" : "active"
+    }
     let codes = ["clinicalStatus", "verificationStatus"].compactMap { resource[$0]?["coding"]?[0]?["code"]?.string }
     return resource["status"]?.string ?? (codes.isEmpty ? nil : codes.joined(separator: ", "))
   }

@@ -40,7 +40,10 @@ extension R4 {
 
     private var statesAbsence: Bool {
       let codes = json["code"]?.codes ?? []
-      return !codes.isEmpty && codes.isSubset(of: Self.absences) && json["reaction"] == nil
+      // Words that name a substance count more than such a code.
+      let words = json["code"]?["text"]?.string?.lowercased() ?? "no "
+      let wordsAgree = ["no ", "none", "nil", "nka", "nkda"].contains(where: words.hasPrefix)
+      return !codes.isEmpty && codes.isSubset(of: Self.absences) && json["reaction"] == nil && wordsAgree
     }
 
     /// What the patient reacts to, as CodeableConcepts.

@@ -27,11 +27,12 @@ extension IssuePrescription: Advised {
     _ store: EncounterStore<Store>, _ clock: Deadline, _ advice: inout Advice
   ) async throws(EncounterError) {
     guard let home else { return }
-    async let bodies = try? store.bodies(R4.Encounter.type, [encounter], near: home, clock)
+    async let patients = try? patients(in: store, at: home, clock)
     let indexes = try await store.indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
-    guard var patient = await bodies?[encounter]?["subject"]?.referenced(R4.Patient.type) else {
+    guard let (named, caller) = await patients else {
       return advice.warnings.append(.allergiesUnchecked("no patient's record was found"))
     }
+    var patient = named
     advice.patient = patient
     for (nation, error) in indexes.silent {
       let reason = error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer"
@@ -45,8 +46,11 @@ extension IssuePrescription: Advised {
     if patient.home == nil {
       patient = try await answering.locate(R4.Patient.type, patient, near: home, timeout: clock.rest)
     }
-    var search = try await RecordSearch(answering, patient, only: R4.AllergyIntolerance.type, scanning: []) {
-      clock.rest
+    var search = try await RecordSearch(
+      answering, patient, only: R4.AllergyIntolerance.type, lookalikes: caller.map { [$0] } ?? [], scanning: []
+    ) { clock.rest }
+    for other in search.lookalikes {
+      advice.warnings += EncounterWarning.of(other.resource.alerts, inLookalike: other.id)
     }
     let record = try await search.record()
     if let row = damage.rows.first { advice.warnings.append(.allergiesUnchecked("the row \(row) is damaged")) }
@@ -58,6 +62,22 @@ extension IssuePrescription: Advised {
     let active = record.allergies.filter(\.isActive)
     guard !active.isEmpty else { return }
     advice.warnings = warnings(of: active, await medicines(in: answering, near: home, clock)) + advice.warnings
+  }
+
+  /// Returns the encounter's patient. If a link has replaced the record that was made with the call, it returns that
+  /// record too: between nations such a record may stay unmerged.
+  private func patients<Store>(in store: EncounterStore<Store>, at home: Nation, _ clock: Deadline) async throws
+    -> (patient: ResourceID, caller: ResourceID?)?
+  {
+    let type = R4.Encounter.type
+    let keys = [Keys.body(type, encounter), Keys.oldBody(type, encounter, 1), Keys.oldHead(type, encounter, 1)]
+    let rows = try await store.store(of: home).get(keys, options: clock.reading).value
+    guard let patient = rows[0]?.json?["subject"]?.referenced(R4.Patient.type) else { return nil }
+    guard let first = rows[1]?.json?["subject"]?.referenced(R4.Patient.type), first != patient,
+      let opening = ResourceHead(rows[2]?.value?.bytes ?? [])?.request,
+      first == ResourceID(home: home, request: opening, role: "patient")
+    else { return (patient, nil) }
+    return (patient, first)
   }
 
   /// Returns each item's medicine as a CodeableConcept. It is nil where the item refers to one that cannot be read.
@@ -83,7 +103,9 @@ extension IssuePrescription: Advised {
       let about = allergy.id.map { ["\(R4.AllergyIntolerance.type)/\($0)"] } ?? []
       let places = medicines.indices.filter { medicines[$0].map(allergy.isTo) == true }
       if places.isEmpty {
-        let text = "the patient has an active allergy: check it against the items, as Quartet knows no drug classes"
+        let text =
+          "the patient has an active allergy, and Quartet knows no drug classes: read it, as with "
+          + "'quartet allergy list', and check it against the items"
         others.append(EncounterWarning(.allergy, text, about: about))
       } else {
         let names = places.map { "items[\($0)]" }.joined(separator: " and ")

@@ -20,7 +20,6 @@ public struct RecordAllergy: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let type = R4.AllergyIntolerance.type
     try view.requireNew(allergy, type)
-    try view.require(!allergy.substances.isEmpty, "\(type).code", "say what the patient reacts to")
     try view.requireValidCodes(in: allergy.json["code"], at: "\(type).code")
     var body = allergy.json
     let own = JSONValue.reference(R4.Patient.type, patient)
@@ -30,7 +29,8 @@ public struct RecordAllergy: EncounterOperation {
       let reference = try view.encounter(stated: body["encounter"], is: encounter, found, at: "\(type).encounter")
       body.setMember("encounter", to: reference)
     }
-    if !body.isEnteredInError { body.fillMember("clinicalStatus", with: EndAllergy.clinicalStatus("active")) }
+    let status = body["verificationStatus"]?.codes.contains("refuted") == true ? "inactive" : "active"
+    if !body.isEnteredInError { body.fillMember("clinicalStatus", with: EndAllergy.clinicalStatus(status)) }
     body.fillMember("recordedDate", with: .instant(view.at))
     let made = VersionedID(
       type: type, id: ResourceID(home: view.home, inMinuteOf: view.request.id, role: "allergy"), version: 1)

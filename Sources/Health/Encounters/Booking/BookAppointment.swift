@@ -66,9 +66,13 @@ public struct BookAppointment: EncounterOperation {
   ) throws(DecisionStop) {
     let own = JSONValue.reference(R4.Patient.type, id)
     var participants = draft.json["participant"]?.array ?? []
+    var count = 0
     for (place, participant) in participants.enumerated() {
       guard let actor = participant["actor"], StatedPatient(actor, in: draft.json).meansPatient else { continue }
       let path = "Appointment.participant[\(place)]"
+      // Each may cost a read.
+      count += 1
+      try view.require(count <= 8, path, "a booking is for one patient: name the patient once")
       guard participant["status"] != "declined" else { throw .refused(.forbidding("\(path).status")) }
       participants[place].setMember(
         "actor", to: try view.patient(stated: actor, in: draft.json, is: own, at: "\(path).actor"))

@@ -38,7 +38,10 @@ public struct RequestCallback: EncounterOperation {
     task.setService(provider.code)
     task.setPriority(priority, rank: rank)
     task.setClock(start: view.at, deadline: deadline)
-    return Arranged(encounter: unchanged, made: ["task": try view.createInMinute(task, role: "task")])
+    let made = try view.createInMinute(task, role: "task")
+    // A clinician's call beside an ambulance need not be as urgent as that.
+    if loaded.resource.triage?.isAmbulance == false { view.warnIfBelowTriage(rank, of: loaded.resource, task: made.id) }
+    return Arranged(encounter: unchanged, made: ["task": made])
   }
 }
 

@@ -43,6 +43,12 @@ extension R4 {
     }
     /// The common rank of its priority.
     public var rank: Int? { json["priority"]?.rank }
+    /// The priority that its triage gave.
+    var triage: Priority? {
+      guard let coding = json["priority"]?["coding"]?[0], let system = coding["system"]?.string else { return nil }
+      return coding["code"]?.string.flatMap { Priority(system: system, code: $0) }
+    }
+
     public var repeatCaller: RepeatCaller.Answer? {
       json.extension(Self.repeatCallerURL)?["valueCode"]?.string.flatMap { RepeatCaller.Answer(rawValue: $0) }
     }

@@ -100,12 +100,19 @@ public struct CancelEncounter: EncounterOperation {
             "of two nations' encounters the other can only be cancelled as the duplicate of this one: do so, or cancel this one"
               + " without naming the other", about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
       }
-      let kept = try view.evidence(R4.Encounter.self, duplicateOf).status
-      guard kept != .cancelled, kept != .enteredInError else {
+      let kept = try view.evidence(R4.Encounter.self, duplicateOf)
+      guard kept.status != .cancelled, kept.status != .enteredInError else {
         throw .refused(
           EncounterError(
             .conflict,
             "the encounter that would be kept was cancelled itself: go on with this one, or with one that follows it",
+            about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
+      }
+      if let rank = loaded.resource.rank, rank < kept.rank ?? .max {
+        view.warnings.append(
+          EncounterWarning(
+            .belowTriage,
+            "this call's triage is more urgent than that of the one that is kept: set the disposition there",
             about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
       }
       changed.json.setExtension(

@@ -113,7 +113,8 @@ extension EncounterStore {
           ? EncounterWarning(.notWithdrawn, "an order may still stand, because \(row.warning)")
           : EncounterWarning(.notMarked, "a resource may not be marked, because \(row.warning)"))
     }
-    return warnings
+    var seen: Set<EncounterWarning> = []
+    return warnings.filter { seen.insert($0).inserted }
   }
 }
 
@@ -227,7 +228,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
   private static func warning(ofOrdersIn nation: Nation, after error: EncounterError) -> EncounterWarning {
     let text =
       error.code == .unauthorised
-      ? "orders may still stand in '\(nation)': repeat the request with a role that may cancel them"
+      ? "orders may still stand in '\(nation)', where your roles may not look. Repeat the request with `booking` and `prescribing`, or `records`"
       : "'\(nation)' does not answer, so orders may still stand there: repeat the request"
     return EncounterWarning(.notWithdrawn, text)
   }
@@ -277,9 +278,9 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
   }
 
   private static func notMarked(_ about: [String], after error: EncounterError) -> EncounterWarning {
-    let advice = error.code == .unauthorised ? "with a role that may change it" : "to try again"
+    let advice = error.code == .unauthorised ? "with `call-handling` or `records`" : "to try again"
     return EncounterWarning(
-      .notMarked, "this still stands, though its encounter was entered in error: repeat the request \(advice)",
+      .notMarked, "this may still stand, though its encounter was entered in error: repeat the request \(advice)",
       about: about)
   }
 

@@ -3,8 +3,11 @@ import QuartetJSON
 extension DecisionView {
   /// Raises the open tasks of an encounter that are less urgent than its new triage. It warns of those that it cannot.
   ///
-  /// - Parameter rank: that of the priority, or a more urgent one for a repeat caller.
-  mutating func raiseTasks(of encounter: ResourceID, to priority: Priority, rank: Int) throws(DecisionStop)
+  /// - Parameters:
+  ///   - rank: that of the priority, or a more urgent one for a repeat caller.
+  ///   - kinds: those that the caller's roles may change.
+  mutating func raiseTasks(of encounter: ResourceID, to priority: Priority, rank: Int, kinds: [R4.Task.Kind])
+    throws(DecisionStop)
     -> [VersionedID]
   {
     guard let bytes = try row(Keys.openWork(encounter)) else { return [] }
@@ -22,7 +25,9 @@ extension DecisionView {
       guard let task = try loadUnlessDamaged(R4.Task.self, id), task.resource.status?.isOpen == true else { continue }
       let isCallback = task.resource.kind == .callback
       guard (isCallback ? rank : priority.rank) < task.resource.rank ?? .max else { continue }
-      if isCallback {
+      if !kinds.contains(isCallback ? .callback : .dispatch) {
+        warnings.append(.notRaised("your roles may not change it", about: [task.reference]))
+      } else if isCallback {
         let deadline = priority.targetSeconds.map { at.adding(seconds: $0) }
         raised.append(try raiseCallback(task, to: priority, rank: rank, deadline: deadline))
       } else if priority.isAmbulance {
@@ -32,6 +37,15 @@ extension DecisionView {
       }
     }
     return raised
+  }
+
+  /// Warns if a task is less urgent than its encounter's triage. The caller has asked for that, so it stays.
+  mutating func warnIfBelowTriage(_ rank: Int, of encounter: R4.Encounter, task: ResourceID) {
+    guard let triage = encounter.rank, triage < rank else { return }
+    warnings.append(
+      EncounterWarning(
+        .belowTriage, "the triage is more urgent than this request: check which priority is right",
+        about: ["\(R4.Task.type)/\(task)"]))
   }
 }
 

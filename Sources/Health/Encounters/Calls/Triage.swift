@@ -50,8 +50,8 @@ public struct SetDisposition: EncounterOperation {
   public var priority: Priority
   /// Advice given, if any.
   public var plan: R4.CarePlan?
-  /// It is no argument, so a repeat with other roles is the same request.
-  private var raisesTasks = true
+  /// The kinds of task that it raises. It is no argument, so a repeat with other roles is the same request.
+  private var kinds: [R4.Task.Kind] = [.dispatch, .callback]
 
   private enum CodingKeys: CodingKey { case encounter, disposition, priority, plan }
 
@@ -69,7 +69,7 @@ public struct SetDisposition: EncounterOperation {
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Disposed {
-    if raisesTasks { try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)]) }
+    if !kinds.isEmpty { try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)]) }
     let (loaded, status) = try view.encounter(encounter, .dispose)
     let rank = view.rank(of: priority, for: loaded.resource)
     var changed = loaded.resource
@@ -85,19 +85,19 @@ public struct SetDisposition: EncounterOperation {
       let made = try view.createInMinute(stored, role: "plan")
       view.warnOfReplaced(in: plan.json, by: stored.json, at: made.type, of: made)
     }
-    if raisesTasks {
-      disposed.raisedTasks = try view.raiseTasks(of: encounter, to: priority, rank: rank)
+    if !kinds.isEmpty {
+      disposed.raisedTasks = try view.raiseTasks(of: encounter, to: priority, rank: rank, kinds: kinds)
     } else {
       view.warnings.append(.notRaised("your roles may not change it"))
     }
     return disposed
   }
 
-  /// The same request without a look at the tasks. It is nil if this is that already.
-  var leavingTasks: SetDisposition? {
-    guard raisesTasks else { return nil }
+  /// The same request for a caller with fewer rights. It leaves the callbacks first, and then all tasks.
+  var raisingLess: SetDisposition? {
+    guard !kinds.isEmpty else { return nil }
     var plain = self
-    plain.raisesTasks = false
+    plain.kinds.removeLast()
     return plain
   }
 }
@@ -109,7 +109,9 @@ extension SetDisposition: FollowedUp {
     let told = await store.passOn(
       priority, place: nil, reason: Self.raisingReason, isEndNews: false, request, clock, warnings: &performed.warnings)
     let raised = performed.result.raisedTasks
-    performed.result.raisedTasks += told.filter { task in !raised.contains { $0.id == task.id } }
+    performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in
+      !raised.contains { $0.id == task.id }
+    }
   }
 }
 
@@ -120,7 +122,7 @@ public struct Disposed: RecordedResult {
   public var rank: Int
   /// Whether it was raised to that of a clinician's callback, because of a repeat caller.
   public var wasRaised: Bool
-  /// The open tasks that were raised, and those of other nations' services that were given the priority.
+  /// The open tasks that were raised, in any nation.
   public var raisedTasks: [VersionedID] = []
 
   public init(encounter: VersionedID, rank: Int, wasRaised: Bool) {

@@ -17,7 +17,7 @@ struct PassOnToTask: EncounterOperation {
 
   var home: Nation? { task.home }
 
-  func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+  func decide(_ view: inout DecisionView) throws(DecisionStop) -> PassedOn {
     var loaded = try view.task(task, .dispatch)
     _ = try view.next(LifeCycles.dispatch, loaded.resource.status, .reprioritise, of: loaded.reference)
     let stored = loaded.resource
@@ -28,10 +28,11 @@ struct PassOnToTask: EncounterOperation {
     }
     if let place, try isNews(place, to: loaded.resource, &view) { loaded.resource.setMovedTo(place, at: view.at) }
     if priority.rank < loaded.resource.rank ?? .max {
-      return try view.reprioritise(loaded, to: priority, reason: reason)
+      return PassedOn(task: try view.reprioritise(loaded, to: priority, reason: reason), wasRaised: true)
     }
-    guard loaded.resource != stored else { return VersionedID(type: R4.Task.type, id: task, version: loaded.version) }
-    return try view.update(loaded, loaded.resource)
+    let unchanged = VersionedID(type: R4.Task.type, id: task, version: loaded.version)
+    return PassedOn(
+      task: loaded.resource == stored ? unchanged : try view.update(loaded, loaded.resource), wasRaised: false)
   }
 
   /// A request may be repeated after a later one. The task's request lists all places, the latest first.
@@ -43,6 +44,22 @@ struct PassOnToTask: EncounterOperation {
       throw .refused(EncounterError(.unavailable, "the encounter's nation does not answer"))
     }
     return request.places.first { $0 == present || $0 == place } != present
+  }
+}
+
+/// A task has the news.
+struct PassedOn: RecordedResult {
+  var task: VersionedID
+  /// It is false if the task was as urgent already.
+  var wasRaised: Bool
+
+  var recorded: JSONValue { ["task": task.recorded, "raised": .bool(wasRaised)] }
+}
+
+extension PassedOn {
+  init?(recorded: JSONValue, home: Nation) {
+    guard let task = recorded["task"].flatMap({ VersionedID(recorded: $0, home: home) }) else { return nil }
+    self.init(task: task, wasRaised: recorded["raised"]?.bool == true)
   }
 }
 
@@ -66,8 +83,8 @@ extension EncounterStore {
   func passOn(
     _ priority: Priority, place: ResourceID?, reason: String?, isEndNews: Bool, _ request: Request, _ clock: Deadline,
     warnings: inout [EncounterWarning]
-  ) async -> [VersionedID] {
-    var told: [VersionedID] = []
+  ) async -> [PassedOn] {
+    var told: [PassedOn] = []
     for warning in warnings where warning.code == .notPassedOn {
       guard let first = warning.about.first.flatMap({ LocalReference($0) })?.id else { continue }
       let news = PassOnToTask(task: first, priority: priority, place: place, reason: reason)
@@ -89,7 +106,7 @@ extension EncounterStore {
 
   /// Returns nil if the task has ended without a successor.
   private func deliver(_ news: PassOnToTask, _ request: Request, _ clock: Deadline) async throws(EncounterError)
-    -> VersionedID?
+    -> PassedOn?
   {
     let label = "pass on to \(news.task)"
     var news = news

@@ -59,7 +59,16 @@ public struct RequestAmbulance: EncounterOperation {
     task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
     let start = clockStart ?? view.at
     task.setClock(start: start, deadline: priority.targetSeconds.map { start.adding(seconds: $0) })
+    if service.nation != view.home {
+      // The intent stands in the task from the start, so any client can complete the hand-over if this one dies.
+      let id = ResourceID(home: view.home, inMinuteOf: view.request.id, role: "task")
+      let intent = BorderIntent(
+        request: Self.handOver(of: view.request).id, since: view.now, origin: id, nation: service.nation,
+        target: service.code, reason: Self.handOverReason)
+      task.begin(intent, at: view.at)
+    }
     let made = try view.createInMinute(task, role: "task")
+    view.warnIfBelowTriage(priority.rank, of: loaded.resource, task: made.id)
     return Arranged(
       encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version),
       made: ["task": made, "request": requested, "location": place])
@@ -85,6 +94,7 @@ public struct RequestAmbulance: EncounterOperation {
     if let rank = task.resource.rank, priority.rank < rank {
       made["task"] = try view.reprioritise(task, to: priority, reason: nil)
     }
+    view.warnIfBelowTriage(min(priority.rank, task.resource.rank ?? .max), of: loaded.resource, task: task.id)
     return Arranged(
       encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version), made: made,
       wasMerged: true)
@@ -157,7 +167,7 @@ extension RequestAmbulance: FollowedUp {
       let told = await store.passOn(
         priority, place: performed.result.made["location"]?.id, reason: nil, isEndNews: true, request, clock,
         warnings: &performed.warnings)
-      if let task = told.first { performed.result.made["task"] = task }
+      if let news = told.first { performed.result.made["task"] = news.task }
     } else if service.nation != home, !performed.result.wasMerged {
       await handOver(in: store, request, clock, &performed)
     } else {
@@ -165,26 +175,34 @@ extension RequestAmbulance: FollowedUp {
     }
   }
 
+  private static let handOverReason = "this service was asked"
+
+  /// The request under which the task is handed over to another nation.
+  private static func handOver(of request: Request) -> Request {
+    var step = request.step("hand over")
+    step.isNew = false
+    return step
+  }
+
   private func handOver<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
     guard let task = performed.result.task else { return }
-    var step = request.step("ask \(service.nation)")
-    step.isNew = false
-    // A silent nation must leave time to say where the task waits.
-    step.deadline = clock.rest * 2 / 3
+    let crossing = BorderCrossing(
+      .task(task, to: service, reason: Self.handOverReason), as: Self.handOver(of: request), from: .marked)
     do throws(EncounterError) {
-      let aid = try await store.mutualAid(MutualAid(task, to: service, reason: "this service was asked"), as: step)
-      performed.result.made["task"] = aid.result
-      performed.warnings += aid.warnings
+      // A silent nation must leave time to say where the task waits.
+      performed.result.made["task"] = try await store.carry(crossing, within: Deadline(clock.rest * 2 / 3)).made
+      await store.warnOfFirstTask(of: service, clock, &performed)
     } catch {
       let waiting = try? await store.read(R4.Task.self, task, timeout: clock.rest / 2).resource
       let queue = waiting?.service.flatMap { Service(performed.nation, $0) }?.description ?? "\(performed.nation)"
-      let cause = error.mayPass ? "did not answer" : "has not got the task, because \(error.message)"
-      let place = waiting?.status?.isOpen == false ? "The task has ended at home" : "The task waits in \(queue)"
+      let cause = error.mayPass ? "did not answer" : "has not got the task, because its hand-over was given up"
+      let place = waiting?.status?.isOpen == false ? "The task has ended at home" : "The task is with \(queue)"
+      let advice = error.mayPass ? ": ring \(service), or move the task to a service that can send" : ""
       performed.warnings.append(
         EncounterWarning(
-          .notHandedOver, "\(service) \(cause). \(place): ring that service, or move the task to one that can send",
+          .notHandedOver, "\(service) \(cause). \(place)\(advice)",
           about: ["\(R4.Task.type)/\(task)"]))
     }
   }

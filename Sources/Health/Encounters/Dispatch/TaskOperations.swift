@@ -17,16 +17,16 @@ public struct UpgradePriority: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.task(task, .dispatch)
     try view.requireAmbulance(priority)
+    if let successor = loaded.resource.successor {
+      view.warnings.append(.notPassedOn(to: successor))
+      return VersionedID(type: R4.Task.type, id: task, version: loaded.version)
+    }
     guard priority.rank <= (loaded.resource.rank ?? 9) else {
       throw .refused(
         .broken(
           rule: 8, "an upgrade must not lower the place in the queue: this would be a downgrade", [loaded.reference]))
     }
-    guard let successor = loaded.resource.successor else {
-      return try view.reprioritise(loaded, to: priority, reason: reason)
-    }
-    view.warnings.append(.notPassedOn(to: successor))
-    return VersionedID(type: R4.Task.type, id: task, version: loaded.version)
+    return try view.reprioritise(loaded, to: priority, reason: reason)
   }
 }
 
@@ -36,7 +36,12 @@ extension UpgradePriority: FollowedUp {
   ) async {
     let told = await store.passOn(
       priority, place: nil, reason: reason, isEndNews: true, request, clock, warnings: &performed.warnings)
-    if let task = told.first { performed.result = task }
+    guard let news = told.first else { return }
+    performed.result = news.task
+    if !news.wasRaised {
+      let text = "another nation's service has the task, where it is as urgent or more already"
+      performed.warnings.append(EncounterWarning(.handedOver, text, about: [news.task.reference]))
+    }
   }
 }
 

@@ -10,7 +10,7 @@ extension Unit {
   private static let digitsMax: Int = 4
 
   /// The callsign without hyphens between letters and digits, and without leading zeros. People type `A-01` for `A1`.
-  static func plain(_ callsign: String) -> String { parts(of: callsign).map { paddings(of: $0)[0] }.joined() }
+  static func plain(_ callsign: String) -> String { parts(of: callsign).map { paddings(of: $0, to: 0)[0] }.joined() }
 
   /// Whether this unit is meant by a callsign of its service.
   func answers(to other: String?) -> Bool { other.map(Self.plain) == Self.plain(callsign) }
@@ -18,7 +18,8 @@ extension Unit {
   /// The spellings under which this unit may be on a task, its own first.
   var spellings: [String] {
     let parts = Self.parts(of: callsign)
-    for forms in [parts.map(Self.paddings), parts.map { [$0] }] {
+    let padded = (0...Self.digitsMax).reversed().map { digits in parts.map { Self.paddings(of: $0, to: digits) } }
+    for forms in padded + [parts.map { [$0] }] {
       let count = forms.dropFirst().reduce(forms[0].count) { min($0 * $1.count * 2, Self.spellingsMax + 1) }
       guard count <= Self.spellingsMax else { continue }
       let all = forms.dropFirst().reduce(forms[0]) { starts, ends in
@@ -29,11 +30,13 @@ extension Unit {
     return callsign == parts.joined() ? [callsign] : [callsign, parts.joined()]
   }
 
-  /// Returns the ways to write one part, the shortest first.
-  private static func paddings(of part: String) -> [String] {
-    guard !part.isEmpty, part.allSatisfy(\.isNumber) else { return [part] }
-    let number = String(part.dropLast().drop { $0 == "0" } + part.suffix(1))
-    return (number.count...max(part.count, digitsMax)).map { String(repeating: "0", count: $0 - number.count) + number }
+  /// Returns the ways to write one part whose number has up to so many digits, the shortest first.
+  private static func paddings(of part: String, to digits: Int) -> [String] {
+    let written = part.prefix(while: \.isNumber)
+    guard !written.isEmpty else { return [part] }
+    let zeros = written.dropLast().prefix { $0 == "0" }.count
+    let most = max(zeros, digits - written.count + zeros)
+    return (0...most).map { String(repeating: "0", count: $0) + part.dropFirst(zeros) }
   }
 
   /// Splits a callsign where letters and digits meet.

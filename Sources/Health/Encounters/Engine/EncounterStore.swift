@@ -69,7 +69,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       return await followed.followingUp(performed, in: self, request, clock)
     } catch {
       // A triage is saved also for a role that may not change the tasks.
-      if error.code == .unauthorised, let plain = (operation as? SetDisposition)?.leavingTasks as? Work {
+      if error.code == .unauthorised, let plain = (operation as? SetDisposition)?.raisingLess as? Work {
         return try await perform(plain, as: request.within(clock))
       }
       guard let patient = (operation as? any PatientRecording)?.recorded else { throw error.told(of: request) }

@@ -57,6 +57,10 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let handedOver = Code("handed-over")
     /// A task that another nation's service has taken over may lack the new priority or place.
     public static let notPassedOn = Code("not-passed-on")
+    /// A request is less urgent than the triage, or a duplicate call was more urgent than the one that is kept.
+    public static let belowTriage = Code("below-triage")
+    /// A link has left the record that was made with the call unmerged.
+    public static let notMerged = Code("not-merged")
     /// An encounter was entered in error, and something that was recorded in it is not marked.
     public static let notMarked = Code("not-marked")
 

@@ -34,6 +34,15 @@ extension R4 {
     public var due: Instant? { json.extension(Self.dueURL)?["valueInstant"]?.instant }
     public var lease: Lease? { Lease(json) }
 
+    /// What a message about a prescription asks of the pharmacy. The item's status cannot tell, as it may have changed.
+    enum Topic: String {
+      case issue = "issue-prescription"
+      case cancel = "cancel-prescription"
+      case cancelItem = "cancel-item"
+    }
+
+    mutating func setTopic(_ topic: Topic) { json.setMember("topic", to: .concept(Vocabulary.topic, topic.rawValue)) }
+
     mutating func setDue(_ due: Instant) { json.setExtension(Self.dueURL, "valueInstant", .instant(due)) }
     mutating func setStatus(_ status: MessageStatus, reason: String? = nil) {
       json.setMember("status", to: .string(status.rawValue))

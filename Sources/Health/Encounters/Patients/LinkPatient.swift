@@ -31,6 +31,13 @@ public struct LinkPatient: EncounterOperation {
     view.warn(ofAlertsIn: identified, patient)
     if let before = loaded.resource.patient, let earlier = try view.load(R4.Patient.self, before) {
       view.warn(ifTwoPeople: earlier.resource, identified, about: [before, patient])
+      if placeholder == nil, earlier.resource.isActive, try opening(&view, with: before) == encounter {
+        view.warnings.append(
+          EncounterWarning(
+            .notMerged,
+            "the record that was made with the call stays: merge it into the patient's, or later calls will not see its allergies",
+            about: [earlier.reference]))
+      }
       for alert in earlier.resource.alerts(missingIn: identified) {
         view.warnings.append(
           EncounterWarning(

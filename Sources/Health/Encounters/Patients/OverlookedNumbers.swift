@@ -54,6 +54,7 @@ extension EncounterStore {
       let others = found.patients.filter { $0.patient != own && !$0.alerts.contains(.merged) }
       guard !others.isEmpty else { continue }
       warnings.append(.sharedNumber(of: PersonIdentity(patient: patient.json), with: others))
+      warnings += others.flatMap { EncounterWarning.of($0.alerts, inLookalike: $0.patient) }
       guard isVerified, !found.patients.contains(where: { $0.patient == own && $0.isVerified }),
         let holder = others.first(where: { $0.isVerified && !$0.alerts.contains(.inactive) })?.patient,
         let claim = try? await store(of: number.scheme.registry).get(

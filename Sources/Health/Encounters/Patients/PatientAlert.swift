@@ -35,7 +35,13 @@ extension R4.Patient {
   /// The alerts that the record denies in so many words.
   var deniedAlerts: [PatientAlert] {
     (json["deceasedBoolean"]?.bool == false ? [.deceased] : [])
-      + (labels.contains { ["U", "N"].contains($0["code"]?.string) } ? [.restricted] : [])
+      + (labels.contains(where: Self.deniesRestriction) ? [.restricted] : [])
+  }
+
+  /// These are HL7's codes for unrestricted and normal. A supplier's own system may mean anything by them.
+  private static func deniesRestriction(_ label: JSONValue) -> Bool {
+    let isOfHL7 = label["system"]?.string?.hasSuffix("Confidentiality") ?? true
+    return isOfHL7 && ["U", "N"].contains(label["code"]?.string)
   }
 
   /// The death and restriction that this record has and `other` lacks.
@@ -63,7 +69,7 @@ extension R4.Patient {
     }
     if !other.restrictions.isEmpty, restrictions.isEmpty, !except.contains(.restricted) {
       var meta = json["meta"] ?? .object([])
-      let kept = labels.filter { !["U", "N"].contains($0["code"]?.string) }
+      let kept = labels.filter { !Self.deniesRestriction($0) }
       meta.setMember("security", to: .array(kept + other.restrictions))
       json.setMember("meta", to: meta)
       taken.append(.restricted)
@@ -80,6 +86,16 @@ extension EncounterWarning {
     self.init(
       .contradiction, "the two records differ in \(text): check that they are one person's",
       about: ids.map { "\(R4.Patient.type)/\($0)" })
+  }
+
+  /// Warns of a death or restriction on a record that seems to be the patient's, but was never merged.
+  static func of(_ alerts: [PatientAlert], inLookalike id: ResourceID) -> [EncounterWarning] {
+    [(PatientAlert.deceased, Code.deceased), (.restricted, .restricted)].filter { alerts.contains($0.0) }.map {
+      alert, code in
+      EncounterWarning(
+        code, "another record that may be this patient's says '\(alert)': check who it is, and merge the two",
+        about: ["\(R4.Patient.type)/\(id)"])
+    }
   }
 
   static func gained(_ alert: PatientAlert, _ id: ResourceID) -> EncounterWarning {

@@ -12,6 +12,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   private let formerNumbers: [PatientNumber]
   /// Present and former names.
   private var names: [Name]
+  /// Names that are given as one text. Nobody knows which word is what, so they only tell people apart.
+  private var namesInText: [Name]
   /// As in FHIR: a year, a month or a day.
   private var birthDate: String?
   /// Nil unless the gender is male or female.
@@ -55,6 +57,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
         given: Self.plain(given.first), allGiven: Self.plain(all), family: Self.plain(name["family"]?.string),
         words: words.map { NameFolding.plain(String($0)) }.filter { !$0.isEmpty })
     }.filter { $0.given != nil || $0.family != nil }
+    namesInText = (patient?.names ?? []).prefix(16).filter { $0["given"] == nil }.compactMap { Self.name(inText: $0) }
     let date = json["birthDate"]?.string
     birthDate = date.flatMap { BirthDateText.iso($0) } ?? date
     isFemale = ["female": true, "male": false][json["gender"]?.string ?? ""]
@@ -63,6 +66,17 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   }
 
   private var given: String? { names.first?.given }
+
+  /// The first word counts as the given name, or the first after a comma. The family name counts as none.
+  private static func name(inText name: JSONValue) -> Name? {
+    guard let text = name["text"]?.string?.shortened(to: TextLimit.name) else { return nil }
+    let ordered = text.split(separator: ",", maxSplits: 1).reversed().joined(separator: " ")
+    let all = (SpelledDemographics.untitled(ordered).first ?? ordered).split(whereSeparator: \.isWhitespace)
+      .map { NameFolding.plain(String($0)) }.filter { !$0.isEmpty }
+    let words = all.filter { $0 != plain(name["family"]?.string) }
+    guard all.count > 1, let given = words.first, !all.contains("unknown") else { return nil }
+    return Name(given: given, allGiven: words.joined(), family: nil, words: words)
+  }
 
   private static func plain(_ name: String?) -> String? {
     guard let name else { return nil }
@@ -164,7 +178,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   package func contradictions(with other: PersonIdentity) -> [Contradiction] {
     var found: [Contradiction] = []
     if agreesInBirthDate(with: other) == false { found.append(.birthDate) }
-    let (mine, theirs) = (names.filter { $0.given != nil }, other.names.filter { $0.given != nil })
+    let mine = names.filter { $0.given != nil } + namesInText
+    let theirs = other.names.filter { $0.given != nil } + other.namesInText
     let agrees = mine.contains { name in theirs.contains { name.hasGivenName(of: $0) || $0.hasGivenName(of: name) } }
     if !mine.isEmpty, !theirs.isEmpty, !agrees { found.append(.givenName) }
     if let isFemale, let theirs = other.isFemale, isFemale != theirs { found.append(.gender) }
@@ -176,6 +191,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   mutating func add(_ merged: PersonIdentity) {
     verified.formUnion(merged.verified)
     names += merged.names.filter { !names.contains($0) }
+    namesInText += merged.namesInText.filter { !namesInText.contains($0) }
     birthDate = birthDate ?? merged.birthDate
     isFemale = isFemale ?? merged.isFemale
     birthOrder = birthOrder ?? merged.birthOrder

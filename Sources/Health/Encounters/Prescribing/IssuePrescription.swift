@@ -53,9 +53,10 @@ public struct IssuePrescription: EncounterOperation {
       written.append(made)
     }
     if form == .electronic, let first = written.first {
-      let message = R4.Communication(
+      var message = R4.Communication(
         .prescriptions, about: .reference(R4.MedicationRequest.type, first.id), encounter: encounter, patient: subject,
         recipients: pharmacy.map { [$0] } ?? [], at: view.at)
+      message.setTopic(.issue)
       written.append(try view.create(message, role: "message"))
     }
     return Written(written)
@@ -110,9 +111,7 @@ public struct IssuePrescription: EncounterOperation {
     let others = identifiers.filter { !isSameSystem($0["system"]?.string, Vocabulary.prescriptionItem) }
     item.json.setMember("identifier", to: .array([identifiers.first { $0.covers(own) } ?? own] + others))
     if let pharmacy, item.pharmacy != pharmacy {
-      let identifier = item.json["dispenseRequest"]?["performer"]?["identifier"]
-      let isODS = identifier?["system"] == nil || item.pharmacy != nil
-      if isODS, let code = identifier?["value"]?.string, codeText(code) != pharmacy {
+      if item.statedPharmacies.contains(where: { $0 != pharmacy }) {
         throw .refused(
           .contradicting("\(path).dispenseRequest.performer", "names another pharmacy than the request does"))
       }
@@ -143,6 +142,16 @@ public struct IssuePrescription: EncounterOperation {
 }
 
 extension R4.MedicationRequest {
+  /// The ODS codes that its performer gives: as that of an organisation or a site, or as the id that it refers to.
+  fileprivate var statedPharmacies: [String] {
+    guard let performer = json["dispenseRequest"]?["performer"] else { return [] }
+    let isODS = performer["identifier"]?["system"]?.string?.lowercased().contains("/ods-") ?? true
+    let code = isODS ? performer["identifier"]?["value"]?.string.map(codeText) : nil
+    let id = StatedTarget(performer)?.id.text
+    let isIDCode = id.map(Service.isCode) == true && id?.first?.isLetter == true
+    return [code, isIDCode ? id : nil].compactMap(\.self)
+  }
+
   /// The member by which an item says that it must not be given out. A draft is issued, with a warning.
   fileprivate var forbiddingMember: String? {
     if json["doNotPerform"]?.bool == true { return "doNotPerform" }

@@ -40,7 +40,7 @@ public struct CancelPrescription: EncounterOperation {
       changed.setStatus(status, reason: reason)
       written.append(try view.update(item, changed))
     }
-    return Written(written + (try view.tellPharmacy(ofCancelled: loaded)))
+    return Written(written + (try view.tellPharmacy(.cancel, of: loaded)))
   }
 }
 
@@ -64,7 +64,7 @@ public struct CancelItem: EncounterOperation {
     let cancelled = try view.next(LifeCycles.prescription, loaded.resource.status, .cancel, of: loaded.reference)
     var changed = loaded.resource
     changed.setStatus(changed.isPartlyGiven ? .stopped : cancelled, reason: reason)
-    return Written([try view.update(loaded, changed)] + (try view.tellPharmacy(ofCancelled: loaded)))
+    return Written([try view.update(loaded, changed)] + (try view.tellPharmacy(.cancelItem, of: loaded)))
   }
 }
 
@@ -141,13 +141,15 @@ public struct RecordDispense: EncounterOperation {
 
 extension DecisionView {
   /// Returns the message that a cancellation owes. One of a paper form owes none.
-  fileprivate mutating func tellPharmacy(ofCancelled item: Loaded<R4.MedicationRequest>) throws(DecisionStop)
+  fileprivate mutating func tellPharmacy(_ topic: R4.Communication.Topic, of item: Loaded<R4.MedicationRequest>)
+    throws(DecisionStop)
     -> [VersionedID]
   {
     guard item.resource.form == .electronic else { return [] }
-    let message = R4.Communication(
+    var message = R4.Communication(
       .prescriptions, about: .reference(R4.MedicationRequest.type, item.id), encounter: item.resource.encounter,
       patient: item.resource.json["subject"], recipients: item.resource.pharmacy.map { [$0] } ?? [], at: at)
+    message.setTopic(topic)
     return [try create(message, role: "message")]
   }
 

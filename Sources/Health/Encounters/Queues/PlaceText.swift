@@ -8,32 +8,43 @@ extension R4.Location {
 
 extension JSONValue {
   /// A list of a Location is read up to this many elements.
-  private static let placePartsMax: Int = 16
+  private static let placePartsMax: Int = 8
 
-  /// See ``R4/Location/text``. Each group of parts is cut short by itself, so a long one pushes no other out.
+  private static func elements(_ list: JSONValue?) -> [JSONValue] { Array((list?.array ?? []).prefix(placePartsMax)) }
+
+  /// The texts of extensions with their names, such as `UPRN 8755622`. Grid references and what3words stand there too.
+  private var labelledValues: [JSONValue] {
+    let outer = Self.elements(self["extension"])
+    return (outer + outer.flatMap { Self.elements($0["extension"]) }).prefix(Self.placePartsMax).compactMap { part in
+      guard let name = part["url"]?.string?.split(separator: "/").last, let value = part["valueString"]?.string else {
+        return .none
+      }
+      return .string("\(name.suffix(24)) \(value)")
+    }
+  }
+
+  /// See ``R4/Location/text``. Each part is cut short by itself, so a long one pushes no other out.
   var placeText: String? {
-    func elements(_ list: JSONValue?) -> [JSONValue] { Array((list?.array ?? []).prefix(Self.placePartsMax)) }
     let address = self["address"]
-    let names: [JSONValue?] = [self["name"]] + elements(self["alias"]) + [self["partOf"]?["display"]]
+    let names: [JSONValue?] = [self["name"]] + Self.elements(self["alias"]) + [self["partOf"]?["display"]]
     let towns: [JSONValue?] = ["city", "district", "state"].map { address?[$0] }
+    let codes: [JSONValue?] =
+      Self.elements(self["identifier"]).map { $0["value"] } + labelledValues + (address?.labelledValues ?? [])
     let groups: [(parts: [JSONValue?], bytesMax: Int)] = [
-      (names, TextLimit.place), ([self["description"]], TextLimit.place),
-      ([address?["text"]], TextLimit.place), (elements(address?["line"]) + towns, TextLimit.place),
-      ([address?["postalCode"]], TextLimit.code), ([address?["country"]], TextLimit.code),
-      (elements(self["identifier"]).map { $0["value"] }, TextLimit.code),
+      (names, TextLimit.place), ([self["description"]], TextLimit.place), ([address?["text"]], TextLimit.place),
+      (Self.elements(address?["line"]) + towns, TextLimit.place),
+      ([address?["postalCode"], address?["country"]] + codes, TextLimit.code),
     ]
     var said: Set<String> = []
     var texts: [String] = []
     for (parts, bytesMax) in groups {
-      var kept: [String] = []
-      for part in parts.compactMap({ $0?.string?.shortened(to: bytesMax) }) {
+      let whole = parts.compactMap { $0?.string }
+      for part in whole.map({ $0.shortened(to: max(bytesMax / whole.count, TextLimit.code)) }) {
         // An address often stands twice: as text, and in its parts.
         let pieces = Set(part.split { $0 == "," || $0.isNewline }.map { codeText(String($0)) }).subtracting([""])
-        if !pieces.isSubset(of: said) { kept.append(part) }
+        if !pieces.isSubset(of: said) { texts.append(part) }
         said.formUnion(pieces)
       }
-      if kept.count == 1 { texts.append(kept[0]) }
-      if kept.count > 1 { texts.append(kept.joined(separator: ", ").shortened(to: bytesMax)) }
     }
     if let latitude = self["position"]?["latitude"]?.number, let longitude = self["position"]?["longitude"]?.number {
       let numbers = [latitude, longitude].map { $0.text.shortened(to: TextLimit.code) }

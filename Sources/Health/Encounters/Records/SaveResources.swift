@@ -123,6 +123,12 @@ package struct ReviseFinding: EncounterOperation {
           .anothersRecord, "'\(member)' cannot change: mark the resource as entered in error, and create another",
           about: ["\(type)/\(id)"], path: "\(type).\(member)"))
     }
+    if before.body.isEnteredInError, !json.isEnteredInError, let encounter = json.encounterReferred {
+      let status = try view.evidence(R4.Encounter.self, encounter).status
+      try view.require(
+        status != .enteredInError, "\(type).encounter",
+        "the encounter was entered in error: record this anew without it")
+    }
     try view.requireReferred(by: AnyResource(json), before: AnyResource(before.body))
     view.note(encounter: json.encounterReferred, patient: json[json.patientMember]?.referenced(R4.Patient.type))
     try view.stageFinding(json, type, id, replacing: before)
@@ -175,6 +181,9 @@ extension DecisionView {
   )
     throws(DecisionStop)
   {
+    if let allergy = R4.AllergyIntolerance(json: json), !json.isEnteredInError {
+      try require(!allergy.substances.isEmpty, "\(type).code", "say what the patient reacts to")
+    }
     // The usual check passes over what these two members hold.
     for var member in [json[json.patientMember], json["encounter"]].compactMap(\.self) {
       member.setMember("reference", to: nil)

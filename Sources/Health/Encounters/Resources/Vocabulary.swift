@@ -28,6 +28,8 @@ public enum Vocabulary {
   public static let taskInput = "https://quartet.example/CodeSystem/task-input"
   /// `pem`, `eps`.
   public static let channel = "https://quartet.example/CodeSystem/channel"
+  /// The `topic` of a message about a prescription: `issue-prescription`, `cancel-prescription`, `cancel-item`.
+  public static let topic = "https://quartet.example/CodeSystem/topic"
   public static let needCode = "https://quartet.example/CodeSystem/need"
 
   /// The code of such a tag names the nation where a resource is to be at home.

@@ -4,6 +4,9 @@ import QuartetJSON
 // An operation may fill in what a caller left out. It never replaces in silence what the caller stated.
 
 extension JSONValue {
+  /// Each changed element of a list is compared with all others. A list with more counts as replaced.
+  private static let changedElementsMax: Int = 32
+
   /// Whether this value says everything that `stated` says. The order of members and elements does not count.
   func covers(_ stated: JSONValue) -> Bool {
     if self == stated { return true }
@@ -11,7 +14,8 @@ extension JSONValue {
     case .array(let elements):
       let own = array ?? []
       let exact = Set(own)
-      return elements.allSatisfy { element in exact.contains(element) || own.contains { $0.covers(element) } }
+      let changed = elements.filter { !exact.contains($0) }
+      return changed.count <= Self.changedElementsMax && changed.allSatisfy { one in own.contains { $0.covers(one) } }
     case .object(let members): return members.allSatisfy { self[$0.name]?.covers($0.value) ?? false }
     case .null, .bool, .number, .string: return false
     }
@@ -69,13 +73,16 @@ extension JSONValue {
 struct StatedTarget {
   let type: String
   let id: ResourceID
-  /// False for an absolute address. It may be that of a server of this store, or of another system.
+  /// False for any other form than `Type/id`, such as an address of a server of this store or of another system.
   let isRelative: Bool
 
-  /// Returns nil unless the reference ends with a type and an id.
-  init?(_ reference: JSONValue) {
+  /// Returns nil unless the reference's path ends with a type and an id.
+  ///
+  /// - Parameter expected: the type of a reference that is an id alone.
+  init?(_ reference: JSONValue, expected: String? = nil) {
     guard let text = reference["reference"]?.string else { return nil }
-    let parts = text.split(separator: "/")
+    var parts = text.prefix { $0 != "?" && $0 != "#" }.filter { !$0.isWhitespace }.split(separator: "/")
+    if parts.count == 1, let expected, !text.contains("?") { parts.insert(expected[...], at: 0) }
     let isVersioned = parts.dropLast().last == "_history"
     guard let target = LocalReference(parts.suffix(isVersioned ? 4 : 2).joined(separator: "/")) else { return nil }
     type = target.type
@@ -114,7 +121,7 @@ extension DecisionView {
   {
     let own = JSONValue.reference(R4.Encounter.type, id)
     guard let stated else { return own }
-    let target = StatedTarget(stated)
+    let target = StatedTarget(stated, expected: R4.Encounter.type)
     let isOtherTarget = target != nil && (target?.type != R4.Encounter.type || target?.id != id)
     let isOtherIdentifier = stated["identifier"]?.contradicts(identifiers: encounter.json["identifier"]?.array ?? [])
     guard !isOtherTarget, isOtherIdentifier != true else {

@@ -15,29 +15,50 @@ struct StatedPatient {
   let target: StatedTarget?
   /// What its identifier, and the patient that it contains, say of the person.
   private let identities: [PersonIdentity]
-  private let isContainedPatient: Bool
+  /// Whether it means a patient, in a place where it could mean a clinician or a service too.
+  let meansPatient: Bool
+  /// Whether its `reference` is one that this store cannot follow, such as a search or another system's address.
+  let isForeign: Bool
 
   init(_ reference: JSONValue, in resource: JSONValue) {
     json = reference
-    target = StatedTarget(reference)
+    let text = reference["reference"]?.string ?? ""
+    target = StatedTarget(reference, expected: R4.Patient.type)
+    // These two forms point into the caller's own resource or bundle, and name nobody by themselves.
+    let isInternal = text.isEmpty || text.hasPrefix("#") || text.hasPrefix("urn:")
+    isForeign = !isInternal && target?.isRelative != true && target?.id.isMadeHere != true
     var described: [JSONValue] = []
-    if let text = reference["reference"]?.string, text.hasPrefix("#") {
+    if text.hasPrefix("#") {
       let contained = resource["contained"]?.array ?? []
       described = contained.filter { $0["id"]?.string == String(text.dropFirst()) && R4.Patient(json: $0) != nil }
     }
-    isContainedPatient = !described.isEmpty
-    if let identifier = reference["identifier"] {
+    let isContained = !described.isEmpty
+    let identifiers = [reference["identifier"].map(Self.withScheme), isForeign ? Self.number(ending: text) : .none]
+    for case let identifier? in identifiers {
       described.append(["resourceType": .string(R4.Patient.type), "identifier": [identifier]])
     }
     identities = described.map { PersonIdentity(patient: $0) }
+    let types = [StatedTarget(reference)?.type, reference["type"]?.string, String(text.prefix { $0 != "?" })]
+    meansPatient = types.contains(R4.Patient.type) || isContained || identities.contains { !$0.numbers.isEmpty }
+  }
+
+  /// The range of a number tells its scheme, so an identifier without a system may be one.
+  private static func withScheme(_ identifier: JSONValue) -> JSONValue {
+    guard identifier["system"] == nil, let number = try? PatientNumber(identifier["value"]?.string ?? "") else {
+      return identifier
+    }
+    return .identifier(number.scheme.system, number.digits)
+  }
+
+  /// A search by identifier ends with the patient's number, and so does an address of the national register.
+  private static func number(ending text: String) -> JSONValue? {
+    guard let number = try? PatientNumber(String(text.suffix(10))), text.dropLast(10).last?.isNumber != true else {
+      return .none
+    }
+    return .identifier(number.scheme.system, number.digits)
   }
 
   var numbers: [PatientNumber] { identities.flatMap(\.numbers) }
-
-  /// Whether it means a patient, in a place where it could mean a clinician or a service too.
-  var meansPatient: Bool {
-    target?.type == R4.Patient.type || json["type"]?.string == R4.Patient.type || isContainedPatient || !numbers.isEmpty
-  }
 
   /// Whether a patient's record must be read to judge it.
   var givesFacts: Bool { !identities.isEmpty }
@@ -48,12 +69,11 @@ struct StatedPatient {
   func agreement(with ids: Set<ResourceID>, _ records: [R4.Patient]) -> Agreement {
     if let type = json["type"]?.string, !type.hasSuffix(R4.Patient.type) { return .other }
     let facts = agreementOfFacts(with: records)
-    guard let target else { return facts }
-    guard target.type == R4.Patient.type else { return .other }
-    if ids.contains(target.id) { return facts }
+    if let target, target.type != R4.Patient.type { return .other }
+    if let target, ids.contains(target.id) { return facts }
+    guard isForeign else { return target == nil ? facts : .other }
     // Another system has ids of its own. Its patient is known by a number alone.
-    let isForeign = !target.isRelative && !target.id.isMadeHere
-    return isForeign && !numbers.isEmpty && facts == .same ? .same : .other
+    return !numbers.isEmpty && facts == .same ? .same : .other
   }
 
   private func agreementOfFacts(with records: [R4.Patient]) -> Agreement {
@@ -103,7 +123,11 @@ extension DecisionView {
     let ids = Set(records.keys).union([id])
     switch patient.agreement(with: ids, Array(records.values)) {
     case .same: break
-    case .other: throw .refused(refusal)
+    case .other:
+      guard patient.isForeign, patient.numbers.isEmpty else { throw .refused(refusal) }
+      throw .refused(
+        .invalid(
+          path, "'\(path)' names a patient who is not known here: leave it out, or add the patient's number to it"))
     case .unconfirmed:
       guard try !isRegistered(patient.numbers, forOtherThan: ids) else { throw .refused(refusal) }
       warnings.append(.unconfirmedNumber(at: path, id))

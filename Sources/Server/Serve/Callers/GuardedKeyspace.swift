@@ -19,6 +19,8 @@ final class Ledger: Sendable {
     var clusterTime: WallTime?
     /// The resources that a search by patient has left out, although they may be the patient's.
     var doubtful: [String] = []
+    /// Whether a search by patient has named nobody. Its empty answer must not read as "no allergies".
+    var isPatientUnknown = false
     var reads: [(keyspace: String, query: ReadRequest.Query)] = []
   }
 

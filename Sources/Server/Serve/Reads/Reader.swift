@@ -93,11 +93,14 @@ struct Reader: Sendable {
     return page.bundle("searchset", found.map(entry) + damageEntries, found: names.count, isWhole: isWhole, by: self)
   }
 
-  /// An entry that names the damaged rows which this request has met, or no entry.
+  /// An entry that names the damaged rows which this request has met, and a patient who is not on record. Or no entry.
   var damageEntries: [JSONValue] {
-    let issues = ledger.damage.rows.map { row -> JSONValue in
+    var issues = ledger.damage.rows.map { row -> JSONValue in
       let details: JSONValue = ["coding": [.coding("warning", "damaged")], "text": .string(row.warning)]
       return ["severity": "warning", "code": "incomplete", "details": details]
+    }
+    if ledger.facts.withLock({ $0.isPatientUnknown }) {
+      issues.append(["severity": "warning", "code": "not-found", "details": ["text": "there is no such Patient"]])
     }
     guard !issues.isEmpty else { return [] }
     let outcome: JSONValue = ["resourceType": "OperationOutcome", "issue": .array(issues)]

@@ -45,6 +45,20 @@ struct Search: Sendable {
       return value
     }
 
+    /// Returns the resources of one type on the whole record of the patient whom the first parameter names.
+    func ofPatient(_ type: String) async throws -> [StoredJSON] {
+      do {
+        let patient = try await reference(to: R4.Patient.type)
+        _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
+        let record = try await store.record(of: patient, only: type, timeout: timeout)
+        reader.ledger.facts.withLock { $0.doubtful = record.doubtful }
+        return record.resources.filter { !$0.json.isEnteredInError }
+      } catch let error as EncounterError where error.code == .notFound {
+        reader.ledger.facts.withLock { $0.isPatientUnknown = true }
+        return []
+      }
+    }
+
     func reference(to type: String) async throws -> ResourceID {
       try await store.locate(type, try value { Notation.reference($0, to: type, base: reader.base) }, timeout: timeout)
     }

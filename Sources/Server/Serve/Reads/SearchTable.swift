@@ -2,7 +2,6 @@ import QuartetBase
 import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
-import Synchronization
 
 // Lists have parameters of their own, because `status` or `owner` would promise more than the indexes hold.
 extension Search {
@@ -77,13 +76,17 @@ extension Search {
   private static let ofPatients: [Search] =
     ((typesWithSubject + ["AllergyIntolerance", "Appointment"]).map { ($0, "patient") }
     + typesWithSubject.map { ($0, "subject") }).map { type, name in
-      Search(type, reference(name, to: "Patient")) { question in
-        let patient = try await question.reference(to: "Patient")
-        let record = try await question.store.record(of: patient, only: type, timeout: question.timeout)
-        question.reader.ledger.facts.withLock { $0.doubtful = record.doubtful }
-        return record.resources.filter { !$0.json.isEnteredInError }.map(\.id)
+      Search(type, reference(name, to: "Patient")) { try await $0.ofPatient(type).map(\.id) }
+    } + [
+      Search(
+        "AllergyIntolerance", reference("patient", to: "Patient"),
+        Parameter(name: "clinical-status", kind: "token", form: "active")
+      ) { question in
+        _ = try question.value("clinical-status") { $0.split(separator: "|").last == "active" ? true : nil }
+        return try await question.ofPatient("AllergyIntolerance")
+          .filter { R4.AllergyIntolerance(json: $0.json)?.isActive == true }.map(\.id)
       }
-    }
+    ]
 
   private static let tasks: [Search] = [
     Search(

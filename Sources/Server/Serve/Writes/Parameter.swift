@@ -94,7 +94,7 @@ extension Disposed: OperationOutput {
     VersionedID.outputs(called: "encounter") + [
       Parameter("rank", "integer"),
       Parameter("wasRaised", "boolean", "A repeat caller's rank was raised to a callback's."),
-      Parameter("raisedTask", "Reference", "An open task that was given the higher priority.").times(0, .max),
+      Parameter("raisedTask", "Reference", "An open task that was raised to this priority.").times(0, .max),
     ]
   }
 

@@ -80,7 +80,7 @@ struct Writer: Sendable {
     guard people.count == 1 else {
       throw Problem(.preconditionFailed, "duplicate", "several patients have this number")
     }
-    if let doubt = person.doubt(thatItIs: holder.identity) {
+    if let doubt = person.doubt(thatItIs: holder.identity), try await !hasMade(record.name) {
       throw Problem(
         .conflict, "anothers-record", "\(record.name.reference) has this number, and \(doubt): check who it is")
     }
@@ -91,6 +91,11 @@ struct Writer: Sendable {
       response.add(stated.warnings(ofAlertsNotIn: stored, record.name))
     }
     return response
+  }
+
+  /// A record that this very request has made is the right one, whatever has been corrected in it since.
+  private func hasMade(_ record: VersionedID) async throws -> Bool {
+    try await store.history(record.type, record.id, timeout: call.timeout).last?.request == request.id
   }
 
   private func created(_ json: JSONValue) async throws -> HTTPResponse {

@@ -152,4 +152,25 @@ struct AlertTests {
     let shared = try await ward.perform(RegisterPatient(at: .england, twin("Bertram", "male", isVerified: false)))
     #expect(shared.codes == [.sharedNumber] && shared.warnings[0].message.contains("another person's"))
   }
+
+  @Test("Twins are told apart by a name that is one text")
+  func namesInText() {
+    func differ(_ one: JSONValue, _ other: JSONValue) -> Bool {
+      let identities = [one, other].map { PersonIdentity(patient: nobody.with(["name": [$0]]).json) }
+      return identities[0].contradictions(with: identities[1]) == [.givenName]
+    }
+    let anna: JSONValue = ["given": ["Anna"], "family": "Smith"]
+    #expect(differ(anna, ["text": "Beth Smith"]) && differ(["text": "Anna Smith"], ["text": "SMITH, Beth"]))
+    for text in ["Miss Anna Smith", "SMITH, Anna", "Smith Anna", "Mrs Smith", "A Smith", "Unknown female"] {
+      #expect(!differ(anna, ["text": .string(text)]), "\(text)")
+    }
+  }
+
+  @Test("A label of a supplier's own system ends no restriction")
+  func foreignLabel() async throws {
+    let patient = try await ward.register(with: .restricted)
+    try await ward.run(
+      AmendPatient(patient, to: nobody.with(["meta": ["security": [["system": "urn:ours", "code": "N"]]]])))
+    #expect(try await ward.alerts(patient) == [.restricted])
+  }
 }

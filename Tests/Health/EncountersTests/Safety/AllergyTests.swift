@@ -128,6 +128,8 @@ struct AllergyTests {
     #expect(items.map { item in statuses.first { $0.0 == item }?.1 } == [.stopped, .cancelled, .active])
     #expect(try await ward.refusal(of: RecordDispense(items[0], by: "FB002")).code == .invalidTransition)
     #expect(try await ward.store.check().faults == [])
+    let topics = ward.rows("r/Communication/").compactMap { $0.json?["topic"]?.code(in: Vocabulary.topic) }
+    #expect(topics.sorted() == ["cancel-item", "cancel-item", "issue-prescription"])
     let pair = try await ward.run(ward.prescribing(Ward.item, Ward.item, for: call)).resources
     try await ward.run(CancelItem(pair[0].id, reason: "wrong dose"))
     #expect(
@@ -156,9 +158,54 @@ struct AllergyTests {
     #expect(try await ward.store.check().faults.map(\.rule) == [17])
     ward.keyspace(.wales).intercept(nil)
     #expect(try await ward.perform(marking, id: id).codes == [.alertChanged, .notWithdrawn])
+    var revived = try await ward.body(parts[0])
+    revived.setMember("verificationStatus", to: nil)
+    #expect(try await ward.refusal(of: ReviseFinding(parts[0].id, to: revived)).path == "AllergyIntolerance.encounter")
     for part in parts { #expect(try await ward.body(part).isEnteredInError, "\(part)") }
     #expect(try await [ward.body(items[1])["status"], ward.body(message)["status"]] == ["cancelled", "stopped"])
     #expect(try await warned(ward.call(of: patient)) == [])
     #expect(try await ward.store.check().faults == [])
+  }
+
+  @Test("An unmerged record with the patient's number counts, unless it is a twin's")
+  func sameNumber() async throws {
+    func person(_ given: String, isVerified: Bool) -> R4.Patient {
+      R4.Patient(number("9434765919"), isVerified: isVerified, Demographics(given: given, birthDate: "1980-02-03"))
+    }
+    let first = try await ward.run(RegisterPatient(at: .wales, person("Anna", isVerified: true).with(.dead))).id
+    let allergy = try await ward.run(RecordAllergy(sameCode, of: first))
+    let opening = OpenEncounter(
+      at: Ward.service111, for: .new(person("Anna", isVerified: false)), R4.Encounter(.virtual))
+    let opened = try await ward.perform(opening)
+    #expect(opened.codes == [.sharedNumber, .deceased])
+    #expect(
+      try await warned(opened.result.encounter.id) == [
+        "allergy-to-item \(allergy.reference)", "deceased Patient/\(first)",
+      ])
+    #expect(try await warned(ward.openCall(of: .new(person("Beth", isVerified: false))).encounter.id) == [])
+  }
+
+  @Test("The record of an unknown caller counts, though a link to another nation has left it unmerged")
+  func unmergedCaller() async throws {
+    let opened = try await ward.openCall()
+    let allergy = try await ward.run(RecordAllergy(nuts, of: opened.patient))
+    #expect(try await ward.perform(LinkPatient(ward.register(.wales), to: opened.encounter.id)).codes == [.notMerged])
+    #expect(try await warned(opened.encounter.id) == ["allergy \(allergy.reference)"])
+  }
+
+  @Test("An allergy names its substance, and its words count more than a code for none")
+  func substance() async throws {
+    let patient = try await ward.register()
+    let none = Coding(system: "http://snomed.info/sct", code: "409137002")
+    #expect(
+      R4.AllergyIntolerance(to: none, text: "aspirin").isActive
+        && !R4.AllergyIntolerance(to: none, text: "NKDA").isActive)
+    let made = try await ward.run(RecordAllergy(nuts, of: patient))
+    var bare = try await ward.body(made)
+    bare.setMember("code", to: nil)
+    #expect(try await ward.refusal(of: ReviseFinding(made.id, to: bare)).path == "AllergyIntolerance.code")
+    #expect(
+      try await ward.refusal(of: RecordAllergy(R4.AllergyIntolerance(to: nil), of: patient)).path
+        == "AllergyIntolerance.code")
   }
 }

@@ -20,7 +20,11 @@ struct StatedMemberTests {
       .patient(other), .patient(number: "9434765870"), ["reference": "https://fhir.example/fhir/R4/Patient/\(other)"],
       JSONValue.patient(number: "9434765870").completed(by: .patient(own)), ["reference": "#p"],
       ["reference": "Group/1"],
-      ["reference": "Patient/nobody"],
+      ["reference": "Patient/nobody"], ["reference": .string(other.text)],
+      ["reference": "Patient/\(other)?_format=json"],
+      ["reference": "Patient?identifier=https://fhir.nhs.uk/Id/nhs-number%7C9434765870"],
+      ["reference": "Patient?name=x"],
+      ["identifier": ["value": "943 476 5870"]], ["reference": "https://register.example/Patient/9434765870"],
     ]
     for subject in namings {
       let members: JSONValue = ["contained": [contained], "subject": subject]
@@ -57,6 +61,11 @@ struct StatedMemberTests {
       ("groupIdentifier", ["groupIdentifier": .identifier(Vocabulary.paperFormNumber, "7")]),
       ("identifier", ["identifier": [.identifier(Vocabulary.prescriptionNumber, "24F5DA-A83008-7EFE6Z")]]),
       ("dispenseRequest.performer", ["dispenseRequest": ["performer": .organisation("FB002")]]),
+      (
+        "dispenseRequest.performer",
+        ["dispenseRequest": ["performer": ["reference": "https://ods.example/Organization/FB002"]]]
+      ),
+      ("encounter", ["encounter": ["reference": .string(other.text)]]),
       ("doNotPerform", ["doNotPerform": true]), ("status", ["status": "on-hold"]), ("intent", ["intent": "proposal"]),
     ]
     for (member, members) in items {
@@ -93,6 +102,23 @@ struct StatedMemberTests {
     let appointment = R4.Appointment().with(["participant": [["actor": .patient(new), "status": "tentative"]]])
     let booked = try await ward.perform(BookAppointment(ward.slot(), for: earlier, patient: new, appointment))
     #expect(try await ward.body(booked.result)["participant"] == appointment.json["participant"] && booked.codes == [])
+  }
+
+  @Test("The right patient may be named by an address with the number, but not without end")
+  func otherSpellings() async throws {
+    let patient = try await ward.register(.england, "9434765919")
+    let call = try await ward.call(of: patient)
+    for text in ["https://register.example/Patient/9434765919", "Patient?identifier=x|9434765919", patient.text] {
+      let item = Ward.item.with(["subject": ["reference": .string(text)]])
+      #expect(try await ward.perform(ward.prescribing(item, for: call)).codes == [.replaced])
+    }
+    let crowd = (0..<9).map { place -> JSONValue in ["actor": ["type": "Patient", "display": "\(place)"]] }
+    let booking = BookAppointment(
+      try await ward.slot(), for: call, R4.Appointment().with(["participant": .array(crowd)]))
+    #expect(try await ward.refusal(of: booking).path == "Appointment.participant[8]")
+    let many = (0..<33).map { place -> JSONValue in ["a": .integer(place)] }
+    let filled = JSONValue.array(many.map { $0.completed(by: ["b": 1]) })
+    #expect(filled.covers(.array(Array(many.prefix(32)))) && !filled.covers(.array(many)))
   }
 
   @Test("A call is opened whatever it says of its patient, and warnings name the members")

@@ -44,15 +44,15 @@ struct UrgencyTests {
     #expect(try await ward.store.check().faults == [])
   }
 
-  @Test("A role that may not raise the task saves the triage, and is warned")
+  @Test("A role that may not raise the callback saves the triage, raises the ambulance, and is warned")
   func withoutRight() async throws {
-    let call = try await ward.openCall().encounter.id
+    let (call, task) = try await ward.openIncident("C3")
     try await ward.run(RequestCallback(for: call, by: Ward.service111, Priority(.callbackWithin4Hours)))
     let caller = Caller(try #require(Principal("a/service/desk")))
     let rules = AccessRules(grants: ["a/service/desk": ["dispatch"]])
     let desk = ward.store.over { CallersKeyspace(store: $1, caller: caller, rules: rules, noteRefusal: { _ in }) }
     #expect(try await desk.perform(disposing(call, "C1"), as: ward.request()).codes == [.notRaised])
-    #expect(try await ward.encounter(call).rank == 0)
+    #expect(try await [ward.encounter(call).rank, ward.task(task).rank] == [0, 0])
   }
 
   @Test("One request asks another nation, and a repeat names the same task", arguments: ["red", "C1"])
@@ -95,6 +95,11 @@ struct UrgencyTests {
         == third.result.id)
     #expect(try await queue(scottish) == ["C2 the pier"])
     #expect(try await ward.perform(disposing(call, "C1")).codes == [])
+    #expect(try await ward.run(disposing(call, "C3")).raisedTasks == [])
+    #expect(
+      try await ward.perform(UpgradePriority(of: first, to: priority(.england, "C5"), reason: "x")).codes == [
+        .handedOver
+      ])
     #expect(try await queue(scottish) == ["C1 the pier"])
     #expect(try await ward.store.check().faults == [])
   }
@@ -148,16 +153,58 @@ struct UrgencyTests {
     #expect(
       text(["description": .string(String(repeating: "x", count: 9_000)), "address": address])?.hasSuffix(
         "…, Flat 4, 17 Mill Lane, Testham, ZZ99 1ZZ") == true)
+    let grid: JSONValue = ["url": "urn:place", "extension": [["url": "UPRN", "valueString": "8755622"]]]
+    #expect(text(["extension": [grid]]) == "UPRN 8755622")
+    let lines: JSONValue = [.string(String(repeating: "x", count: 900)), "17 Mill Lane"]
+    #expect(text(["address": ["line": lines]])?.hasSuffix("…, 17 Mill Lane") == true)
     #expect(text([:]) == nil)
   }
 
   @Test(
-    "A unit is one unit with and without leading zeros", arguments: [("A1", "A01"), ("A-001", "A1"), ("07B", "7-B")])
+    "A unit is one unit with and without leading zeros",
+    arguments: [("A1", "A01"), ("A-001", "A1"), ("07B", "7-B"), ("RRV1A2", "RRV01A2"), ("D01-1", "D1-1")])
   func leadingZeros(first: String, second: String) async throws {
     try await ward.dispatch(unit(first), to: ward.openIncident().task)
     let task = try await ward.openIncident().task
     let lease = try await ward.run(ClaimTask(task, holder: "desk")).lease
     #expect(try await ward.refusal(of: AllocateUnit(unit(second), to: task, lease: lease)).rule == 1)
     try await ward.run(AllocateUnit(unit("A10"), to: task, lease: lease))
+  }
+
+  @Test("A request below the triage warns, and so does cancelling the more urgent of two calls")
+  func belowTriage() async throws {
+    let call = try await ward.openCall().encounter.id
+    try await ward.run(disposing(call, "C1"))
+    for _ in 0..<2 {
+      #expect(try await ward.perform(asking(call, Ward.ambulance, "C3", at: "the pier")).codes == [.belowTriage])
+    }
+    #expect(try await ward.perform(asking(call, Ward.ambulance, "C1", at: "the pier")).codes == [])
+    let (duplicate, kept) = (try await ward.openCall().encounter.id, try await ward.openIncident("C3").encounter)
+    try await ward.run(disposing(duplicate, "callback-20m"))
+    let calling = try await ward.perform(RequestCallback(for: duplicate, by: Ward.service111, Priority(.routine)))
+    #expect(calling.codes == [.belowTriage])
+    try await ward.run(CancelCallback(#require(calling.result.task), reason: "one incident"))
+    #expect(
+      try await ward.perform(CancelEncounter(duplicate, reason: "one incident", duplicateOf: kept)).codes == [
+        .belowTriage
+      ])
+  }
+
+  @Test(
+    "A request to another nation that dies half way is completed by others, unless a desk has moved the task",
+    arguments: [false, true])
+  func brokenOff(isMoved: Bool) async throws {
+    let (work, request) = (
+      asking(try await ward.openCall().encounter.id, Ward.welsh, "red", at: "the bridge"), ward.request()
+    )
+    _ = try await ward.dying(after: 1) { _ = try await $0.perform(work, as: request) }
+    let task = try #require(try await ward.store.dispatchQueue(of: Ward.service111).first).task
+    if isMoved {
+      _ = try await ward.store.mutualAid(MutualAid(task, to: Ward.ambulance, reason: "silent"), as: ward.request())
+      #expect(try await ward.store.perform(work, as: request).codes == [.notHandedOver])
+    }
+    try await ward.settleAll(at: Ward.morning.minutes(2))
+    #expect(try await [queue(Ward.ambulance).count, queue(Ward.welsh).count] == (isMoved ? [1, 0] : [0, 1]))
+    #expect(try await ward.store.check().faults == [])
   }
 }

@@ -68,7 +68,7 @@ extension EncounterDesk {
         JSONMember("raised_tasks", .array(result.raisedTasks.map(\.json))),
       ] + responseMembers,
       ["rank \(result.rank)" + (result.wasRaised ? ", raised to a clinician's callback: a repeat caller" : "")]
-        + result.raisedTasks.map { "task \($0.id) has this priority or a higher one now" })
+        + result.raisedTasks.map { "task \($0.id) is raised too" })
     return .ok
   }
 

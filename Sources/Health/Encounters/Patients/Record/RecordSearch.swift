@@ -15,13 +15,21 @@ struct RecordSearch<Store: KeyValueStore> {
   /// The ids of the person's records.
   private var ids: [ResourceID] = []
   private var records: [RecordReader<Store>.Record] = []
+  /// Records that seem to be the person's too, but were never merged. Their resources count as the person's.
+  private(set) var lookalikes: [RecordReader<Store>.Record] = []
+  /// Records with the person's number that were too many to be looked at.
+  private var overlooked: [ResourceID] = []
+
+  private static var lookalikesMax: Int { 64 }
 
   private var store: EncounterStore<Store> { reader.store }
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
+  /// - Parameter lookalikes: unless it is nil, the search also covers these records, and those that have the person's
+  ///   number and do not contradict the person's facts.
   init(
-    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, scanning: [Nation],
-    timeout: @escaping () -> Interval
+    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, lookalikes: [ResourceID]? = nil,
+    scanning: [Nation], timeout: @escaping () -> Interval
   ) async throws(EncounterError) {
     var located = patient
     do {
@@ -33,11 +41,11 @@ struct RecordSearch<Store: KeyValueStore> {
     self.scanning = scanning
     self.type = type
     person = try await reader.person(located, near: nil)
-    try await findRecords()
+    try await findRecords(andLookalikes: lookalikes)
   }
 
   /// Walks from the record that stayed back through all merges. Either side of a merge may be the only one to say so.
-  private mutating func findRecords() async throws(EncounterError) {
+  private mutating func findRecords(andLookalikes known: [ResourceID]?) async throws(EncounterError) {
     var merged: [ResourceID: [ResourceID]] = [:]
     for nation in scanning {
       try await scan("r/\(R4.Patient.type)/", of: nation) { name, json in
@@ -46,7 +54,11 @@ struct RecordSearch<Store: KeyValueStore> {
     }
     guard let first = try await reader.patient(person.id, near: person.home) else { return ids = [person.id] }
     records = [first]
-    var seen: Set = [first.key]
+    if let known {
+      try await findLookalikes(of: first, besides: known)
+      records += lookalikes
+    }
+    var seen = Set(records.map(\.key))
     var place = 0
     while place < records.count {
       let record = records[place]
@@ -58,7 +70,7 @@ struct RecordSearch<Store: KeyValueStore> {
       try await reader.preload(candidates.map { ResourceName(type: R4.Patient.type, id: $0) })
       for id in candidates {
         guard let other = try await reader.patient(id), !seen.contains(other.key),
-          try await reader.person(of: other).key == person
+          counts(try await reader.person(of: other).key)
         else { continue }
         seen.insert(other.key)
         records.append(other)
@@ -67,13 +79,42 @@ struct RecordSearch<Store: KeyValueStore> {
     ids = Set(records.map(\.id)).sorted()
   }
 
+  private func counts(_ owner: RecordReader<Store>.Person?) -> Bool {
+    owner == person || lookalikes.contains { $0.key == owner }
+  }
+
+  private mutating func findLookalikes(of own: RecordReader<Store>.Record, besides known: [ResourceID])
+    async throws(EncounterError)
+  {
+    let ranges = own.identity.numbers.map { Keys.patients(ofNumber: store.secrets.code(of: $0)) }
+    try await readAhead(for: [own], and: ranges)
+    var holders = try await rows(ranges).compactMap { nation, row in
+      row.key.lastPart.flatMap { ResourceID($0, at: nation) }
+    }
+    holders.removeAll { $0 == own.id && $0.home == own.nation }
+    overlooked = Array(holders.dropFirst(Self.lookalikesMax))
+    let candidates = known + holders.prefix(Self.lookalikesMax)
+    try await reader.preload(candidates.map { ResourceName(type: R4.Patient.type, id: $0) })
+    for id in candidates {
+      guard let record = try await reader.patient(id) else { continue }
+      let hasNumber = record.identity.agreesInNumber(with: own.identity) == true
+      guard known.contains(id) || hasNumber && record.identity.contradictions(with: own.identity).isEmpty else {
+        continue
+      }
+      let survivor = try await reader.person(of: record)
+      if !counts(survivor.key) { lookalikes.append(survivor) }
+    }
+  }
+
   private static func mergesPrefix(_ id: ResourceID) -> String { Keys.filing(id) + "\(R4.Patient.type)/" }
 
   /// Reads in one round all the ranges that ``record()`` will begin with for these records.
-  private mutating func readAhead(for records: ArraySlice<RecordReader<Store>.Record>) async throws(EncounterError) {
+  private mutating func readAhead(for records: ArraySlice<RecordReader<Store>.Record>, and others: [KeyRange] = [])
+    async throws(EncounterError)
+  {
     let ids = records.map(\.id)
     let filings = ids.map(Self.mergesPrefix) + narrowed(ids.map { Keys.filing($0) } + numberPrefixes(of: records))
-    _ = try await rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) })
+    _ = try await rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) } + others)
   }
 
   /// The filing prefixes of the person's records and of all numbers that these have or had.
@@ -123,6 +164,7 @@ struct RecordSearch<Store: KeyValueStore> {
       try await addPlaces(to: &found)
     }
     found.resources.sort { ($0.nation.rawValue, $0.type, $0.id) < ($1.nation.rawValue, $1.type, $1.id) }
+    found.doubtful += overlooked.map { "\(R4.Patient.type)/\($0)" }
     found.doubtful.sort()
     return found
   }
@@ -172,7 +214,7 @@ struct RecordSearch<Store: KeyValueStore> {
     try await reader.preload(encounters.map { ResourceName(type: R4.Encounter.type, id: $0) })
     for resource in resources {
       let owner = try await reader.owner(of: resource)
-      if owner == person {
+      if counts(owner) {
         found.resources.append(resource)
       } else if owner?.home == nil {
         found.doubtful.append("\(resource.type)/\(resource.id)")
