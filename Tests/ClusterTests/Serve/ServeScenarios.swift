@@ -141,6 +141,8 @@ extension ClusterScenarios {
       #expect(
         stale.status == 200 && stale.headers["x-stale-age-ms"] != nil
           && stale.json?["meta"]?["tag"]?[0]?["code"] == "stale")
+      let isLeast = stale.json?["meta"]?["tag"]?[0]?["display"]?.string?.contains("at least")
+      #expect(isLeast != nil && stale.headers["x-stale-age-is-least"] == isLeast.map { "\($0)" })
       #expect(try await handler.send("GET", task).verdict == "503 unavailable")
     }
 

@@ -42,6 +42,14 @@ struct WaitTests {
     #expect(try await asked(UpdateUnitStatus(unit("A1"), on: task, .mobile), at: dispatcher) == "w")
     #expect(try await asked(UpdateUnitStatus(unit("A1"), on: task, .clear), at: dispatcher) == "rw")
     #expect(try await asked(CancelEncounter(ward.openCall().encounter.id, reason: "hung up"), at: desk()) == "rw")
+    let call = try await ward.openCall().encounter.id
+    let disposing = SetDisposition(call, Ward.triage, priority: priority(.england, "C2"))
+    #expect(try await asked(disposing, at: ward.store) == "w")
+    #expect(try await asked(disposing, at: desk()) == "rw")
+    let answers = R4.QuestionnaireResponse([]).with([
+      "subject": try #require(try await ward.encounter(call).json["subject"])
+    ])
+    #expect(try await asked(RecordTriage(call, answers), at: desk()) == "rw")
     _ = try await ward.store.sealIndexKeys(timeout: .seconds(600))
     _ = try await ward.store.findPatients(number("9434765870"))
     let patient = R4.Patient(number("9434765919"), isVerified: true)
