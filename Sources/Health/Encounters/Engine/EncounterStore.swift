@@ -97,8 +97,8 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         let performed = try result.get().noting(request)
         return performed.warning(performed.warnings + shared)
       }
-      if performance.isAboutToCommit, let advice = await search?.value {
-        search = nil
+      if performance.isAboutToCommit, let running = search.take() {
+        let advice = await withTaskCancellationHandler { await running.value } onCancel: { running.cancel() }
         demand = performance.advised(advice)
         continue
       }
