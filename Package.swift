@@ -149,8 +149,11 @@ let layers: KeyValuePairs<String, [Target]> = [
       dependencies: dependencies([
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
         "Encounters", "Import",
-      ]), path: "Serve", exclude: ["README.md", "board.png"],
-      resources: ["html", "css", "js"].map { .embedInCode("Board/Page/board.\($0)") }, swiftSettings: beside),
+      ]), path: "Serve", exclude: ["README.md", "board.png", "Board/README.md"],
+      resources: [
+        "board.html", "board.css", "board.js", "actions.js", "alerts.js", "call.js", "claims.js", "cluster.js", "dialogs.js",
+        "elements.js", "lists.js", "paper.js", "servers.js", "state.js", "taking.js",
+      ].map { .embedInCode("Board/Page/\($0)") }, swiftSettings: beside),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],
@@ -245,7 +248,7 @@ let package = Package(
       "ClusterTests",
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
-        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve",
+        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating",
       ], exclude: ["Stored"]),
   ]
 )

@@ -1,112 +1,107 @@
-"""The board in headless Chromium, on a cluster with TLS and tokens."""
+"""A dispatcher's work on the board."""
 
-import shutil
-import signal
-import subprocess
-import time
-import uuid
+import concurrent.futures
+import datetime
+import json
+import re
 
-import requests
-from cluster import PROGRAM, ClusterTest, eventually
-from playwright.sync_api import expect, sync_playwright
+from axe_playwright_python.sync_playwright import Axe
+from desk import DeskTest
+from playwright.sync_api import expect
 
-SERVICE = "england/RX6"
+NUMBER = [{"system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765919"}]
 
 
-class Board(ClusterTest):
-    options = ["--tls"]
+class Board(DeskTest):
+    def open_call(self, page, text):
+        page.get_by_role("button", name=re.compile(f"^Open .*{re.escape(text)}")).first.click()
+        expect(page.locator("#call-facts")).to_contain_text("Joined the queue")
 
-    def setUp(self):
-        self.origin = f"http://{self.nodes['england-1']['serve']}"
-        playwright = self.enterContext(sync_playwright())
-        self.browser = self.enterContext(playwright.chromium.launch(executable_path=shutil.which("chromium")))
-        self.handler = self.token("call-handling")[1]
-        self.errors = []
+    def answer(self, page, action, **fields):
+        page.locator("#call-actions").get_by_role("button", name=action, exact=True).click()
+        for name, value in fields.items():
+            field = page.locator(f"#question [name={name}]")
+            field.select_option(value) if name in ("priority", "minutes") else field.fill(value)
+        page.locator("#question-confirm").click()
 
-    def tearDown(self):
-        self.assertEqual(self.errors, [])
-
-    def token(self, role):
-        made = self.quartet("token", "create", f"t{uuid.uuid4().hex[:8]}", "--role", role, "--serve")
-        for node in self.nodes.values():
-            path = f"http://{node['serve']}/fhir/R4/Encounter/none"
-            eventually(lambda: requests.get(path, headers={"Authorization": f"Bearer {made['token']}"}).status_code == 404)
-        return made["name"], made["token"]
-
-    def open(self, token, origin=None):
-        page = self.browser.new_page()
-        page.on("pageerror", lambda error: self.errors.append(error))
-        page.goto(f"{origin or self.origin}/board#{SERVICE}")
-        page.get_by_label("Your token").fill(token)
-        page.keyboard.press("Enter")
-        expect(page.locator("#link")).to_have_text("● Live")
-        return page
-
-    def post(self, path, *parameters):
-        headers = {"Authorization": f"Bearer {self.handler}", "X-Request-ID": str(uuid.uuid4())}
-        body = {"resourceType": "Parameters", "parameter": parameters}
-        answer = requests.post(f"{self.origin}/fhir/R4/{path}", json=body, headers=headers)
-        self.assertEqual(answer.status_code, 200, answer.text)
-        return answer.json()["parameter"][0]["valueReference"]["reference"]
-
-    def call(self, place):
-        service = {"name": "service", "valueString": SERVICE}
-        emergency = {"system": "http://terminology.hl7.org/CodeSystem/v3-ActCode", "code": "EMER"}
-        encounter = self.post(
-            "Encounter/$openEncounter", service, {"name": "newPatient", "resource": {"resourceType": "Patient"}},
-            {"name": "encounter", "resource": {"resourceType": "Encounter", "class": emergency}})
-        self.post(
-            f"{encounter}/$requestAmbulance", service, {"name": "priority", "valueCode": "C1"},
-            {"name": "location", "resource": {"resourceType": "Location", "description": place}})
-
-    def expect_within(self, seconds, what, page, selector, text):
-        begun = time.monotonic()
-        page.wait_for_function("([s, t]) => document.querySelector(s).textContent.includes(t)", arg=[selector, text])
-        print(f"measured: {what} after {time.monotonic() - begun:.2f} s")
-        self.assertLess(time.monotonic() - begun, seconds)
-
-    def restart(self, supplier):
-        self.quartet("dev", "restart", "--supplier", supplier)
-        eventually(lambda: self.quartet("cluster", "status", check=False)["writes_possible"])
-
-    def test_a_call_shows_at_once_and_a_cut_is_announced(self):
-        page = self.open(self.token("dispatch")[1])
+    def test_markup_stays_text_and_patients_stay_in_memory(self):
+        page = self.open()
         markup = "<img src=x onerror=alert(1)><b>Mill Lane</b>"
-        self.call(markup)
+        addresses = []
+        page.on("request", lambda request: addresses.append(request.url))
+        opened = self.encounter(markup, name=[{"text": markup}], telecom=[{"value": markup}])
+        self.post(f"{opened['patient']}/$recordAllergy", allergy={"resourceType": "AllergyIntolerance", "code": {"text": markup}})
+        self.call(markup, encounter=opened["encounter"])
         self.expect_within(1, "a call shows", page, "#tasks", markup)
-        self.assertEqual(page.locator("#tasks img, #tasks b").count(), 0)
-        self.quartet("dev", "kill", "--supplier", "A")
-        self.addCleanup(self.restart, "A")
-        self.call("Canal Walk")
-        self.expect_within(1, "a call shows without a supplier", page, "#tasks", "Canal Walk")
-        page.get_by_role("button", name="Cluster").click()
-        expect(page.locator(".node.down")).to_have_count(2, timeout=10000)
-        page.get_by_role("button", name="Dispatch").click()
-        self.quartet("dev", "kill", "--supplier", "C")
-        self.expect_within(4, "the banner comes", page, "#banner", "NOT LIVE")
-        expect(page.get_by_role("button", name="Claim C1 at Canal Walk")).to_be_disabled()
-        expect(page.locator("#service")).to_contain_text("england does not answer", timeout=20000)
-        expect(page.locator("#service")).to_contain_text(f"{SERVICE} (?)")
-        self.restart("C")
-        expect(page.locator("#banner")).to_be_hidden(timeout=15000)
+        page.get_by_role("button", name="Claim C1").click()
+        self.open_call(page, "Mill Lane")
+        self.assertEqual(page.locator("#call-facts").inner_text().count(markup), 5)
+        page.get_by_role("button", name="Stand down").click()
+        page.evaluate("dispatchEvent(new Event('beforeprint'))")
+        self.assertEqual(page.locator("img, b").count(), 0)
+        kept = page.evaluate("async () => [{...sessionStorage}, {...localStorage}, document.cookie, document.title, location.href, await caches.keys(), await indexedDB.databases()]")
+        self.assertNotIn("Mill", json.dumps([kept, addresses]))
+        self.assertIn("Category 1", page.title())
 
-    def test_a_frozen_server_is_announced(self):
-        words = ["serve", "--listen", "127.0.0.1:0", "--cluster", f"{self.directory}/cluster.json"]
-        server = self.enterContext(subprocess.Popen([PROGRAM, *words], stdout=subprocess.PIPE, text=True))
-        self.addCleanup(server.kill)
-        origin = server.stdout.readline().split()[-1].removesuffix("/fhir/R4")
-        eventually(lambda: requests.get(f"{origin}/readyz").ok)
-        token = self.token("dispatch")[1]
-        eventually(lambda: requests.get(f"{origin}/board/queues", headers={"Authorization": f"Bearer {token}"}).ok)
-        page = self.open(token, origin)
-        server.send_signal(signal.SIGSTOP)
-        self.expect_within(4, "the banner comes", page, "#banner", "NOT LIVE")
+    def test_what_is_missing_never_looks_like_none(self):
+        restricted = {"security": [{"system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"}]}
+        self.call("Canal Walk", encounter=self.encounter(name=[{"family": "Secret"}], meta=restricted)["encounter"])
+        self.call("Station Road")
+        page = self.open()
+        self.open_call(page, "Canal Walk")
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("Canal Walk.*Hidden, because the record is restricted"))
+        self.assertNotIn("Secret", page.content())
+        self.open_call(page, "Station Road")
+        expect(page.locator("#call-facts")).to_contain_text("Allergies⚠ Not known: the patient has no number")
 
-    def test_one_of_two_tabs_wins_and_works_by_keyboard(self):
+    def test_no_row_moves_under_the_pointer_or_the_focus(self):
+        tasks = [self.call(place, "C2") for place in ("First Street", "Second Street", "Third Street")]
+        page = self.open()
+        second = page.get_by_role("button", name=re.compile("^Claim .*Second"))
+        for hold in (second.hover, second.focus):
+            page.mouse.move(0, 0)
+            expect(page.locator("#tasks .gone, #tasks .misplaced")).to_have_count(0)
+            hold()
+            before = second.bounding_box()
+            self.post(f"{tasks[0]}/$standDown", reason="a hoax")
+            tasks[0] = self.call(f"Urgent {hold.__name__}")
+            expect(page.locator("#tasks .gone")).to_have_count(1)
+            expect(page.locator("#tasks .misplaced")).to_contain_text(f"Urgent {hold.__name__}")
+            self.assertEqual(second.bounding_box(), before)
+
+    def test_a_question_follows_its_call(self):
+        task = self.call("Mill Lane", "C3")
+        self.send("A1", task, "on-scene")
+        page = self.open()
+        page.get_by_role("button", name="A1 is clear").dblclick()
+        self.post(f"{task}/$upgradePriority", priority="C2", reason="worse")
+        expect(page.locator("#question-call")).to_contain_text("C2")
+        self.post(f"{task}/$rejectTask", reason="broken down")
+        expect(page.locator("#question-confirm")).to_be_disabled()
+        self.assertEqual(self.get(task)["status"], "requested")
+
+    def test_a_claim_survives_a_refresh_is_renewed_and_is_told_when_lost(self):
+        task = self.call("Mill Lane")
+        page = self.open()
+        page.get_by_role("button", name="Claim C1").click()
+        expect(page.locator("#tasks input")).to_be_focused()
+        page.reload()
+        page.locator("#tasks input").fill("a1")
+        holder = next(part["valueString"] for part in self.get(task)["extension"][0]["extension"] if part["url"] == "holder")
+        # This leaves the claim as little time as it has after more than a minute.
+        shortened = self.post(f"{task}/$claimTask", holder=holder, seconds=30)["lease"]
+        renewed = page.wait_for_event("response", lambda response: "claimTask" in response.url).json()
+        self.assertIn({"name": "lease", "valueInteger": shortened + 1}, renewed["parameter"])
+        expect(page.locator("#tasks input")).to_have_value("a1")
+        self.post(f"{task}/$releaseTask", lease=shortened + 1)
+        self.post(f"{task}/$claimTask", holder="desk 9")
+        expect(page.locator("#alert-text")).to_contain_text("Your claim is lost: desk 9 has C1")
+
+    def test_one_of_two_tabs_wins(self):
         token = self.token("dispatch")[1]
         pages = [self.open(token), self.open(token)]
         self.call("Orchard Close")
-        buttons = [page.get_by_role("button", name="Claim C1 at Orchard Close").element_handle() for page in pages]
+        buttons = [page.get_by_role("button", name="Claim C1").element_handle() for page in pages]
         for button in buttons:
             button.focus()
         # A handle keeps its button, also if the other tab's claim has replaced it in the page.
@@ -116,15 +111,115 @@ class Board(ClusterTest):
             expect(page.locator("#notice")).not_to_be_empty()
         winner, loser = sorted(pages, key=lambda page: "Refused" in page.locator("#notice").inner_text())
         expect(loser.locator("#notice")).to_contain_text("Refused")
-        expect(winner.get_by_label("Callsign for C1 at Orchard Close")).to_be_focused()
+        expect(winner.get_by_label("Callsign for C1")).to_be_focused()
         winner.keyboard.type("a7\n")
         expect(loser.locator("#units")).to_contain_text("A7")
-        expect(loser.locator("#tasks")).not_to_contain_text("Orchard Close")
+
+    def test_every_action_on_a_call(self):
+        task, other = self.call("Mill Lane", "C3"), self.call("Canal Walk", "C3")
+        page = self.open()
+        facts = page.locator("#call-facts")
+        self.open_call(page, "Mill Lane")
+        self.answer(page, "Upgrade", priority="C2", reason="worse")
+        expect(facts).to_contain_text("Changed from C3 to C2: worse")
+        self.answer(page, "Send a unit", callsign="a1")
+        self.answer(page, "Second unit", callsign="r2")
+        expect(facts).to_contain_text("R2 was sent as support")
+        self.answer(page, "Reject", reason="broken down")
+        expect(facts).to_contain_text("A1 was taken off: broken down")
+        self.answer(page, "Mutual aid", to="wales/RT4", reason="nearer")
+        expect(facts).to_contain_text("Handed over as")
+        self.open_call(page, "Canal Walk")
+        self.answer(page, "Stand down", reason="a hoax")
+        expect(facts).to_contain_text("Stood down: a hoax")
+        self.assertEqual([self.get(one)["status"] for one in (task, other)], ["cancelled", "cancelled"])
+        self.assertEqual(self.get("Task?dispatch-queue=wales/RT4")["total"], 1)
+
+    def test_a_clinician_works_a_callback(self):
+        encounter = self.encounter("Fever", telecom=[{"system": "phone", "value": "07700 900123"}])["encounter"]
+        task = self.post(f"{encounter}/$requestCallback", provider=self.service, priority="callback-1h")["task"]
+        page = self.open(self.token("call-handling")[1])
+        page.get_by_role("button", name="Claim callback").click()
+        expect(page.locator("#call-facts")).to_contain_text("07700 900123")
+        self.answer(page, "Put back", minutes="10", reason="no answer")
+        page.locator("#call-actions").get_by_role("button", name="Claim").click()
+        self.answer(page, "Complete", outcome="advice given")
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("Completed: advice given.*Put back in the queue: no answer"))
+        self.assertEqual(self.get(task)["status"], "completed")
+
+    def test_a_paper_record_keeps_its_time_and_finds_allergies(self):
+        known = self.encounter(identifier=NUMBER, name=[{"family": "Patient", "given": ["Test"]}], birthDate="1950-12-31")
+        self.post(f"{known['patient']}/$recordAllergy", allergy={"resourceType": "AllergyIntolerance", "code": {"text": "Penicillin"}})
+        time = (datetime.datetime.now().astimezone() - datetime.timedelta(hours=2)).replace(second=0, microsecond=0)
+        page = self.open()
+        page.keyboard.press("F2")
+        page.locator("[name=priority]").select_option("C2")
+        typed = {"place": "Mill Lane", "complaint": "Fall", "given": "Test", "family": "Patient", "born": "31.12.1950", "time": time.strftime("%H:%M")}
+        for name, value in {**typed, "number": "943 476 5918"}.items():
+            page.locator(f"[name={name}]").fill(value)
+        page.keyboard.press("Enter")
+        expect(page.locator("#new-problem")).to_contain_text("The call is not in the queue")
+        page.locator("[name=number]").fill("943 476 5919")
+        page.keyboard.press("Enter")
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("You have it.*Born 31/12/1950.*Penicillin"))
+        (entry,) = self.get(f"Task?dispatch-queue={self.service}")["entry"]
+        self.assertEqual(datetime.datetime.fromisoformat(entry["resource"]["executionPeriod"]["start"]), time)
+
+    def test_changes_for_a_crew_on_its_way_are_announced(self):
+        encounter = self.encounter()["encounter"]
+        task = self.call("Mill Lane", "C2", encounter)
+        self.send("A1", task, "mobile")
+        page = self.open()
+        for change, title, text in [
+            (lambda: self.call("Canal Walk", "C2", encounter), "New address", "New address for A1: C2 .* at Canal Walk"),
+            (lambda: self.post(f"{task}/$upgradePriority", priority="C1", reason="worse"), "Category 1", "Upgraded: C1"),
+            (lambda: self.post(f"{task}/$standDown", reason="a hoax"), "Stand-down", "Tell A1 not to go on: .* is stood down"),
+        ]:
+            change()
+            expect(page.locator("#alert-text")).to_contain_text(re.compile(text))
+            self.assertEqual(page.title(), f"(1) {title} – Quartet dispatch board")
+            page.get_by_role("button", name="Seen").click()
+
+    def test_a_mistyped_service_does_not_look_quiet(self):
+        expect(self.open().locator("#tasks-note")).to_contain_text(f"No call of {self.service} is on record")
 
     def test_a_revoked_token_ends_the_stream(self):
         name, token = self.token("dispatch")
         self.call("Station Road")
         page = self.open(token)
+        self.open_call(page, "Station Road")
         self.quartet("token", "revoke", name)
         expect(page.locator("#sign-in-reason")).to_contain_text("revoked")
         self.assertNotIn("Station Road", page.content())
+
+    def test_axe_finds_nothing_serious(self):
+        for number in range(20):
+            task = self.call(f"{number} Mill Lane", f"C{number % 4 + 1}")
+            if number % 2:
+                self.send(f"A{number}", task, "on-scene")
+        token = self.token("dispatch", "call-handling")[1]
+        for size in [(1920, 1080), (1366, 768), (1024, 768)]:
+            page = self.open(token, size=size)
+            for step in [
+                lambda: page.get_by_role("button", name="Claim C1").first.click(), lambda: self.open_call(page, "0 Mill Lane"),
+                lambda: page.get_by_role("button", name="Stand down").click(), lambda: [page.keyboard.press(key) for key in ("Escape", "F2")],
+                lambda: [page.get_by_role("button", name="Cluster").click(), expect(page.locator(".node").first).to_be_visible()],
+            ]:
+                step()
+                found = [one for one in Axe().run(page).response["violations"] if one["impact"] in ("serious", "critical")]
+                self.assertEqual([(one["id"], one["nodes"][0]["html"]) for one in found], [])
+            page.close()
+
+
+class FullBoard(DeskTest):
+    def test_a_thousand_calls_are_counted_and_printed(self):
+        with concurrent.futures.ThreadPoolExecutor(8) as desks:
+            list(desks.map(lambda number: self.call(f"{number} Mill Lane", f"C{number % 2 + 2}"), range(1000)))
+        page = self.open()
+        expect(page.locator("#counts strong")).to_have_text(["500", "500"])
+        expect(page.locator("#tasks")).not_to_contain_text(re.compile("not read yet|not known"), timeout=15000)
+        for number in range(3):
+            self.call(f"Urgent {number}")
+            self.measure("a call shows among 1,000", page, "#tasks", f"Urgent {number}")
+        page.evaluate("dispatchEvent(new Event('beforeprint'))")
+        expect(page.locator("#paper tbody tr")).to_have_count(1003)

@@ -1,5 +1,6 @@
 import Glibc
 import QuartetBase
+import QuartetOperating
 import Testing
 
 extension ClusterScenarios {
@@ -30,6 +31,15 @@ extension ClusterScenarios {
       _ = try await eventually("all are loaded", within: .seconds(150), every: .milliseconds(200)) {
         dev.output.contains("1000 of 1000 encounters loaded") ? true : nil
       }
+      // A supplier's servers are lost with its nodes, and come back with them.
+      func serverOfA() throws -> Int32? {
+        try ClusterFile(parsing: LabFiles.bytes(of: dev.directory + "/data/cluster.json")).node("england-1")?.servePID
+      }
+      let server = try #require(try serverOfA())
+      #expect(try await dev.run("dev", "kill", "--supplier", "A").code == 0)
+      #expect(LabFiles.text(of: "/proc/\(server)/cmdline").isEmpty)
+      #expect(try await dev.run("dev", "restart", "--supplier", "A").code == 0)
+      #expect(LabFiles.text(of: "/proc/\(try #require(try serverOfA()))/cmdline").contains("serve"))
       #expect(try await dev.run("dev", "kill", "--supplier", "Z").errors.contains("there are A, B, C"))
       #expect(try await dev.run("dev", "kill").code == 64)
       #expect(try await dev.run("dev", "kill", "wales-1", "--json").text.contains("\"wales-1\""))

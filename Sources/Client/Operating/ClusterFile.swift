@@ -19,6 +19,8 @@ package struct ClusterFile: Hashable, Sendable {
     package var http: String
     /// Where `quartet dev` runs a `quartet serve` beside the node.
     package var serve: String?
+    /// The process of that server.
+    package var servePID: Int32?
 
     package init(
       name: String, nation: String, supplier: String, pid: Int32, client: String, peer: String, http: String
@@ -90,6 +92,7 @@ package struct ClusterFile: Hashable, Sendable {
           pid: node["pid"]?.int64.flatMap { Int32(exactly: $0) } ?? 0, client: try address("client"),
           peer: try text("peer"), http: try text("http")))
       nodes[position].serve = node["serve"]?.string
+      nodes[position].servePID = node["serve_pid"]?.int64.flatMap { Int32(exactly: $0) }
     }
     let tls: TLSFiles?
     do {
@@ -107,7 +110,7 @@ package struct ClusterFile: Hashable, Sendable {
           .object(present: [
             "name": .string($0.name), "nation": .string($0.nation), "supplier": .string($0.supplier),
             "pid": .integer($0.pid), "client": .string($0.client), "peer": .string($0.peer), "http": .string($0.http),
-            "serve": $0.serve.map { .string($0) },
+            "serve": $0.serve.map { .string($0) }, "serve_pid": $0.servePID.map { .integer($0) },
           ])
         })
     ]

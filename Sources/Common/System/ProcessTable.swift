@@ -20,6 +20,9 @@ package enum ProcessTable {
     return words.contains("node") && words.contains(configuration)
   }
 
+  /// Whether the command line of a process has these words in a row.
+  package static func hasWords(_ words: [String], _ pid: Int32) -> Bool { commandLine(of: pid).contains(words) }
+
   static func linkTarget(_ path: String) -> String? {
     var buffer = [UInt8](repeating: 0, count: Int(PATH_MAX))
     let count = buffer.withUnsafeMutableBytes { bytes in

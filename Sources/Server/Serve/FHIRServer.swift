@@ -19,6 +19,8 @@ package final class FHIRServer: Sendable {
     /// What callers are shown. Nil means plaintext.
     package var https: TLSCredentials?
     package var timeout: Interval = .seconds(5)
+    /// The servers to which a board moves when this one fails. Their pages may call this server.
+    package var otherServers: [OtherServer] = []
 
     package init(address: Address) { self.address = address }
   }
@@ -43,7 +45,7 @@ package final class FHIRServer: Sendable {
   private let log: @Sendable (String) -> Void
   private let admission = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let answersByStatus = Mutex<[Int: Int]>([:])
-  private let waitingProbes = Mutex<[HTTPResponder]>([])
+  private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
   private let running = Mutex<Running?>(nil)
 
   /// - Parameters:
@@ -60,7 +62,9 @@ package final class FHIRServer: Sendable {
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     self.lackOfRoom = lackOfRoom
     troubles = StoreTroubles(cluster: cluster.erased)
-    board = Board(cluster: cluster, troubles: troubles, status: status)
+    board = Board(cluster: cluster, troubles: troubles, status: status) { [callers] in
+      callers?.isolatedSuppliers ?? []
+    }
   }
 
   /// Returns the address at which it listens.
@@ -107,24 +111,25 @@ package final class FHIRServer: Sendable {
   }
 
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
-    if request.path == "/livez" { return respond(.text(.ok, "ok\n"), by: responder) }
-    if ["/readyz", "/readyz/"].contains(request.path) { return answerReadiness(responder) }
+    if request.path == "/livez" { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
+    if ["/readyz", "/readyz/"].contains(request.path) { return answerReadiness(request, responder) }
     let name = callers?.nameWithShare(of: request)
     let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
     guard let ticket = admission.enter(for: name, atMost: places, bytes: request.body.count) else {
-      return respond(
-        Problem.overloaded("too many requests are under way: try again later").response(to: request), by: responder)
+      let refusal = Problem.overloaded("too many requests are under way: try again later")
+      return respond(refusal.response(to: request), to: request, by: responder)
     }
     Task {
       let response: HTTPResponse
       do { response = try await answer(request) } catch { response = Problem(error).response(to: request) }
       ticket.leave()
-      respond(response, by: responder)
+      respond(response, to: request, by: responder)
     }
   }
 
-  private func respond(_ response: HTTPResponse, by responder: HTTPResponder) {
+  private func respond(_ response: HTTPResponse, to request: HTTPRequest, by responder: HTTPResponder) {
     var response = response
+    settings.otherServers.share(&response, withPageOf: request)
     response.headers.set("cache-control", "no-store")
     response.headers.set("x-content-type-options", "nosniff")
     answersByStatus.withLock { $0[response.status.code, default: 0] += 1 }
@@ -147,7 +152,11 @@ package final class FHIRServer: Sendable {
     }
     let isGet = request.method == .get || request.method == .head
     if isGet, path.isEmpty { return HTTPResponse(HTTPStatus(302), headers: ["location": "board"]) }
-    if isGet, let file = BoardFiles.response(to: path) { return file }
+    if isGet, let file = BoardFiles.response(to: path, connectingTo: settings.otherServers) { return file }
+    if isGet, path == ["board", "servers"] {
+      return .json(settings.otherServers.json(ownSupplier: settings.name?.supplier))
+    }
+    if let preflight = settings.otherServers.preflight(request) { return preflight }
     if request.method == .get, path.count == 2, path[0] == "board" {
       return try await board.answer(path[1], try call()) { [callers] in try callers?.admit(request) }
     }
@@ -178,22 +187,24 @@ package final class FHIRServer: Sendable {
     let origin = settings.url ?? "\(scheme)://\(host)"
     guard
       request.headers.values(of: "origin").allSatisfy({
-        [origin.lowercased(), "\(scheme)://\(host)"].contains($0.lowercased())
+        [origin.lowercased(), "\(scheme)://\(host)"].contains($0.lowercased()) || settings.otherServers.trusts($0)
       })
     else { throw Problem(.forbidden, "foreign-origin", "pages of other sites may not call this server") }
     return origin
   }
 
   /// Probes need no proof, so they share one check. Otherwise anybody could crowd out those of a load balancer.
-  private func answerReadiness(_ responder: HTTPResponder) {
+  private func answerReadiness(_ request: HTTPRequest, _ responder: HTTPResponder) {
     let isFirst = waitingProbes.withLock { waiting in
-      waiting.append(responder)
+      waiting.append((request, responder))
       return waiting.count == 1
     }
     guard isFirst else { return }
     Task {
       let response = await readiness()
-      for responder in waitingProbes.withLock({ exchange(&$0, with: []) }) { respond(response, by: responder) }
+      for probe in waitingProbes.withLock({ exchange(&$0, with: []) }) {
+        respond(response, to: probe.request, by: probe.responder)
+      }
     }
   }
 

@@ -85,7 +85,7 @@ struct ServeSilenceTests {
     nations.silence(.wales)
     var view = BoardView()
     await view.refresh(english, from: nations.store)
-    let event = String(decoding: view.event, as: UTF8.self)
+    let event = String(decoding: try view.event(for: nil), as: UTF8.self)
     #expect(event.contains(moved.text) && !event.contains("problem"))
   }
 
@@ -114,7 +114,7 @@ struct ServeSilenceTests {
       var view = BoardView()
       await view.refresh(Service(nation, "RT4")!, from: nations.store)
       await view.addTrouble(of: nation, from: troubles)
-      return try JSONValue(parsing: Array(view.event.dropFirst("data: ".count)))["trouble"]?.string
+      return try JSONValue(parsing: Array(view.event(for: nil).dropFirst("data: ".count)))["trouble"]?.string
     }
     // The server has seen all four seals before one becomes false.
     for nation in Nation.allCases { _ = try await nations.open(at: nation) }

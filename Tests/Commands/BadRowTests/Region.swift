@@ -105,6 +105,6 @@ final class Region: Sendable {
   func board(of service: Service = Region.ambulance) async throws -> JSONValue {
     var view = BoardView()
     await view.refresh(service, from: store)
-    return try JSONValue(parsing: Array(view.event.dropFirst("data: ".utf8.count)))
+    return try JSONValue(parsing: Array(view.event(for: nil).dropFirst("data: ".utf8.count)))
   }
 }

@@ -23,7 +23,7 @@ import Testing
     "--outcome-system", "--paper", "--patient", "--patient-file", "--profile", "--reason", "--record", "--replacing",
     "--request", "--role", "--root", "--schedule", "--seeds", "--source", "--supplier", "--tell-nobody",
     "--tls-certificate", "--tls-key", "--tls-root", "--to", "--to-slot", "--topology", "--type", "--user", "--without",
-    "--write", "--listen", "--url", "--http-certificate", "--http-key", "--prefer-node",
+    "--write", "--listen", "--url", "--http-certificate", "--http-key", "--prefer-node", "--other-server",
   ]
 
   /// What a word of this kind may be.

@@ -8,6 +8,8 @@ public struct ParsedCommand: Sendable {
   public var arguments: [String]
   /// Option names with their values; a flag's is empty.
   public var options: [String: String]
+  /// All values of the options that may be given several times.
+  var repeatedOptions: [String: [String]] = [:]
 }
 
 /// Why a command line was refused, and what to type instead.
@@ -99,9 +101,11 @@ public struct ArgumentParser: Sendable {
   private func finish(_ line: Line) throws(UsageError) -> Outcome {
     if line.wantsHelp { return .help(path: line.path, line.spec) }
     var options: [String: String] = [:]
+    var repeated: [String: [String]] = [:]
     for (name, value) in line.options {
       guard let option = line.spec.allOptions.first(where: { $0.name == name }) else { throw unknownOption(name, line) }
       let value = try reading(value, option.kind, of: name, line)
+      if option.mayRepeat { repeated[name, default: []].append(value) }
       guard options.updateValue(value, forKey: name) == nil || option.mayRepeat else {
         throw line.error("\(name) is given twice")
       }
@@ -129,7 +133,8 @@ public struct ArgumentParser: Sendable {
       let spec = line.spec.arguments.indices.contains(place) ? line.spec.arguments[place] : nil
       arguments.append(try reading(word, spec?.kind ?? .text, of: spec?.name ?? "", line))
     }
-    return .run(ParsedCommand(path: line.path, spec: line.spec, arguments: arguments, options: options))
+    return .run(
+      ParsedCommand(path: line.path, spec: line.spec, arguments: arguments, options: options, repeatedOptions: repeated))
   }
 
   private func reading(_ value: String, _ kind: ValueKind, of name: String, _ line: Line) throws(UsageError) -> String {

@@ -111,7 +111,7 @@ public struct OptionSpec: Hashable, Sendable {
   public var doc: String
   /// What the value has to be.
   public var kind: ValueKind
-  /// Whether a flag may be given before each of several words.
+  /// Whether it may be given several times.
   var mayRepeat = false
 
   public init(_ name: String, _ value: String? = nil, _ doc: String, _ kind: ValueKind = .text) {

@@ -2,6 +2,7 @@ import Glibc
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
+import QuartetJSON
 import QuartetNetwork
 import Synchronization
 
@@ -26,6 +27,11 @@ final class DevCalls: Sendable {
   ]
   private static let streets: [String] = [
     "Mill Lane", "Station Road", "Church Street", "Canal Walk", "Orchard Close", "High Street",
+  ]
+
+  private static let complaints: [String] = [
+    "Chest pain", "Breathing difficulty", "Fall, cannot get up", "Suspected stroke", "Seizure", "Heavy bleeding",
+    "Abdominal pain", "Road collision",
   ]
 
   /// Runs until it is cancelled.
@@ -62,9 +68,11 @@ final class DevCalls: Sendable {
       let spot = Self.spots.randomElement(), let street = Self.streets.randomElement(),
       let unit = Unit(callsign, of: service)
     else { return }
-    let call = try await perform(
-      OpenEncounter(at: service, for: .new(R4.Patient(unknown: nil)), R4.Encounter(.emergency))
-    ).encounter.id
+    var encounter = R4.Encounter(.emergency)
+    encounter.json.setMember("reasonCode", to: Self.complaints.randomElement().map { [["text": .string($0)]] })
+    // Ofcom keeps these numbers free for fiction.
+    let patient = R4.Patient(unknown: .init(phone: "07700 900\(Int.random(in: 100...999))", relationship: "caller"))
+    let call = try await perform(OpenEncounter(at: service, for: .new(patient), encounter)).encounter.id
     let place = R4.Location("\(spot), \(street)", postcode: "ZZ99 \(Int.random(in: 1...9))ZZ")
     guard let task = try await perform(RequestAmbulance(for: call, from: service, priority, at: place)).task else {
       return

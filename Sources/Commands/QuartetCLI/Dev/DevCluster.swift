@@ -64,7 +64,11 @@ final class DevCluster {
     for position in nodes.indices { children[position].node.serve = servers.address(for: nodes[position], among: nodes) }
   }
 
-  private var file: ClusterFile { ClusterFile(nodes: children.map(\.node), tls: plan.certificates?.person) }
+  private var file: ClusterFile {
+    var nodes = children.map(\.node)
+    for position in nodes.indices { nodes[position].servePID = servers.pid(beside: nodes[position].name) }
+    return ClusterFile(nodes: nodes, tls: plan.certificates?.person)
+  }
 
   /// Starts every node and serves until all have stopped.
   func run() throws -> ExitCode {
@@ -72,6 +76,7 @@ final class DevCluster {
     try publish()
     defer { servers.killAll() }
     try servers.start(beside: file.nodes, executable: executable)
+    try publish()
     let startup = DevStartup(plan: plan, nodes: file.nodes, console: console, dead: dead)
     let queue = queue
     let task = Task.detached {
@@ -189,6 +194,10 @@ final class DevCluster {
         return
       }
       children[position].waiting.append(connection)
+      servers.reap()
+      do { try servers.start(beside: file.nodes, only: name, executable: executable) } catch {
+        console.say("the 'quartet serve' of \(name) cannot be started: \(error)")
+      }
       if children[position].node.pid == 0 {
         try startAgain(position)
         publishAgain()

@@ -47,7 +47,7 @@ enum DevCommands {
     examples: [
       .init("quartet dev", "Five nodes, three suppliers, 1000 encounters."),
       .init("quartet dev --nodes 7 --fresh --encounters 0", "Seven nodes, four suppliers, from nothing, empty."),
-      .init("quartet dev kill --supplier B", "Lose a supplier's nodes as by 'kill -9', while reading and writing go on."),
+      .init("quartet dev kill --supplier B", "Lose a supplier's nodes and servers as by 'kill -9', while reading and writing go on."),
       .init("quartet dev restart wales-1", "Start a node again, from another shell."),
       .init("quartet dev stop", "The same as Ctrl-C."),
     ],

@@ -48,6 +48,7 @@ struct DevRemote {
     try requireSettings(of: nodes)
     let running = nodes.filter { ProcessTable.isNode($0.pid, configuration: layout.settings($0.name)) }
     for node in running { kill(node.pid, SIGKILL) }
+    if invocation.has("--supplier") { DevServers.kill(beside: nodes, of: layout, timeout: Self.grace) }
     for node in running
     where !NodeWait.untilGone(node.pid, configuration: layout.settings(node.name), timeout: Self.grace) {
       throw CommandFailure(.unavailable, "notStopped", "node \(node.name), process \(node.pid), cannot be stopped")

@@ -29,18 +29,33 @@ struct DevServers {
     return nil
   }
 
-  /// The cluster's file must have been written.
-  mutating func start(beside nodes: [ClusterFile.Node], executable: String) throws {
+  /// Starts the servers that do not run, or only that of one node. The cluster's file must have been written.
+  mutating func start(beside nodes: [ClusterFile.Node], only name: String? = nil, executable: String) throws {
     for node in nodes {
-      guard let address = node.serve else { continue }
+      guard let address = node.serve, processes[node.name] == nil, name == nil || name == node.name else { continue }
       var words = ["serve", "--listen", address, "--cluster", plan.layout.clusterFile, "--prefer-node", node.name]
       words += ["--with-parent", "\(getpid())"]
+      for other in nodes {
+        if let address = other.serve { words += ["--other-server", "\(other.supplier)=http://\(address)"] }
+      }
       if let path = plan.indexKeysFile { words += ["--index-keys", path] }
       if let files = plan.certificates?.server { words += ["--tls-certificate", files.certificate] }
       processes[node.name] = try ChildProcess.spawn(
         executable, words, log: plan.layout.serveLog(node.name), isDetached: false)
     }
   }
+
+  /// Kills the servers that a `quartet dev` runs beside these nodes, and waits until they are gone.
+  static func kill(beside nodes: [ClusterFile.Node], of layout: DevLayout, timeout: Interval) {
+    for node in nodes {
+      let words = ["--cluster", layout.clusterFile, "--prefer-node", node.name, "--with-parent"]
+      guard let pid = node.servePID, ProcessTable.hasWords(words, pid) else { continue }
+      Glibc.kill(pid, SIGKILL)
+      _ = Polling.block(until: Clock.now() + timeout, every: .milliseconds(5)) { !ProcessTable.hasWords(words, pid) }
+    }
+  }
+
+  func pid(beside node: String) -> Int32? { processes[node] }
 
   mutating func reap() {
     for (name, pid) in processes {
@@ -52,7 +67,7 @@ struct DevServers {
 
   /// They keep no state, so nothing is gained by waiting for them.
   mutating func killAll() {
-    for pid in processes.values { kill(pid, SIGKILL) }
+    for pid in processes.values { Glibc.kill(pid, SIGKILL) }
     for pid in processes.values { _ = ChildProcess.wait(pid) }
     processes = [:]
   }

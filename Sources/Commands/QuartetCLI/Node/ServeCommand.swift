@@ -25,6 +25,7 @@ enum ServeCommand {
         "--http-certificate", "FILE",
         "Serve HTTPS with this certificate of any authority. It is read again when it changes."),
       OptionSpec("--http-key", "FILE", "Its key."),
+      otherServer,
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
       OptionSpec("--with-parent", "PID", "Stop when this process, its parent, has ended.", .wholeNumber),
@@ -37,6 +38,15 @@ enum ServeCommand {
         "For other machines."),
     ],
     action: .blocking { try run($0) })
+
+  private static var otherServer: OptionSpec {
+    var option = OptionSpec(
+      "--other-server", "[SUPPLIER=]URL",
+      "A server to which the board moves when this one fails, and whose board may call this one. Give it once for each."
+    )
+    option.mayRepeat = true
+    return option
+  }
 
   private static let certificateCheckSeconds: UInt32 = 60
 
@@ -108,6 +118,15 @@ enum ServeCommand {
         url.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || ":/.-_[]".contains($0)) })
       else { throw .usage("--url takes an address such as https://fhir.example.org") }
       settings.url = "\(parts[0])//" + parts.dropFirst().joined(separator: "/")
+    }
+    for text in invocation.command.repeatedOptions["--other-server"] ?? [] {
+      guard let other = OtherServer(text.trimmed) else {
+        throw .usage("--other-server takes an address without a path, such as B=https://board.example.org:8443")
+      }
+      guard other.isLoopback || hasTLS && other.isEncrypted else {
+        throw .usage("a server on another machine gets tokens, so --other-server needs https:// and a cluster with TLS")
+      }
+      settings.otherServers.append(other)
     }
     // Without the cluster's TLS nobody can be proven, so nothing may lead other machines here.
     guard hasTLS || address.isLoopback && !hasHTTPS && settings.url == nil else {

@@ -3,81 +3,18 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-// A prescriber is warned of every active allergy on the patient's whole record. Only index rows lead to them, so a
-// prescription never waits for a scan. Whatever keeps the search from being complete gives the warning `unchecked`.
+// A prescriber is warned of every active allergy on the patient's whole record.
 
 extension IssuePrescription: Advised {
-  /// The warnings are part of the request's record, which has a limit of size.
-  private static let allergiesMax: Int = 100
-
   func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
     // The prescription itself must still have time when a nation is slow.
     let clock = Deadline(clock.rest / 2)
-    var advice = Advice()
-    do throws(EncounterError) {
-      try await search(store, clock, &advice)
-    } catch {
-      let isRefused = error.code == .unauthorised
-      advice.warnings.append(.allergiesUnchecked(isRefused ? "your roles may not read them" : "they could not be read"))
-    }
+    let found = await store.allergies(in: encounter, timeout: clock.rest)
+    var advice = Advice(patient: found.patient, warnings: found.warnings)
+    guard let home, !found.active.isEmpty else { return advice }
+    let medicines = await medicines(in: store.without(found.silent), near: home, clock)
+    advice.warnings = warnings(of: found.active, medicines) + advice.warnings
     return advice
-  }
-
-  private func search<Store>(
-    _ store: EncounterStore<Store>, _ clock: Deadline, _ advice: inout Advice
-  ) async throws(EncounterError) {
-    guard let home else { return }
-    async let patients = try? patients(in: store, at: home, clock)
-    let indexes = try await store.indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
-    guard let (named, caller) = await patients else {
-      return advice.warnings.append(.allergiesUnchecked("no patient's record was found"))
-    }
-    var patient = named
-    advice.patient = patient
-    for (nation, error) in indexes.silent {
-      let reason = error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer"
-      advice.warnings.append(.allergiesUnchecked(reason))
-    }
-    for (nation, hasGaps) in indexes.heard where hasGaps {
-      advice.warnings.append(.allergiesUnchecked("'\(nation)' needs 'quartet encounters rebuild'"))
-    }
-    let damage = DamageLog()
-    let answering = store.without(indexes.silent.map(\.nation)).reportingDamage { damage.note($0) }
-    if patient.home == nil {
-      patient = try await answering.locate(R4.Patient.type, patient, near: home, timeout: clock.rest)
-    }
-    var search = try await RecordSearch(
-      answering, patient, only: R4.AllergyIntolerance.type, lookalikes: caller.map { [$0] } ?? [], scanning: []
-    ) { clock.rest }
-    for other in search.lookalikes {
-      advice.warnings += EncounterWarning.of(other.resource.alerts, inLookalike: other.id)
-    }
-    let record = try await search.record()
-    if let row = damage.rows.first { advice.warnings.append(.allergiesUnchecked("the row \(row) is damaged")) }
-    if !record.doubtful.isEmpty {
-      var warning = EncounterWarning.allergiesUnchecked("these may be the patient's too")
-      warning.about = Array(record.doubtful.prefix(Self.allergiesMax))
-      advice.warnings.append(warning)
-    }
-    let active = record.allergies.filter(\.isActive)
-    guard !active.isEmpty else { return }
-    advice.warnings = warnings(of: active, await medicines(in: answering, near: home, clock)) + advice.warnings
-  }
-
-  /// Returns the encounter's patient. If a link has replaced the record that was made with the call, it returns that
-  /// record too: between nations such a record may stay unmerged.
-  private func patients<Store>(in store: EncounterStore<Store>, at home: Nation, _ clock: Deadline) async throws
-    -> (patient: ResourceID, caller: ResourceID?)?
-  {
-    let type = R4.Encounter.type
-    let keys = [Keys.body(type, encounter), Keys.oldBody(type, encounter, 1), Keys.oldHead(type, encounter, 1)]
-    let rows = try await store.store(of: home).get(keys, options: clock.reading).value
-    guard let patient = rows[0]?.json?["subject"]?.referenced(R4.Patient.type) else { return nil }
-    guard let first = rows[1]?.json?["subject"]?.referenced(R4.Patient.type), first != patient,
-      let opening = ResourceHead(rows[2]?.value?.bytes ?? [])?.request,
-      first == ResourceID(home: home, request: opening, role: "patient")
-    else { return (patient, nil) }
-    return (patient, first)
   }
 
   /// Returns each item's medicine as a CodeableConcept. It is nil where the item refers to one that cannot be read.
@@ -115,7 +52,7 @@ extension IssuePrescription: Advised {
         matching.append(EncounterWarning(.allergyToItem, text, about: about))
       }
     }
-    var warnings = Array((matching + others).prefix(Self.allergiesMax))
+    var warnings = Array((matching + others).prefix(FoundAllergies.namedMax))
     if allergies.count > warnings.count {
       warnings.append(.allergiesUnchecked("\(allergies.count - warnings.count) more are active than are named here"))
     }

@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import QuartetClient
 import QuartetModel
 import Synchronization
@@ -12,6 +12,13 @@ final class KnownQueues: Sendable {
 }
 
 extension EncounterStore {
+  /// Whether a task of the service is on record. Imports and older programs leave no such record.
+  package func hasHadTask(_ service: Service, timeout: Interval) async throws -> Bool {
+    if knownQueues.contains(service) { return true }
+    let options = ReadOptions(timeout: timeout)
+    return try await store(of: service.nation).get(Keys.knownQueue(service.code), options: options).value != nil
+  }
+
   /// Warns if the task that has just joined a service's queue is its first. No desk watches a mistyped service.
   func warnOfFirstTask<Result>(of service: Service, _ clock: Deadline, _ performed: inout Performed<Result>) async {
     let hasJoined = !performed.warnings.contains { $0.code == .inAnotherQueue }

@@ -47,7 +47,11 @@ extension EncounterStore {
       task.movedTo ?? task.focus.flatMap { requests[$0]?["locationReference"]?[0]?.referenced(R4.Location.type) }
     }
     let places = try await details(R4.Location.type, Array(ids.values), near: nation, clock)
-    return ids.compactMapValues { places[$0]?.placeText }
+    // Other systems often write the place into the reference, and store no Location.
+    let displayed = read.filter { ids[$0.key] == nil }.compactMapValues { task in
+      task.focus.flatMap { requests[$0]?["locationReference"]?[0]?["display"]?.string?.shortened(to: TextLimit.place) }
+    }
+    return ids.compactMapValues { places[$0]?.placeText }.merging(displayed) { stored, _ in stored }
   }
 
   /// Reads resources that add details to a list. Ids that name no nation are looked for in `nation`.

@@ -3,6 +3,7 @@ import QuartetClient
 import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
+import QuartetNetwork
 import QuartetRights
 import Synchronization
 
@@ -27,9 +28,14 @@ final class Board: Sendable {
   private let cluster: EncounterStore<Keyspace>
   private let troubles: StoreTroubles
   private let status: @Sendable () async -> JSONValue
+  private let isolatedSuppliers: @Sendable () -> [String]
   private let state = Mutex(State())
 
-  init(cluster: EncounterStore<Keyspace>, troubles: StoreTroubles, status: @escaping @Sendable () async -> JSONValue) {
+  init(
+    cluster: EncounterStore<Keyspace>, troubles: StoreTroubles, status: @escaping @Sendable () async -> JSONValue,
+    isolatedSuppliers: @escaping @Sendable () -> [String]
+  ) {
+    self.isolatedSuppliers = isolatedSuppliers
     self.cluster = cluster
     self.troubles = troubles
     self.status = status
@@ -47,6 +53,12 @@ final class Board: Sendable {
       if let refusal = call.pass?.refusal(of: .seeStatus, in: "") { throw refusal }
       return .json(await status())
     case "queues": return .json(await Self.queues(call))
+    case "call":
+      guard let task = try call.query().first(where: { $0.name == "task" }).flatMap({ ResourceID($0.value) }) else {
+        throw Problem.badRequest("'task' takes the id of a task")
+      }
+      let nation = try call.query().first { $0.name == "nation" }.flatMap { Nation($0.value) }
+      return .json(try await CallDetails(call).json(of: task, near: nation))
     case "events":
       guard
         let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
@@ -92,8 +104,7 @@ final class Board: Sendable {
       defer { leave(id) }
       do {
         for await view in views {
-          if let refusal = view.refusal(for: try admit()) { throw refusal }
-          guard await stream.send(view.event) else { return }
+          guard await stream.send(try view.event(for: try admit(), isolated: isolatedSuppliers())) else { return }
         }
       } catch {
         let problem = Problem(error)
@@ -151,6 +162,7 @@ final class Board: Sendable {
       }
       var view = BoardView()
       for await _ in wakings {
+        let begun = Clock.now()
         await view.refresh(service, from: cluster)
         await view.addTrouble(of: service.nation, from: troubles)
         state.withLock { [view] state in
@@ -158,7 +170,7 @@ final class Board: Sendable {
           state.newest[service] = view
           for viewer in state.viewers.values where viewer.service == service { viewer.views.yield(view) }
         }
-        try? await Task.sleep(for: .milliseconds(250))
+        try? await Task.sleep(for: .milliseconds(max(250 - (Clock.now() - begun).milliseconds, 50)))
       }
     }
   }

@@ -13,25 +13,36 @@ struct BoardView: Sendable {
   /// A viewer must have the right to each of these.
   private var reads: [(keyspace: String, query: ReadRequest.Query)] = []
   private var readAt: Moment?
+  private var texts = CallTexts()
 
-  private static let rowsMax: Int = 200
+  private static let rowsMax: Int = 2_000
   private static let patience: Interval = .milliseconds(1_200)
   private static let ageMax: Interval = .seconds(7 * 86_400)
+  /// A nation's desks choose from those of these codes that it has.
+  private static let categories: [String] = [
+    "C1", "C2", "C3", "C4", "C5", "purple", "red", "orange", "amber", "yellow", "green",
+  ]
 
-  var event: [UInt8] { Self.event(json) }
+  /// Returns what one viewer is sent. It has the complaints only if the viewer may read encounters.
+  func event(for pass: Pass?, isolated: [String] = []) throws(Problem) -> [UInt8] {
+    func refusal(_ reads: [(keyspace: String, query: ReadRequest.Query)]) -> Problem? {
+      reads.lazy.compactMap { pass?.refusal(of: .read($0.query), in: $0.keyspace) }.first
+    }
+    if let refusal = refusal(reads) { throw refusal }
+    var json = json
+    json.setMember("isolated", to: .array(isolated.map { .string($0) }))
+    json.setMember("complaints", to: refusal(texts.complaintReads) == nil ? texts.complaintsJSON : nil)
+    return Self.event(json)
+  }
 
   static func event(_ json: JSONValue) -> [UInt8] { Array("data: ".utf8) + json.serialized() + Array("\n\n".utf8) }
 
-  func refusal(for pass: Pass?) -> Problem? {
-    reads.lazy.compactMap { pass?.refusal(of: .read($0.query), in: $0.keyspace) }.first
-  }
-
   /// Reads the lists again. Without a majority it takes a node's own state, and without a node it keeps the rows.
   mutating func refresh(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async {
-    do { return self = try await Self.read(service, from: cluster) } catch {
+    do { return self = try await read(service, from: cluster) } catch {
       json.setMember("problem", to: .string(Problem(error).message))
     }
-    let known = try? await cluster.lastKnown(maxAge: Self.ageMax) { try await Self.read(service, from: $0) }
+    let known = try? await cluster.lastKnown(maxAge: Self.ageMax) { [self] in try await read(service, from: $0) }
     if let known, readAt.map({ Clock.now() - $0 > known.age }) ?? true {
       let problem = json["problem"]
       self = known.staleValue
@@ -49,11 +60,12 @@ struct BoardView: Sendable {
     json.setMember("trouble", to: .string("Operations fail in \(nation): \(cause)."))
   }
 
-  private static func read(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async throws
+  private func read(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async throws
     -> BoardView
   {
     let ledger = Ledger(nil, pins: [:])
     let store = ledger.guarding(cluster)
+    let (rowsMax, patience) = (Self.rowsMax, Self.patience)
     let (tasks, callbacks, units) = try await ledger.whole {
       (
         try await store.dispatchQueue(of: service, limit: rowsMax + 1, timeout: patience),
@@ -61,19 +73,27 @@ struct BoardView: Sendable {
         try await store.busyUnits(of: service, timeout: patience)
       )
     }
-    // The place of a task from another nation is unknown while that nation is silent. The board goes on.
-    let shown = tasks.prefix(rowsMax).map(\.task) + units.prefix(rowsMax).map(\.task)
-    let places = try await store.places(of: shown, in: service.nation, timeout: patience)
+    let (waiting, due) = (tasks.prefix(rowsMax), callbacks.prefix(rowsMax))
+    var texts = texts
+    try await texts.readPlaces(of: waiting, units, in: service.nation, from: store, timeout: patience)
+    await texts.readComplaints(of: waiting + due, units, in: service.nation, from: cluster)
+    let categories = Self.categories.compactMap { Priority(service.nation, $0) }
     var json: JSONValue = [
-      "tasks": .array(tasks.prefix(rowsMax).map { row($0, at: places[$0.task]) }),
+      "tasks": .array(waiting.map { Self.row($0, at: texts.place(of: $0.task)) }),
       "more_tasks": .bool(tasks.count > rowsMax),
-      "callbacks": .array(callbacks.prefix(rowsMax).map { row($0, at: nil) }),
-      "more_callbacks": .bool(callbacks.count > rowsMax), "units": .array(units.map { row($0, at: places[$0.task]) }),
+      "callbacks": .array(due.map { Self.row($0, at: nil) }),
+      "more_callbacks": .bool(callbacks.count > rowsMax),
+      "units": .array(units.map { Self.row($0, at: texts.place(of: $0.task), in: service.nation) }),
+      "categories": .array(categories.map { ["priority": .string($0.code), "rank": .integer($0.rank)] }),
     ]
+    if tasks.isEmpty, callbacks.isEmpty, units.isEmpty {
+      let hasHadTask = try? await cluster.hasHadTask(service, timeout: patience)
+      json.setMember("is_unknown", to: .bool(hasHadTask != true))
+    }
     json.setMember("damaged", to: .list(ledger.damage.rows.map { .string("\($0)") }))
     let facts = ledger.facts.withLock { $0 }
     json.setMember("now", to: .integer((facts.clusterTime ?? Clock.wall()).milliseconds))
-    return BoardView(json: json, reads: facts.reads, readAt: Clock.now())
+    return BoardView(json: json, reads: facts.reads, readAt: Clock.now(), texts: texts)
   }
 
   private static func row(_ item: QueueItem, at place: String?) -> JSONValue {
@@ -91,11 +111,13 @@ struct BoardView: Sendable {
     ])
   }
 
-  private static func row(_ unit: BusyUnit, at place: String?) -> JSONValue {
-    .object(present: [
+  private static func row(_ unit: BusyUnit, at place: String?, in nation: Nation) -> JSONValue {
+    // A task from over a border keeps the category of its own nation.
+    let priority = ([nation] + Nation.allCases).lazy.compactMap { Priority($0, unit.priorityCode ?? "") }.first
+    return .object(present: [
       "callsign": .string(unit.callsign), "task": .string(unit.task.text), "part": .string(unit.part.rawValue),
       "status": unit.status.map { .string($0.rawValue) }, "priority": unit.priorityCode.map { .string($0) },
-      "place": place.map { .string($0) },
+      "rank": priority.map { .integer($0.rank) }, "place": place.map { .string($0) },
     ])
   }
 }

@@ -26,6 +26,7 @@ final class Callers: Sendable {
   private struct Known {
     var rules: AccessRules
     var revocations: Revocations
+    var isolated: [String]
     var revision: Revision
   }
 
@@ -42,6 +43,9 @@ final class Callers: Sendable {
 
   /// Says why nobody can be admitted now.
   var problem: Problem? { known.withLock { if case .failure(let problem) = $0 { problem } else { nil } } }
+
+  /// The labels of the suppliers that are isolated.
+  var isolatedSuppliers: [String] { known.withLock { (try? $0.get().isolated) ?? [] } }
 
   /// Reads the control rows. Without a majority, a node's own rows count if they are no older than those read before.
   func refresh() async {
@@ -70,8 +74,10 @@ final class Callers: Sendable {
         $0 = .failure(.unavailable("this server does not understand the control rows: upgrade it"))
       }
     }
+    let isolated = rows.suppliers.filter { $0.value.state == .isolated }.keys.sorted()
     known.withLock {
-      $0 = .success(Known(rules: rows.accessAtServe, revocations: rows.revocations, revision: answer.revision))
+      $0 = .success(
+        Known(rules: rows.accessAtServe, revocations: rows.revocations, isolated: isolated, revision: answer.revision))
     }
   }
 

@@ -1,0 +1,88 @@
+package import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+/// The active allergies of an encounter's patient, for somebody who cannot wait.
+package struct FoundAllergies: Sendable {
+  /// Warnings are part of a request's record, which has a limit of size.
+  static let namedMax: Int = 100
+
+  package var active: [R4.AllergyIntolerance] = []
+  /// Whatever kept the search from being complete has the code `unchecked`. The others are alerts of other records
+  /// that may be the patient's.
+  package var warnings: [EncounterWarning] = []
+  /// Nil if the patient was not found.
+  var patient: ResourceID?
+  var silent: [Nation] = []
+}
+
+extension EncounterStore {
+  /// Searches the patient's whole record. It follows index rows only, so it never waits for a scan.
+  package func allergies(in encounter: ResourceID, timeout: Interval) async -> FoundAllergies {
+    var found = FoundAllergies()
+    do throws(EncounterError) {
+      try await searchAllergies(in: encounter, Deadline(timeout), &found)
+    } catch {
+      let isRefused = error.code == .unauthorised
+      found.warnings.append(.allergiesUnchecked(isRefused ? "your roles may not read them" : "they could not be read"))
+    }
+    return found
+  }
+
+  private func searchAllergies(
+    in encounter: ResourceID, _ clock: Deadline, _ found: inout FoundAllergies
+  ) async throws(EncounterError) {
+    guard let home = encounter.home else { return }
+    async let patients = try? patients(of: encounter, at: home, clock)
+    let indexes = try await indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
+    guard let (named, caller) = await patients else {
+      return found.warnings.append(.allergiesUnchecked("no patient's record was found"))
+    }
+    var patient = named
+    found.patient = patient
+    found.silent = indexes.silent.map(\.nation)
+    for (nation, error) in indexes.silent {
+      let reason = error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer"
+      found.warnings.append(.allergiesUnchecked(reason))
+    }
+    for (nation, hasGaps) in indexes.heard where hasGaps {
+      found.warnings.append(.allergiesUnchecked("'\(nation)' needs 'quartet encounters rebuild'"))
+    }
+    let damage = DamageLog()
+    let answering = without(found.silent).reportingDamage { damage.note($0) }
+    if patient.home == nil {
+      patient = try await answering.locate(R4.Patient.type, patient, near: home, timeout: clock.rest)
+    }
+    var search = try await RecordSearch(
+      answering, patient, only: R4.AllergyIntolerance.type, lookalikes: caller.map { [$0] } ?? [], scanning: []
+    ) { clock.rest }
+    for other in search.lookalikes {
+      found.warnings += EncounterWarning.of(other.resource.alerts, inLookalike: other.id)
+    }
+    let record = try await search.record()
+    if let row = damage.rows.first { found.warnings.append(.allergiesUnchecked("the row \(row) is damaged")) }
+    if !record.doubtful.isEmpty {
+      var warning = EncounterWarning.allergiesUnchecked("these may be the patient's too")
+      warning.about = Array(record.doubtful.prefix(FoundAllergies.namedMax))
+      found.warnings.append(warning)
+    }
+    found.active = record.allergies.filter(\.isActive)
+  }
+
+  /// Returns the encounter's patient. If a link has replaced the record that was made with the call, it returns that
+  /// record too: between nations such a record may stay unmerged.
+  private func patients(of encounter: ResourceID, at home: Nation, _ clock: Deadline) async throws
+    -> (patient: ResourceID, caller: ResourceID?)?
+  {
+    let type = R4.Encounter.type
+    let keys = [Keys.body(type, encounter), Keys.oldBody(type, encounter, 1), Keys.oldHead(type, encounter, 1)]
+    let rows = try await store(of: home).get(keys, options: clock.reading).value
+    guard let patient = rows[0]?.json?["subject"]?.referenced(R4.Patient.type) else { return nil }
+    guard let first = rows[1]?.json?["subject"]?.referenced(R4.Patient.type), first != patient,
+      let opening = ResourceHead(rows[2]?.value?.bytes ?? [])?.request,
+      first == ResourceID(home: home, request: opening, role: "patient")
+    else { return (patient, nil) }
+    return (patient, first)
+  }
+}

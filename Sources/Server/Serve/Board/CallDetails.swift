@@ -1,0 +1,179 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetIdentifiers
+import QuartetJSON
+
+/// What a desk sees when it opens a call. Each part is read by itself with the caller's rights. A part that is missing
+/// says why, so that it never looks like "none".
+struct CallDetails: Sendable {
+  private let call: Call
+
+  private static let patience: Interval = .seconds(2)
+  private static let versionsMax: UInt64 = 100
+  private static let mergesMax: Int = 8
+  private static let restricted: JSONValue = ["missing": "restricted"]
+  private static let unchecked: JSONValue = ["missing": "unchecked"]
+
+  init(_ call: Call) { self.call = call }
+
+  /// - Parameter nation: where to look for a task whose id names no nation.
+  func json(of id: ResourceID, near nation: Nation?) async throws -> JSONValue {
+    let current = try await read { try await stored(R4.Task.type, id, near: nation, in: $0) }
+    guard let task = R4.Task(json: current.json) else { throw Problem.notFound("there is no such Task") }
+    let home = current.name.id.home
+    async let place = part { try await self.place(of: task, near: home, in: $0) }
+    async let history = part { try await self.history(upTo: current, in: $0) }
+    var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
+    do {
+      guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
+      let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
+      json = await person(in: encounter)
+      json.setMember("complaint", to: ["text": .string(encounter.json.complaint)])
+    } catch {
+      for member in ["complaint", "patient", "allergies"] { json.setMember(member, to: Self.missing(error)) }
+    }
+    json.setMember("place", to: await place)
+    json.setMember("history", to: await history)
+    json.setMember("task", to: Self.state(of: current))
+    return json
+  }
+
+  // MARK: Reading
+
+  private func read<Value>(_ body: (GuardedStore) async throws -> Value) async throws -> Value {
+    let ledger = Ledger(call.pass, pins: [:])
+    return try await ledger.whole { try await body(ledger.guarding(call.cluster)) }
+  }
+
+  private func part(_ body: (GuardedStore) async throws -> JSONValue) async -> JSONValue {
+    do { return try await read(body) } catch { return Self.missing(error) }
+  }
+
+  private static func missing(_ error: any Error) -> JSONValue {
+    Problem(error).status == .forbidden ? ["missing": "withheld"] : unchecked
+  }
+
+  private func stored(_ type: String, _ id: ResourceID, near nation: Nation?, in store: GuardedStore) async throws
+    -> StoredVersion
+  {
+    // A silent nation must not hide an imported resource that is at home.
+    if id.home == nil, let near = nation.flatMap({ ResourceID(id.text, at: $0) }),
+      let found = try await store.current(type, near, timeout: Self.patience)
+    {
+      return found
+    }
+    return try await store.newest(type, id, timeout: Self.patience)
+  }
+
+  // MARK: The place
+
+  private func place(of task: R4.Task, near nation: Nation?, in store: GuardedStore) async throws -> JSONValue {
+    var id = task.movedTo
+    if id == nil, let focus = task.focus {
+      let request = try await stored(R4.ServiceRequest.type, focus, near: nation, in: store)
+      let reference = request.json["locationReference"]?[0]
+      id = reference?["reference"]?.string.flatMap { Notation.reference($0, to: R4.Location.type, base: call.base) }
+      if id == nil, let display = reference?["display"]?.string { return ["lines": [.string(display)]] }
+    }
+    guard let id else { return ["lines": []] }
+    let place = try await stored(R4.Location.type, id, near: nation, in: store).json
+    let line = R4.Location(json: place)?.text ?? ""
+    // The line cuts long texts short, and the way to the door may stand at their end.
+    let texts = [place["name"], place["description"], place["address"]?["text"]].compactMap { $0?.string }
+    let cut = (texts + (place["address"]?.elements("line") ?? []).compactMap(\.string)).filter {
+      $0.utf8.count > 40 && !line.contains($0)
+    }
+    return ["lines": .array(([line] + cut).filter { !$0.isEmpty }.map { .string($0) })]
+  }
+
+  // MARK: The patient
+
+  private func person(in encounter: StoredVersion) async -> JSONValue {
+    let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
+    async let search = store.allergies(in: encounter.name.id, timeout: Self.patience)
+    let records: [R4.Patient]
+    do { records = try await read { try await self.records(of: encounter, in: $0) } } catch {
+      // Without the record nobody knows whether it is restricted.
+      return ["patient": Self.missing(error), "allergies": Self.missing(error)]
+    }
+    let found = await search
+    let alerts = Set(records.flatMap(\.alerts)).subtracting([.merged])
+    let others = found.warnings.filter { $0.code != .unchecked }
+    var json: JSONValue = [
+      "alerts": .array(alerts.map(\.name).sorted().map { .string($0) }),
+      "other_alerts": .array(Set(others.map(\.message)).sorted().map { .string($0) }),
+      "patient": Self.restricted, "allergies": Self.restricted,
+    ]
+    guard !alerts.contains(.restricted), !others.contains(where: { $0.code == .restricted }) else { return json }
+    json.setMember("patient", to: Self.describe(records))
+    json.setMember(
+      "allergies",
+      to: [
+        "active": .array(found.active.map { .string($0.json.allergyText) }),
+        "unchecked": .array(found.warnings.filter { $0.code == .unchecked }.map { .string($0.message) }),
+      ])
+    return json
+  }
+
+  /// Returns the encounter's patient, and then the records into which that one was merged.
+  private func records(of encounter: StoredVersion, in store: GuardedStore) async throws -> [R4.Patient] {
+    var (next, nation) = (R4.Encounter(json: encounter.json)?.patient, encounter.name.id.home)
+    var records: [R4.Patient] = []
+    while let id = next, records.count < Self.mergesMax {
+      let found = try await stored(R4.Patient.type, id, near: nation, in: store)
+      guard let patient = R4.Patient(json: found.json) else { break }
+      records.append(patient)
+      (next, nation) = (patient.replacedBy, found.name.id.home)
+    }
+    guard next == nil, !records.isEmpty else { throw Problem.notFound("the patient's record was not found") }
+    return records
+  }
+
+  /// The last record stands for the person. The caller's number may be on an earlier one.
+  private static func describe(_ records: [R4.Patient]) -> JSONValue {
+    let patient = records.last?.json ?? [:]
+    let names = patient.elements("name").filter { !["old", "maiden"].contains($0["use"]?.string) }
+    var phones: [JSONValue] = []
+    for record in records.map(\.json) {
+      for contact in record.elements("contact") {
+        let whose = [contact["relationship"]?[0]?.conceptText, contact["name"]?.nameText].compactMap(\.self)
+        let label = whose.isEmpty ? "contact" : whose.joined(separator: ": ")
+        phones += contact.phones.map { ["number": .string($0), "whose": .string(label)] }
+      }
+    }
+    phones += patient.phones.map { ["number": .string($0), "whose": "patient"] }
+    let numbers = patient.elements("identifier").filter { identifier in
+      PatientNumber.Scheme.allCases.contains { $0.system == identifier["system"]?.string }
+    }
+    return .object(present: [
+      "name": .text(names.lazy.compactMap(\.nameText).first), "born": .text(patient["birthDate"]?.string),
+      "gender": .text(patient["gender"]?.string), "number": .text(numbers.first?["value"]?.string),
+      "phones": .array(phones),
+    ])
+  }
+
+  // MARK: What has happened
+
+  private func history(upTo current: StoredVersion, in store: GuardedStore) async throws -> JSONValue {
+    let last = current.name.version
+    let first = last > Self.versionsMax ? last - Self.versionsMax + 1 : 1
+    let versions = try await store.versions(Array(first...last), upTo: current, timeout: Self.patience)
+    return ["versions": .array(versions.map(Self.state)), "is_whole": .bool(versions.count == last)]
+  }
+
+  /// The page tells what has happened by comparing one state with the next.
+  private static func state(of version: StoredVersion) -> JSONValue {
+    guard let task = R4.Task(json: version.json) else { return [:] }
+    return .object(present: [
+      "at": .integer(version.at.milliseconds), "status": .text(task.status?.rawValue),
+      "kind": .text(task.kind?.rawValue),
+      "priority": .text(task.priorityCode), "rank": task.rank.map { .integer($0) }, "service": .text(task.service),
+      "holder": .text(task.lease.flatMap { $0.isHeld ? $0.holder : nil }), "lead": .text(task.lead),
+      "unit_status": .text(task.unitStatus?.rawValue), "support": .array(task.support.map { .string($0) }),
+      "moved_to": .text(task.movedTo?.text), "successor": .text(task.successor?.text),
+      "reason": .text(task.json["statusReason"]?["text"]?.string),
+      "outcome": .text(task.json["output"]?[0]?["valueString"]?.string),
+    ])
+  }
+}

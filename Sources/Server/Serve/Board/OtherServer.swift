@@ -1,0 +1,56 @@
+import QuartetBase
+import QuartetHTTP
+import QuartetJSON
+
+/// Another `quartet serve` of the same cluster. A board moves to it when its own server fails.
+package struct OtherServer: Sendable {
+  /// It is written as browsers write it in the header `Origin`.
+  let origin: String
+  /// The label of the supplier that runs it, if the administrator has named one.
+  let supplier: String?
+  package let isLoopback: Bool
+  package let isEncrypted: Bool
+
+  /// Reads `URL` or `SUPPLIER=URL`.
+  package init?(_ text: String) {
+    let form = /(?:([a-z0-9._-]{1,64})=)?(https?):\/\/([a-z0-9.-]{1,253})(?::([0-9]{1,5}))?\/?/
+    guard let (_, supplier, scheme, host, digits) = text.lowercased().wholeMatch(of: form)?.output else { return nil }
+    isEncrypted = scheme == "https"
+    let usualPort: UInt16 = isEncrypted ? 443 : 80
+    guard let port = digits.map({ UInt16($0) }) ?? usualPort, port > 0 else { return nil }
+    origin = "\(scheme)://\(host)" + (port == usualPort ? "" : ":\(port)")
+    self.supplier = supplier.map { Principal.label(ofSupplier: String($0)) }
+    isLoopback = host == "localhost" || host.wholeMatch(of: /127(\.[0-9]{1,3}){3}/) != nil
+  }
+}
+
+/// These are the rules by which the pages of the other servers may call this one. Browsers send them no certificate.
+extension [OtherServer] {
+  /// People reach a server on 127.0.0.1 as `localhost` too.
+  func trusts(_ origin: String) -> Bool {
+    let spellings = [origin.lowercased(), origin.lowercased().replacing("//localhost:", with: "//127.0.0.1:")]
+    return contains { spellings.contains($0.origin) }
+  }
+
+  /// Answers the question that a browser asks before a page calls another origin.
+  func preflight(_ request: HTTPRequest) -> HTTPResponse? {
+    guard request.method == .options, let origin = request.headers["origin"], trusts(origin) else { return nil }
+    return HTTPResponse(
+      .noContent,
+      headers: [
+        "access-control-allow-methods": "GET, POST", "access-control-max-age": "600",
+        "access-control-allow-headers": "authorization, content-type, x-request-id",
+      ])
+  }
+
+  func share(_ response: inout HTTPResponse, withPageOf request: HTTPRequest) {
+    guard let origin = request.headers["origin"], trusts(origin) else { return }
+    response.headers.set("access-control-allow-origin", origin)
+    response.headers.set("access-control-expose-headers", "x-caller, x-repeat")
+  }
+
+  func json(ownSupplier: String?) -> JSONValue {
+    let others = map { JSONValue.object(present: ["origin": .string($0.origin), "supplier": .text($0.supplier)]) }
+    return .object(present: ["supplier": .text(ownSupplier), "others": .array(others)])
+  }
+}

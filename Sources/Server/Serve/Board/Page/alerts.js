@@ -1,0 +1,101 @@
+// Tells of changes that a desk must not miss. An alert stays until somebody has seen it.
+import { byID, setText } from "./elements.js";
+import { ask } from "./servers.js";
+import { describe, isStale, reference, state } from "./state.js";
+
+const TITLE = "Quartet dispatch board";
+// The first of these is shown first.
+const KINDS = ["left", "moved", "urgent", "claim"];
+
+// `{ task, kind, title, text }`. The title goes into the tab, so it has no word about the call.
+let alerts = [];
+let audio = null;
+
+const isUrgent = (call) => call?.kind === "dispatch" && call.rank <= 1;
+const onTheirWay = (call) => call.units.filter(({ status }) => !status || status === "mobile");
+const callsigns = (units) => units.map(({ callsign }) => callsign).join(", ");
+
+function beep() {
+  if (!audio) return;
+  for (const delay of [0, 0.25, 0.5]) {
+    const tone = new OscillatorNode(audio, { frequency: 880 });
+    tone.connect(new GainNode(audio, { gain: 0.3 })).connect(audio.destination);
+    tone.start(audio.currentTime + delay);
+    tone.stop(audio.currentTime + delay + 0.15);
+  }
+}
+
+export function toggleSound() {
+  audio?.close();
+  audio = audio ? null : new AudioContext();
+  byID("sound").ariaPressed = String(Boolean(audio));
+  setText(byID("sound"), audio ? "Sound is on" : "Sound is off");
+  beep();
+}
+
+export function dismiss(task, kind) {
+  alerts = alerts.filter((alert) => alert.task !== task || alert.kind !== kind);
+}
+
+export function forgetAlerts() {
+  alerts = [];
+  byID("arrivals").replaceChildren();
+}
+
+// A new alert goes behind the one that is shown, so that "Seen" cannot dismiss one that nobody has read.
+export function raise(task, kind, title, text) {
+  const isAgain = alerts[0]?.task === task && alerts[0].kind === kind;
+  dismiss(task, kind);
+  const alert = { task, kind, title, text };
+  const [shown, ...rest] = isAgain ? [alert, ...alerts] : [...alerts, alert];
+  alerts = [shown, ...rest.sort((one, other) => KINDS.indexOf(one.kind) - KINDS.indexOf(other.kind))];
+  byID("arrivals").textContent = text();
+  beep();
+  drawAlerts();
+}
+
+export const shownAlert = () => alerts[0];
+
+// The lists do not say why a unit has left them, so the task is asked.
+async function explainLeaving(call, units) {
+  const task = await ask(`fhir/R4/Task/${call.task}`).then((answer) => (answer.ok ? answer.json() : null)).catch(() => null);
+  const isOpen = ["requested", "received"].includes(task?.status);
+  // A crew that has cleared knows it. The leading unit's clear also frees those that are still on their way.
+  if (task && !isOpen && task.status !== "cancelled" && (task.status !== "completed" || units.some(({ part }) => part === "lead"))) return;
+  const cause = !task ? "has left the list" : isOpen ? "waits for another unit" : task.status === "completed" ? "is cleared" : "is stood down";
+  const text = `Tell ${callsigns(units)} not to go on: ${call.priority} ${reference(call.task)} ${cause}. It was at ${call.lastPlace ?? "an unknown place"}.`;
+  raise(call.task, "left", "Stand-down", () => (task ? text : `Check with ${callsigns(units)}: call ${reference(call.task)} ${cause}.`));
+}
+
+// Compares the calls of two views.
+export function notice(before, after) {
+  for (const call of after.values()) {
+    const { task } = call;
+    const old = before.get(task);
+    if (isUrgent(call) && (!isUrgent(old) || call.rank < old.rank || (call.waiting && !old.waiting))) {
+      const change = !old ? "New" : call.rank < old.rank ? "Upgraded" : "Waits again";
+      raise(task, "urgent", "Category 1", () => `${change}: ${describe(task)}.`);
+    }
+    if (old?.lastPlace && call.place && call.place !== old.lastPlace && call.units.length > 0) {
+      raise(task, "moved", "New address", () => `New address for ${callsigns((state.calls.get(task) ?? call).units)}: ${describe(task)}.`);
+    }
+  }
+  for (const old of before.values()) {
+    const left = onTheirWay(old).filter(({ callsign }) => !after.get(old.task)?.units.some((unit) => unit.callsign === callsign));
+    if (left.length > 0) explainLeaving(old, left);
+    // A call that has got its unit, or has ended, needs no desk's attention any more.
+    if (old.waiting && !after.get(old.task)?.waiting) dismiss(old.task, "urgent");
+  }
+}
+
+export function drawAlerts() {
+  const [shown, ...rest] = alerts;
+  const behind = rest.length ? `(${[...new Set(rest.map(({ title }) => title))].join(", ")} next) ` : "";
+  byID("alert").className = shown ? "raised" : "";
+  setText(byID("alert-text"), shown ? `⚠ ${behind}${shown.text()}` : state.view ? "No alerts. F2 takes a call, F4 opens an alert's call, and Esc closes a panel." : "");
+  byID("alert-open").hidden = byID("alert-seen").hidden = !shown;
+  setText(byID("alert-seen"), rest.length ? `Seen (${rest.length} more)` : "Seen");
+  const titles = alerts.length ? [`(${alerts.length}) ${[...new Set(alerts.map(({ title }) => title))].join(", ")}`] : [];
+  const title = [...(state.isListening && isStale() ? ["NOT LIVE"] : []), ...titles, TITLE].join(" – ");
+  if (document.title !== title) document.title = title;
+}

@@ -1,0 +1,126 @@
+// Keeps this desk's claims: it renews those that somebody works on, and says when one is lost.
+import { perform, report, result } from "./actions.js";
+import { dismiss, raise } from "./alerts.js";
+import { tell } from "./elements.js";
+import { clusterNow, describe, isStale, service, state } from "./state.js";
+
+const RENEW_BEFORE_MS = 60000;
+// A claim that nobody has touched for this long is left to lapse, so that an empty desk blocks no call.
+const IDLE_MAX_MS = { dispatch: 3 * 60000, callback: 30 * 60000 };
+
+// `{ lease, touchedAt }` by task. The ids of the tasks survive a refresh, so that a loss meanwhile is told too.
+const held = new Map();
+// The list may still show a claim that this desk has ended. These are the numbers of such claims.
+const ended = new Map();
+// A renewal changes the number of a claim, so the requests about one task take turns.
+const turns = new Map();
+
+const storageKey = () => `claims of ${service()}`;
+const remember = () => sessionStorage.setItem(storageKey(), JSON.stringify([...held.keys()]));
+
+export function recallClaims() {
+  held.clear();
+  for (const task of JSON.parse(sessionStorage.getItem(storageKey()) ?? "[]")) held.set(task, { lease: 0, touchedAt: performance.now() });
+}
+
+// Two tabs of one person are two desks. A duplicated tab inherits the storage, but cannot get the lock.
+export function deskName() {
+  return new Promise((resolve) => {
+    const hold = (name) => navigator.locks.request(`desk ${name}`, { signal: AbortSignal.timeout(500) }, () => {
+      sessionStorage.setItem("desk", name);
+      resolve(name);
+      return new Promise(() => {});
+    });
+    const fresh = () => crypto.randomUUID().slice(0, 4);
+    hold(sessionStorage.getItem("desk") ?? fresh()).catch(() => {
+      for (const key of Object.keys(sessionStorage)) if (key.startsWith("claims of ")) sessionStorage.removeItem(key);
+      hold(fresh());
+    });
+  });
+}
+
+export function runningClaim(task) {
+  const claim = state.calls.get(task)?.waiting?.claim;
+  return claim?.until > clusterNow() ? claim : null;
+}
+
+export const isMine = (task) => runningClaim(task)?.holder === state.holder;
+
+export function touch(task) {
+  if (held.has(task)) held.get(task).touchedAt = performance.now();
+}
+
+function inTurn(task, work) {
+  const turn = (turns.get(task) ?? Promise.resolve()).then(work).finally(() => turns.get(task) === turn && turns.delete(task));
+  turns.set(task, turn);
+  return turn;
+}
+
+async function request(task) {
+  const operation = state.calls.get(task)?.kind === "callback" ? "claimCallback" : "claimTask";
+  // The answer to a repeat may name a claim that is long over, so each new try has a new id.
+  const outcome = await perform(`Task/${task}/$${operation}`, { holder: { valueString: state.holder } }, { isRemembered: false });
+  if (!outcome.results) return outcome;
+  held.set(task, { touchedAt: performance.now(), ...held.get(task), lease: result(outcome, "lease").valueInteger, claimedAt: performance.now() });
+  remember();
+  dismiss(task, "claim");
+  return outcome;
+}
+
+export function claim(task) {
+  return inTurn(task, async () => report(await request(task), `claim ${describe(task)}`, `You have ${describe(task)}.`));
+}
+
+// Runs an operation. With `needsClaim` it is given the claim's newest number, and a free task is claimed first.
+export function act(task, operation, values, { what, done, needsClaim = false }) {
+  if (turns.get(task)?.isAction) return tell("⚠ The last request about this call is still under way. Wait for its answer.", "warned");
+  tell(`… ${what}`, "waiting");
+  const turn = inTurn(task, async () => {
+    if (needsClaim && !held.has(task)) {
+      const claimed = await request(task);
+      if (!claimed.results) return report(claimed, what);
+    }
+    const lease = needsClaim ? { lease: { valueInteger: held.get(task).lease } } : {};
+    const outcome = await perform(`Task/${task}/$${operation}`, { ...values, ...lease });
+    if (outcome.results && operation !== "upgradePriority" && held.has(task)) {
+      ended.set(task, held.get(task).lease);
+      held.delete(task);
+      remember();
+    }
+    return report(outcome, what, done);
+  });
+  turn.isAction = true;
+  return turn;
+}
+
+function lossText(task) {
+  const other = runningClaim(task)?.holder;
+  if (other) return `Your claim is lost: ${other} has ${describe(task)}.`;
+  return state.calls.get(task)?.waiting ? `Your claim is over, and this still waits: ${describe(task)}.` : `Your claim is over: ${describe(task)} has left the queue.`;
+}
+
+export function keepClaims() {
+  if (!state.view?.tasks || isStale()) return;
+  for (const task of ended.keys()) if (!isMine(task)) ended.delete(task);
+  for (const task of state.calls.keys()) {
+    if (!isMine(task) || turns.has(task) || ended.get(task) >= runningClaim(task).lease) continue;
+    const isNew = !held.has(task);
+    if (isNew) held.set(task, { lease: 0, touchedAt: performance.now() });
+    if (isNew) remember();
+    const mine = held.get(task);
+    const { lease, until } = runningClaim(task);
+    if (lease < mine.lease) continue;
+    mine.lease = lease;
+    const isWorkedOn = performance.now() - mine.touchedAt < IDLE_MAX_MS[state.calls.get(task).kind];
+    if (!isWorkedOn || until - clusterNow() > RENEW_BEFORE_MS || performance.now() - mine.renewedAt < 5000) continue;
+    mine.renewedAt = performance.now();
+    inTurn(task, () => request(task));
+  }
+  for (const [task, { claimedAt }] of held) {
+    // The lists may have been read before a new claim.
+    if (isMine(task) || turns.has(task) || state.listsAt < claimedAt + 2000) continue;
+    held.delete(task);
+    remember();
+    raise(task, "claim", "Claim lost", () => lossText(task));
+  }
+}

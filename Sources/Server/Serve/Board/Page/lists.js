@@ -1,0 +1,196 @@
+// Draws the calls, units and callbacks. All rows of a list have one height, and none moves under the pointer or the focus.
+import { openCall } from "./call.js";
+import { claim, isMine, runningClaim } from "./claims.js";
+import { askForStatus, release, sendUnit } from "./dialogs.js";
+import { button, byID, category, element, setChildren, setDisabled, setText, span, words } from "./elements.js";
+import { clusterNow, complaintOf, describe, isStale, placeOf, reference, service, state } from "./state.js";
+
+const NEXT_STATUSES = {
+  allocated: ["mobile"], mobile: ["on-scene"], "on-scene": ["conveying", "clear"], conveying: ["at-hospital"], "at-hospital": ["clear"],
+};
+
+// No row is higher than this.
+const ROW_HEIGHT_REM = 3.6;
+const RETURN_TO_TOP_MS = 20000;
+// Rows further than this from the scroll position are out of sight on any screen.
+const ROWS_IN_SIGHT = 60;
+const UNSEEN_REDRAW_MS = 20000;
+
+// Returns how many rows must stay where they are: those down to the one under the pointer or the focus.
+function heldRowCount(body) {
+  const focused = body.contains(document.activeElement) ? document.activeElement.closest("tr") : null;
+  const pointed = matchMedia("(hover: none)").matches ? null : body.querySelector("tr:hover");
+  return Math.max(focused?.sectionRowIndex ?? -1, pointed?.sectionRowIndex ?? -1) + 1;
+}
+
+// A cell is `{ state, make, className, labels }`. It is made anew only when its state changes, so typed text stays.
+// `labels` are the names of its controls, which follow the call's values.
+function fillCell(cell, { state: next, make, className = "", labels = [] }) {
+  const box = cell.firstChild ?? cell.appendChild(element("div"));
+  if (cell.className !== className) cell.className = className;
+  if (cell.drawn !== next) {
+    const hadFocus = cell.contains(document.activeElement);
+    cell.drawn = next;
+    box.replaceChildren(...[make ? make() : next].flat());
+    cell.controls = [...box.querySelectorAll("input, button")];
+    // The focus goes on to a field, but never to a button that the next key would press unseen.
+    if (hadFocus) (box.querySelector("input") ?? cell.parentNode).focus({ preventScroll: true });
+  }
+  labels.forEach((label, place) => {
+    const control = cell.controls[place];
+    if (control.ariaLabel !== label) control.ariaLabel = label;
+    if (control.type !== "text" && !control.matches(".reference")) setDisabled(control, isStale());
+  });
+}
+
+// A list that shrinks while it is scrolled to its end would move under the pointer. One that nobody works in returns to
+// its top, where the urgent calls are.
+function keepScrollPosition(body, isHeld) {
+  const count = body.rows.length;
+  body.heldLength = isHeld ? Math.max(body.heldLength ?? 0, count) : count;
+  body.parentNode.style.marginBottom = `${(body.heldLength - count) * ROW_HEIGHT_REM}rem`;
+  const box = body.closest(".rows");
+  if (isHeld || box.matches(":hover, :focus-within")) body.usedAt = performance.now();
+  box.onscroll ??= () => (body.usedAt = performance.now());
+  if (body.id !== "tasks" || !(performance.now() - body.usedAt > RETURN_TO_TOP_MS)) return;
+  box.scrollTop = 0;
+  body.usedAt = undefined;
+}
+
+// A long list is drawn several times a second. The clocks of rows that are out of sight can wait.
+function isDue(row, item, isInSight) {
+  const values = JSON.stringify([item, complaintOf(item.task), isStale(), Boolean(runningClaim(item.task))]);
+  if (!isInSight && row.values === values && performance.now() - row.drawnAt < UNSEEN_REDRAW_MS) return false;
+  Object.assign(row, { values, drawnAt: performance.now() });
+  return true;
+}
+
+// A held row stays as a gap when its item has gone. What belongs above it is shown right below it, until the hold ends.
+// Returns the number of such rows.
+function showRows(id, items, keyOf, cellsOf, actionColumn) {
+  const body = byID(id);
+  const itemsByKey = new Map(items.map((item) => [keyOf(item), item]));
+  const rows = new Map([...body.rows].map((row) => [row.key, row]));
+  const held = new Set(state.view ? [...rows.keys()].slice(0, heldRowCount(body)) : []);
+  const keys = [...itemsByKey.keys()];
+  const lastHeld = keys.findLastIndex((key) => held.has(key));
+  const misplaced = new Set(keys.slice(0, Math.max(lastHeld, 0)).filter((key) => !held.has(key)));
+  const box = body.closest(".rows");
+  const firstInSight = (rows.size * box.scrollTop) / (box.scrollHeight || 1);
+  for (const [key, row] of rows) if (!held.has(key) && !itemsByKey.has(key)) row.remove();
+  let next = body.firstChild;
+  for (const [position, key] of [...held, ...keys.filter((one) => !held.has(one))].entries()) {
+    const row = rows.get(key) ?? element("tr", { key, tabIndex: -1 });
+    const item = itemsByKey.get(key);
+    if (row === next) next = row.nextSibling;
+    else body.insertBefore(row, next);
+    const className = !item ? "gone" : isMine(item.task) ? "mine" : misplaced.has(key) ? "misplaced" : "";
+    if (row.className !== className) row.className = className;
+    if (!item) {
+      fillCell(row.cells[actionColumn], { state: "Has left this list" });
+      // Otherwise a focus that was forgotten here would hold the list all night.
+      if (document.activeElement === row) box.focus({ preventScroll: true });
+      continue;
+    }
+    row.task = item.task;
+    if (!isDue(row, item, Math.abs(position - firstInSight) < ROWS_IN_SIGHT)) continue;
+    cellsOf(item).forEach((cell, column) => fillCell(row.cells[column] ?? row.insertCell(), cell));
+  }
+  keepScrollPosition(body, held.size > 0);
+  return misplaced.size;
+}
+
+function textCell(first, second) {
+  const make = () => [element("span", { className: "clamped" }, first), element("small", { className: "clamped" }, second)];
+  return { state: `${first}\n${second}`, make };
+}
+
+function timeLeftCell(item) {
+  if (item.deadline === undefined) return { state: "no target" };
+  const left = item.deadline - clusterNow();
+  return left < 0 ? { state: `▲\u00a0${span(left)} late`, className: "late" } : { state: `${span(left)} left` };
+}
+
+function openCell({ task }) {
+  return { state: task, make: () => button(reference(task), () => openCall(task), "reference"), labels: [`Open ${describe(task)}`] };
+}
+
+// Returns nothing if this desk may work on the item.
+function obstacleCell(item) {
+  if (item.damaged) return { state: `⚠ Damaged record ${item.task}`, className: "bad" };
+  if (item.handed_over) return { state: "Being handed over" };
+  return runningClaim(item.task) && !isMine(item.task) ? { state: `With ${item.claim.holder}` } : undefined;
+}
+
+function claimCell(task, onClaim = () => claim(task)) {
+  return { state: "free", make: () => button("Claim", onClaim), labels: [`Claim ${describe(task)}`] };
+}
+
+function allocationForm(task) {
+  const callsign = element("input", { placeholder: "Callsign", required: true, maxLength: 16, autocomplete: "off", spellcheck: false });
+  const onsubmit = (event) => {
+    event.preventDefault();
+    sendUnit(task, callsign.value);
+  };
+  return element("form", { onsubmit }, callsign, element("button", { className: "main" }, "Send"), button("Release", () => release(task)));
+}
+
+function taskCells(item) {
+  const { task } = item;
+  const labels = ["Callsign for", "Send a unit to", "Release"].map((verb) => `${verb} ${describe(task)}`);
+  return [
+    { state: item.priority, make: () => category(item) }, timeLeftCell(item),
+    { state: item.start === undefined ? "unknown" : span(clusterNow() - item.start) }, textCell(placeOf(task), complaintOf(task)),
+    obstacleCell(item) ?? (isMine(task) ? { state: "mine", make: () => allocationForm(task), labels } : claimCell(task)), openCell(item),
+  ];
+}
+
+function unitCells(unit) {
+  const status = unit.status ?? "allocated";
+  const steps = NEXT_STATUSES[status] ?? [];
+  const name = () => [element("strong", {}, unit.callsign), element("small", {}, words(status)), element("small", {}, unit.part === "lead" ? "" : unit.part)];
+  const stepButton = (step) => button(`→ ${words(step)}`, () => askForStatus(unit.task, unit.callsign, step));
+  return [
+    { state: status + unit.part, make: name }, textCell(`${unit.priority ?? "?"} · ${placeOf(unit.task)}`, complaintOf(unit.task)),
+    { state: status, make: () => steps.map(stepButton), labels: steps.map((step) => `${unit.callsign} is ${words(step)}`) }, openCell(unit),
+  ];
+}
+
+function callbackCells(item) {
+  const claimAndOpen = async () => (await claim(item.task)) && openCall(item.task);
+  return [
+    textCell(words(item.priority || "?"), complaintOf(item.task)), timeLeftCell(item),
+    obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)), openCell(item),
+  ];
+}
+
+function showCounts(tasks) {
+  const more = state.view?.more_tasks ? "+" : "";
+  const now = clusterNow();
+  setChildren(byID("counts"), [...Map.groupBy(tasks, (task) => task.priority).values()].map((group) => {
+    const late = group.filter((task) => task.deadline < now).length;
+    return element("li", {}, category(group[0]), element("strong", {}, ` ${group.length}${more}`), late ? ` (${late} late)` : "");
+  }));
+}
+
+function note(id, items, hasMore, none) {
+  setText(byID(`${id}-note`), !state.view?.tasks ? "" : hasMore ? `More wait behind these first ${items.length}.` : items.length ? "" : none);
+}
+
+export function drawLists() {
+  const { tasks = [], callbacks = [], units = [], damaged, is_unknown: isUnknown } = state.view ?? {};
+  showCounts(tasks);
+  const misplaced = showRows("tasks", tasks, (item) => item.task, taskCells, 4);
+  setText(byID("order"), misplaced ? `⚠ ${misplaced} more urgent below the row you are on` : "");
+  showRows("units", units, (unit) => `${unit.callsign} ${unit.task}`, unitCells, 2);
+  showRows("callbacks", callbacks, (item) => item.task, callbackCells, 2);
+  const none = (text) => (isStale() ? "The last list was empty." : text);
+  const unknown = `⚠ No call of ${service()} is on record. Check the code in the address, or choose a service from the menu.`;
+  note("tasks", tasks, state.view?.more_tasks, isUnknown ? unknown : none("Nobody waits."));
+  byID("tasks-note").classList.toggle("bad", Boolean(isUnknown));
+  note("units", units, false, isUnknown ? "" : none("No unit is on a task."));
+  note("callbacks", callbacks, state.view?.more_callbacks, isUnknown ? "" : none("Nobody waits."));
+  setText(byID("callbacks-title"), callbacks.length ? `Callbacks (${callbacks.length})` : "Callbacks");
+  setText(byID("units-title"), units.length ? `Units on a task (${units.length})` : "Units on a task");
+  setText(byID("damage"), damaged ? `⚠ Tell an administrator that these rows are damaged: ${damaged.join("; ")}` : "");
+}

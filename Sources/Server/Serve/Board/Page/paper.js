@@ -1,0 +1,40 @@
+// Makes the print from what the page has in memory, so it needs no server.
+import { runningClaim } from "./claims.js";
+import { byID, dateAndTime, element, span, words } from "./elements.js";
+import { clusterNow, complaintOf, isStale, placeOf, reference, service, state } from "./state.js";
+
+const moment = (ms) => (ms === undefined ? "–" : dateAndTime(ms).replace(/\/\d{4},/, "").slice(0, -3));
+const text = (content) => element("td", { className: "text" }, content);
+const holder = (task) => (runningClaim(task) ? `With ${runningClaim(task).holder}` : "");
+
+// A table's head is printed on every page, so each sheet says how old it is.
+function list(title, stamp, columns, rows, hasMore) {
+  const cell = (content) => (typeof content === "string" ? element("td", {}, content) : content);
+  const head = element("thead", {}, element("tr", {}, element("th", { colSpan: columns.length }, stamp)), element("tr", {}, ...columns.map((name) => element("th", {}, name))));
+  const body = element("tbody", {}, ...rows.map((cells) => element("tr", {}, ...cells.map(cell))));
+  const heading = element("h2", {}, `${title}: ${rows.length}${hasMore ? ", and MORE THAT ARE NOT PRINTED" : ""}`);
+  return rows.length ? [heading, element("table", {}, head, body)] : [heading];
+}
+
+function sheets() {
+  const { view } = state;
+  if (!view?.tasks) return [element("h2", {}, "The board has no lists to print.")];
+  const age = performance.now() - state.listsAt;
+  const doubt = isStale() ? " NOT LIVE: newer calls may be missing." : "";
+  const stamp = `${service()} as of ${dateAndTime(clusterNow() - age)}. The list was ${view.age_is_least ? "at least " : ""}${span(age)} old when it was printed.${doubt}`;
+  const name = (task) => reference(task).replace("-", "\u2011");
+  return [
+    element("p", {}, stamp),
+    ...(view.damaged ? [element("p", {}, "Some records are damaged, so calls may be missing or incomplete.")] : []),
+    ...list("Waiting for an ambulance", stamp, ["Call", "Category", "Called", "Due", "Place", "Complaint", "Unit, times and notes"],
+      view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), text(placeOf(task)), text(complaintOf(task)), holder(task)]), view.more_tasks),
+    ...list("Units on a task", stamp, ["Unit", "Status", "Call", "Category", "Place", "Complaint", "Times and notes"],
+      view.units.map(({ callsign, status, task, priority }) => [callsign, words(status ?? "allocated"), name(task), priority ?? "?", text(placeOf(task)), text(complaintOf(task)), ""])),
+    ...list("Callbacks", stamp, ["Call", "Urgency", "Due", "Complaint", "Notes"],
+      view.callbacks.map(({ task, priority, deadline }) => [name(task), words(priority), moment(deadline), text(complaintOf(task)), holder(task)]), view.more_callbacks),
+  ];
+}
+
+addEventListener("beforeprint", () => byID("paper").replaceChildren(...sheets()));
+addEventListener("afterprint", () => byID("paper").replaceChildren());
+byID("print").onclick = () => print();

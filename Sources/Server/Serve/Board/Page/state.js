@@ -1,0 +1,85 @@
+// What the board knows. Patients' data is kept here in memory, and nowhere else.
+
+export const SILENCE_MAX_MS = 3000;
+// These letters are not mistaken for digits.
+const REFERENCE_LETTERS = "ABCDEFGHJKLMNPRSTUVWXYZ";
+
+export const state = {
+  // The last event, with the last lists that any server has sent.
+  view: null,
+  heardAt: performance.now(),
+  // The moment at which the lists were true.
+  listsAt: 0,
+  isListening: false,
+  // Why the server refuses to show this service.
+  refusal: "",
+  // The name under which this desk claims.
+  holder: "",
+  // Each task of the lists: `{ task, priority, rank, place, kind, waiting, units }`.
+  calls: new Map(),
+};
+
+export function service() {
+  const [nation, ...rest] = location.hash.slice(1).split("/");
+  return [nation.toLowerCase(), ...rest.map((part) => part.toUpperCase())].join("/");
+}
+
+export function clusterNow() {
+  return state.view ? state.view.now + performance.now() - state.heardAt : Date.now();
+}
+
+export function isStale() {
+  return state.view?.problem !== undefined || performance.now() - state.heardAt > SILENCE_MAX_MS;
+}
+
+export function forgetView() {
+  Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), refusal: "" });
+}
+
+// A server that has lost the cluster may send older lists than the page has, or none.
+export function takeView(next) {
+  const listsAt = performance.now() - (next.age_ms ?? 0);
+  const isNewer = next.tasks && (!next.problem || !state.view?.tasks || (listsAt > state.listsAt && !next.age_is_least));
+  state.view = isNewer ? next : { ...state.view, problem: next.problem, now: next.now };
+  state.heardAt = performance.now();
+  if (!isNewer) return;
+  state.listsAt = listsAt;
+  const calls = new Map();
+  const add = (item, kind) => {
+    const { task, priority, rank, place } = item;
+    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, kind, units: [] });
+    return calls.get(task);
+  };
+  for (const item of next.tasks) add(item, "dispatch").waiting = item;
+  for (const item of next.callbacks) add(item, "callback").waiting = item;
+  for (const unit of next.units) add(unit, "dispatch").units.push(unit);
+  // A change of place is noticed against the last place that could be read.
+  for (const call of calls.values()) call.lastPlace = call.place ?? state.calls.get(call.task)?.lastPlace;
+  state.calls = calls;
+}
+
+// Every desk derives the same short reference from a task's id, with the hash FNV-1a.
+export function reference(task) {
+  let hash = 2166136261;
+  for (const character of task) hash = Math.imul(hash ^ character.charCodeAt(0), 16777619) >>> 0;
+  const letter = (position) => REFERENCE_LETTERS[Math.floor(hash / 10000 / REFERENCE_LETTERS.length ** position) % REFERENCE_LETTERS.length];
+  return `${letter(0)}${letter(1)}${letter(2)}-${String(hash % 10000).padStart(4, "0")}`;
+}
+
+export function placeOf(task) {
+  return state.calls.get(task)?.place ?? "Place not known: open the call";
+}
+
+export function complaintOf(task) {
+  if (!state.view?.complaints) return "You may not read the complaint";
+  const complaint = state.view.complaints[task];
+  return complaint === undefined ? "Complaint not read yet" : complaint || "No complaint is recorded";
+}
+
+// Names a call by its present values.
+export function describe(task) {
+  const call = state.calls.get(task);
+  if (!call) return `call ${reference(task)}`;
+  if (call.kind === "callback") return `callback ${reference(task)}`;
+  return `${call.priority || "call"} ${reference(task)} at ${call.place ?? "an unknown place"}`;
+}

@@ -1,0 +1,159 @@
+// Takes a call, or a paper record of one. That is two requests: one opens the encounter, and one asks for the ambulance.
+import { perform, report, result } from "./actions.js";
+import { openCall } from "./call.js";
+import { claim } from "./claims.js";
+import { question } from "./dialogs.js";
+import { byID, element, hidePanel, setChildren, setDisabled, setText, showPanel, tell } from "./elements.js";
+import { clusterNow, reference, service, state } from "./state.js";
+
+const DAY_MS = 86400000;
+const form = byID("new-call");
+
+// `{ service, at, opening, encounter, isUnknown }`. What may have been stored is not changed any more.
+let sent = null;
+let isSending = false;
+
+class Mistake extends Error {
+  constructor(field, message) {
+    super(message);
+    this.field = field;
+  }
+}
+
+const typed = (name) => form.elements[name].value.trim();
+
+export const hasDraft = () => [...form.elements].some((field) => field.name && typed(field.name));
+
+export function openForm() {
+  showPanel("taking");
+  drawForm();
+  form.querySelector("fieldset:enabled input, #new-send").focus();
+}
+
+export function clearForm() {
+  sent = null;
+  form.reset();
+  setText(byID("new-problem"), "");
+  drawForm();
+}
+
+export function drawForm() {
+  const categories = state.view?.categories?.map(({ priority }) => priority);
+  if (categories) setChildren(form.elements.priority, ["", ...categories].map((value) => element("option", { value }, value || "–")));
+  byID("new-ambulance").disabled = Boolean(sent?.isUnknown);
+  byID("new-encounter").disabled = Boolean(sent?.isUnknown || sent?.encounter);
+  setText(byID("taking-title"), `Take a call for ${sent?.service ?? service()}`);
+  setText(byID("new-send"), sent?.isUnknown ? "Send it again" : "Put it in the queue");
+  for (const id of ["new-send", "new-clear"]) setDisabled(byID(id), isSending);
+}
+
+// Reads 31/12/1950 or 1950-12-31, with any separator.
+function readDate(name) {
+  const numbers = typed(name).match(/^(\d{1,4})\D+(\d{1,2})\D+(\d{1,4})$/)?.slice(1) ?? [];
+  const [day, month, year] = (numbers[0]?.length === 4 ? numbers.reverse() : numbers).map(Number);
+  const date = new Date(year, month - 1, day);
+  if (!(year >= 1880) || date.getMonth() !== month - 1 || date.getDate() !== day) throw new Mistake(name, "Write the date as 31/12/1950, or leave it empty.");
+  if (date > clusterNow()) throw new Mistake(name, "That date is in the future.");
+  return date;
+}
+
+function paperTime() {
+  if (!typed("time") && !typed("day")) return undefined;
+  const [, hours, minutes] = typed("time").match(/^([01]?\d|2[0-3])[:. ]?([0-5]\d)$/) ?? [];
+  if (!hours) throw new Mistake("time", "Write the time on the paper as 23:40.");
+  const time = typed("day") ? readDate("day") : new Date(clusterNow());
+  time.setHours(hours, minutes, 0, 0);
+  if (time > clusterNow() && !typed("day")) time.setDate(time.getDate() - 1);
+  // A time that is a little ahead is far more likely a slip than a call of yesterday.
+  if (time > clusterNow() || (!typed("day") && clusterNow() - time > DAY_MS - 3600000)) throw new Mistake("time", "That time is in the future. If it was yesterday, give the date.");
+  return time.toISOString();
+}
+
+// The first digits tell the scheme: a CHI number begins with a day of the month.
+function identifier() {
+  const value = typed("number").replace(/[\s-]/g, "");
+  if (!/^\d{10}$/.test(value)) throw new Mistake("number", "A patient's number has ten digits. Correct it, or leave it empty.");
+  const scheme = value < "32" ? "chi" : value < "4" ? "hsc" : "nhs";
+  return { system: `https://fhir.nhs.uk/Id/${scheme}-number`, value };
+}
+
+function patient() {
+  const resource = { resourceType: "Patient", active: true };
+  const name = { ...(typed("given") && { given: [typed("given")] }), ...(typed("family") && { family: typed("family") }) };
+  if (name.given || name.family) resource.name = [name];
+  if (typed("gender")) resource.gender = typed("gender");
+  if (typed("born")) resource.birthDate = readDate("born").toLocaleDateString("sv-SE");
+  if (typed("number")) resource.identifier = [identifier()];
+  if (typed("phone")) resource.contact = [{ relationship: [{ text: "caller" }], telecom: [{ system: "phone", value: typed("phone") }] }];
+  return resource;
+}
+
+function readForm() {
+  for (const [name, message] of [["place", "Give the place."], ["priority", "Choose a category."], ["complaint", "Give the complaint."]]) {
+    if (!typed(name)) throw new Mistake(name, message);
+  }
+  if (sent?.isUnknown || sent?.encounter) return;
+  const emergency = { system: "http://terminology.hl7.org/CodeSystem/v3-ActCode", code: "EMER" };
+  const encounter = { resourceType: "Encounter", class: emergency, reasonCode: [{ text: typed("complaint") }] };
+  const opening = { newPatient: { resource: patient() }, encounter: { resource: encounter } };
+  const time = paperTime();
+  sent = { service: service(), opening, at: time && { at: { valueInstant: time } }, warnings: [] };
+}
+
+// Returns the outcome of the last request.
+async function send(call) {
+  const common = { service: { valueString: call.service }, ...call.at };
+  if (!call.encounter) {
+    const opened = await perform("Encounter/$openEncounter", { ...common, ...call.opening });
+    if (!opened.results) return opened;
+    call.encounter = result(opened, "encounter").valueReference.reference;
+    call.warnings = opened.warnings;
+  }
+  const location = { resource: { resourceType: "Location", description: typed("place") } };
+  return perform(`${call.encounter}/$requestAmbulance`, { ...common, priority: { valueCode: typed("priority") }, location });
+}
+
+function problemText(outcome) {
+  if (outcome.isUnknown) return "No answer came, so the call may not be in the queue. Write it on paper. Sending it again cannot make a second call.";
+  const advice = outcome.status === 403 ? " Taking a call needs the role call-handling." : "";
+  return `The call is not in the queue: ${outcome.refusal}.${advice}`;
+}
+
+form.onsubmit = async (event) => {
+  event.preventDefault();
+  if (isSending) return;
+  try {
+    readForm();
+  } catch (mistake) {
+    setText(byID("new-problem"), mistake.message);
+    return form.elements[mistake.field].focus();
+  }
+  const call = sent;
+  // The fields are locked while the requests are under way, so the focus must leave them.
+  byID("new-send").focus();
+  isSending = call.isUnknown = true;
+  setText(byID("new-problem"), "");
+  tell("… The call is being sent.", "waiting");
+  drawForm();
+  const outcome = await send(call);
+  [isSending, call.isUnknown] = [false, outcome.isUnknown];
+  drawForm();
+  if (!outcome.results) {
+    setText(byID("new-problem"), problemText(outcome));
+    return tell(`✕ ${problemText(outcome)}`, "refused");
+  }
+  const task = result(outcome, "task").valueReference.reference.split("/")[1];
+  const isStillHere = !byID("taking").hidden && !byID("question").open;
+  clearForm();
+  if (isStillHere) openCall(task);
+  // A unit may have gone already, so no other desk must send one.
+  if (call.at && !(await claim(task))) return;
+  const advice = call.at ? " If a unit has gone already, send that one now." : "";
+  report({ ...outcome, warnings: [...call.warnings, ...outcome.warnings] }, "", `Call ${reference(task)} is in the queue.${advice}`);
+};
+
+byID("new-clear").onclick = () => hasDraft() && question({
+  title: "Clear the form?", effect: sent?.isUnknown ? "The call may or may not be in the queue. Look for it in the list." : "This call is not in the queue.",
+  confirm: "Clear it", run: clearForm,
+});
+byID("taking-close").onclick = () => hidePanel("taking");

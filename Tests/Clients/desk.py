@@ -1,0 +1,121 @@
+"""What the board's tests share: headless Chromium, and a cluster with TLS and tokens."""
+
+import shutil
+import time
+import uuid
+
+import requests
+from cluster import ClusterTest, eventually
+from playwright.sync_api import expect, sync_playwright
+
+EMERGENCY = {"system": "http://terminology.hl7.org/CodeSystem/v3-ActCode", "code": "EMER"}
+KINDS = {"priority": "valueCode", "status": "valueCode", "lease": "valueInteger", "seconds": "valueInteger"}
+
+
+class DeskTest(ClusterTest):
+    options = ["--tls"]
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.origins = {name: f"http://{node['serve']}" for name, node in cls.nodes.items()}
+        cls.session = cls.enterClassContext(requests.Session())
+        cls.session.headers["Authorization"] = f"Bearer {cls.token('records')[1]}"
+
+    def setUp(self):
+        playwright = self.enterContext(sync_playwright())
+        self.browser = self.enterContext(playwright.chromium.launch(executable_path=shutil.which("chromium")))
+        self.service = f"england/Z{uuid.uuid4().hex[:5].upper()}"
+        # The other desks use a server that no test kills first.
+        self.fhir = f"{self.server_of('C')}/fhir/R4"
+        self.errors = []
+
+    def tearDown(self):
+        self.assertEqual(self.errors, [])
+
+    def server_of(self, supplier):
+        return next(self.origins[name] for name, node in self.nodes.items() if node["supplier"] == supplier)
+
+    @classmethod
+    def token(cls, *roles):
+        made = cls.quartet("token", "create", f"t{uuid.uuid4().hex[:8]}", "--role", ",".join(roles), "--serve")
+        for origin in cls.origins.values():
+            eventually(lambda: cls.status(f"{origin}/fhir/R4/Encounter/none", made["token"]) == 404)
+        return made["name"], made["token"]
+
+    @staticmethod
+    def status(url, token):
+        try:
+            return requests.get(url, headers={"Authorization": f"Bearer {token}"}).status_code
+        except requests.ConnectionError:
+            return None
+
+    def open(self, token=None, origin=None, size=(1366, 768)):
+        page = self.browser.new_page(viewport={"width": size[0], "height": size[1]})
+        page.on("pageerror", lambda error: self.errors.append(error))
+        page.goto(f"{origin or self.server_of('A')}/board#{self.service}")
+        page.get_by_label("Your token").fill(token or self.token("dispatch", "call-handling")[1])
+        page.keyboard.press("Enter")
+        expect(page.locator("#link")).to_have_text("● Live")
+        return page
+
+    def post(self, path, **values):
+        """Runs an operation as another desk, and returns its results by name."""
+        parameters = [
+            {"name": name, "resource" if isinstance(value, dict) else KINDS.get(name, "valueString"): value}
+            for name, value in values.items()
+        ]
+        body = {"resourceType": "Parameters", "parameter": parameters}
+        answer = self.session.post(f"{self.fhir}/{path}", json=body, headers={"X-Request-ID": str(uuid.uuid4())})
+        self.assertEqual(answer.status_code, 200, answer.text)
+        return {one["name"]: one.get("valueReference", {}).get("reference") or one.get("valueInteger") for one in answer.json()["parameter"]}
+
+    def get(self, path):
+        return self.session.get(f"{self.fhir}/{path}").json()
+
+    def encounter(self, complaint="Chest pain", **patient):
+        encounter = {"resourceType": "Encounter", "class": EMERGENCY, "reasonCode": [{"text": complaint}]}
+        return self.post("Encounter/$openEncounter", service=self.service, newPatient={"resourceType": "Patient", **patient}, encounter=encounter)
+
+    def call(self, place, priority="C1", encounter=None):
+        """Asks for an ambulance, and returns the task."""
+        location = {"resourceType": "Location", "description": place}
+        path = f"{encounter or self.encounter()['encounter']}/$requestAmbulance"
+        return self.post(path, service=self.service, priority=priority, location=location)["task"]
+
+    def send(self, callsign, task, *statuses):
+        unit = f"{self.service}/{callsign}"
+        self.post(f"{task}/$allocateUnit", unit=unit, lease=self.post(f"{task}/$claimTask", holder="another desk")["lease"])
+        for status in statuses:
+            self.post(f"{task}/$updateUnitStatus", unit=unit, status=status)
+
+    def measure(self, what, page, selector, text):
+        """Waits until an element has this text, and returns how many seconds that took."""
+        begun = time.monotonic()
+        page.wait_for_function("([s, t]) => document.querySelector(s).textContent.includes(t)", arg=[selector, text], polling=20)
+        seconds = time.monotonic() - begun
+        print(f"measured: {what} after {seconds:.2f} s")
+        return seconds
+
+    def expect_within(self, seconds, what, page, selector, text):
+        self.assertLess(self.measure(what, page, selector, text), seconds)
+
+    def tab_to(self, page, name):
+        """Presses Tab until the focus is on a control whose name has this text."""
+        for _ in range(60):
+            if page.evaluate("name => document.activeElement.matches('button, input') && (document.activeElement.ariaLabel ?? document.activeElement.textContent).includes(name)", name):
+                return
+            page.keyboard.press("Tab")
+        self.fail(f"the keyboard does not reach '{name}'")
+
+    def press(self, page, name):
+        self.tab_to(page, name)
+        page.keyboard.press("Enter")
+
+    def kill(self, supplier):
+        self.addCleanup(self.restart, supplier)
+        self.quartet("dev", "kill", "--supplier", supplier)
+
+    def restart(self, supplier):
+        self.quartet("dev", "restart", "--supplier", supplier)
+        eventually(lambda: self.quartet("cluster", "status", check=False)["writes_possible"])

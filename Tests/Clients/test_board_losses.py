@@ -1,0 +1,98 @@
+"""The board while servers, nodes and suppliers are lost."""
+
+import json
+import os
+import signal
+
+from desk import DeskTest
+from playwright.sync_api import expect
+
+
+class Losses(DeskTest):
+    def test_a_call_is_worked_by_keyboard_while_the_own_supplier_dies(self):
+        page = self.open()
+        page.evaluate("window.isSamePage = true")
+        self.press(page, "Take a call")
+        for text, key in [("17 Mill Lane", "Tab"), ("C1", "Tab"), ("Chest pain", "Tab"), ("07700 900123", "Enter")]:
+            page.keyboard.type(text)
+            page.keyboard.press(key)
+        expect(page.locator("#call-facts")).to_contain_text("07700 900123")
+        self.press(page, "Claim")
+        expect(page.locator("#call-facts")).to_contain_text("You have it")
+        requests = []
+
+        def lose_answer(route):
+            requests.append(route.request.headers["x-request-id"])
+            if len(requests) > 1:
+                return route.continue_()
+            route.fetch()
+            self.kill("A")
+            route.abort()
+
+        page.route("**/$allocateUnit", lose_answer)
+        self.press(page, "Send a unit")
+        page.keyboard.type("a7\n")
+        self.expect_within(5, "the request is answered by another server", page, "#notice", "✓ A7 is sent")
+        self.assertEqual((len(requests) > 1, len(set(requests))), (True, 1))
+        expect(page.locator("#link")).to_have_text("● Live")
+        task = self.get(f"Task?unit={self.service}/A7")["entry"][0]["resource"]["id"]
+        page.keyboard.press("Escape")
+        for status in ("mobile", "on scene", "clear"):
+            expect(page.get_by_role("button", name=f"A7 is {status}")).to_be_enabled()
+            self.press(page, f"A7 is {status}")
+            self.press(page, f"Yes, {status}")
+            expect(page.locator("#notice")).to_contain_text(f"✓ A7 is {status}")
+        versions = [entry["resource"]["status"] for entry in self.get(f"Task/{task}/_history")["entry"]]
+        self.assertEqual(versions[::-1], ["requested", "received", "accepted", "in-progress", "in-progress", "completed"])
+        self.assertEqual(self.get(f"Encounter?open-at={self.service}")["total"], 1)
+        self.assertTrue(page.evaluate("window.isSamePage"))
+
+    def test_a_frozen_server_is_left(self):
+        page = self.open()
+        with open(f"{self.directory}/cluster.json") as file:
+            servers = [node["serve_pid"] for node in json.load(file)["nodes"] if node["supplier"] == "A"]
+        for server in servers:
+            self.addCleanup(os.kill, server, signal.SIGCONT)
+            os.kill(server, signal.SIGSTOP)
+        self.call("Canal Walk")
+        self.expect_within(5, "the board leaves a frozen server", page, "#tasks", "Canal Walk")
+
+    def test_the_last_lists_are_printed_without_a_cluster(self):
+        self.send("A1", self.call("Mill Lane"))
+        page = self.open()
+        self.kill("A")
+        self.call("Canal Walk")
+        self.expect_within(5, "the board leaves a dead server", page, "#tasks", "Canal Walk")
+        page.get_by_role("button", name="Cluster").click()
+        expect(page.locator(".node.down")).to_have_count(2, timeout=10000)
+        expect(page.locator("#cluster h2").first).to_contain_text("⚠ The loss of one more node can stop writes")
+        expect(page.locator("#cluster")).not_to_contain_text("errno")
+        page.get_by_role("button", name="Dispatch").click()
+        self.kill("C")
+        self.expect_within(4, "the banner comes", page, "#banner", "NOT LIVE")
+        expect(page.get_by_role("button", name="Claim C1")).to_be_disabled()
+        expect(page.locator("#service")).to_contain_text("england does not answer", timeout=30000)
+        self.kill("B")
+        page.evaluate("dispatchEvent(new Event('beforeprint'))")
+        for text in ("Canal Walk", "Chest pain", "A1", "Mill Lane", "NOT LIVE", "old when it was printed"):
+            expect(page.locator("#paper")).to_contain_text(text)
+        for supplier in "BC":
+            self.quartet("dev", "restart", "--supplier", supplier)
+        expect(page.locator("#banner")).to_be_hidden(timeout=20000)
+
+
+class Isolation(DeskTest):
+    def test_no_token_goes_to_an_isolated_supplier(self):
+        page = self.open(origin=self.server_of("B"))
+        self.quartet("cluster", "isolate", "supplier", "B", "--reason", "ransomware", "--yes")
+        expect(page.locator("#server")).to_contain_text("via", timeout=15000)
+        isolated = tuple(self.origins[name] for name, node in self.nodes.items() if node["supplier"] == "B")
+        asked = []
+        page.on("request", lambda request: asked.append(request.url))
+        # Only the servers of the isolated supplier are left.
+        for supplier in "AC":
+            self.quartet("dev", "kill", "--supplier", supplier)
+        expect(page.locator("#banner")).to_contain_text("NOT LIVE")
+        for _ in range(3):
+            page.wait_for_event("request", lambda request: "/board/events" in request.url)
+        self.assertEqual([url for url in asked if url.startswith(isolated)], [])
