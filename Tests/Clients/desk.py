@@ -51,7 +51,7 @@ class DeskTest(ClusterTest):
             return None
 
     def open(self, token=None, origin=None, size=(1366, 768)):
-        page = self.browser.new_page(viewport={"width": size[0], "height": size[1]})
+        page = self.browser.new_page(viewport={"width": size[0], "height": size[1]}, timezone_id="America/New_York")
         page.on("pageerror", lambda error: self.errors.append(error))
         page.goto(f"{origin or self.server_of('A')}/board#{self.service}")
         page.get_by_label("Your token").fill(token or self.token("dispatch", "call-handling")[1])

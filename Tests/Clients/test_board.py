@@ -4,6 +4,7 @@ import concurrent.futures
 import datetime
 import json
 import re
+import zoneinfo
 
 from axe_playwright_python.sync_playwright import Axe
 from desk import DeskTest
@@ -150,7 +151,7 @@ class Board(DeskTest):
     def test_a_paper_record_keeps_its_time_and_finds_allergies(self):
         known = self.encounter(identifier=NUMBER, name=[{"family": "Patient", "given": ["Test"]}], birthDate="1950-12-31")
         self.post(f"{known['patient']}/$recordAllergy", allergy={"resourceType": "AllergyIntolerance", "code": {"text": "Penicillin"}})
-        time = (datetime.datetime.now().astimezone() - datetime.timedelta(hours=2)).replace(second=0, microsecond=0)
+        time = (datetime.datetime.now(datetime.UTC) - datetime.timedelta(hours=2)).astimezone(zoneinfo.ZoneInfo("Europe/London")).replace(second=0, microsecond=0)
         page = self.open()
         page.keyboard.press("F2")
         page.locator("[name=priority]").select_option("C2")
@@ -179,6 +180,66 @@ class Board(DeskTest):
             expect(page.locator("#alert-text")).to_contain_text(re.compile(text))
             self.assertEqual(page.title(), f"(1) {title} – Quartet dispatch board")
             page.get_by_role("button", name="Seen").click()
+
+    def test_an_old_paper_date_is_asked_about(self):
+        page = self.open()
+        page.keyboard.press("F2")
+        page.locator("[name=priority]").select_option("C2")
+        for name, value in {"place": "Mill Lane", "complaint": "Fall", "time": "9:30", "day": "1/7/2025"}.items():
+            page.locator(f"[name={name}]").fill(value)
+        page.keyboard.press("Enter")
+        expect(page.locator("#question-title")).to_contain_text("days ago")
+        page.locator("#question-confirm").click()
+        expect(page.locator("#call-facts")).to_contain_text("You have it")
+        (entry,) = self.get(f"Task?dispatch-queue={self.service}")["entry"]
+        start = datetime.datetime.fromisoformat(entry["resource"]["executionPeriod"]["start"])
+        self.assertEqual(start, datetime.datetime(2025, 7, 1, 8, 30, tzinfo=datetime.UTC))
+
+    def test_an_action_whose_answer_was_lost_is_carried_out_again_later(self):
+        task = self.call("Mill Lane")
+        self.send("A1", task)
+        page = self.open()
+        self.open_call(page, "Mill Lane")
+
+        def lose_answer(route):
+            route.fetch()
+            # The page gives up after half a minute by this clock.
+            page.evaluate("() => { const now = performance.now.bind(performance); performance.now = () => now() + 31000; }")
+            route.abort()
+
+        page.route("**/$rejectTask", lose_answer, times=1)
+        self.answer(page, "Reject", reason="broken down")
+        expect(page.locator("#notice")).to_contain_text("no answer came")
+        self.send("A1", task)
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("A1 is allocated.*A1 was sent.*A1 was taken off"))
+        self.answer(page, "Reject", reason="broken down")
+        expect(page.locator("#notice")).to_contain_text("✓ A1 is free")
+        self.assertEqual(self.get(task)["status"], "requested")
+
+    def test_alerts_outlast_a_new_sign_in(self):
+        name, token = self.token("dispatch")
+        task = self.call("Mill Lane", "C2")
+        self.send("A1", task, "mobile")
+        page = self.open(token)
+        self.post(f"{task}/$standDown", reason="a hoax")
+        expect(page.locator("#alert-text")).to_contain_text("Tell A1 not to go on")
+        self.quartet("token", "revoke", name)
+        expect(page.locator("#sign-in-reason")).to_contain_text("revoked")
+        self.assertNotIn("Mill Lane", page.content())
+        self.call("Canal Walk")
+        page.get_by_label("Your token").fill(self.token("dispatch")[1])
+        page.keyboard.press("Enter")
+        expect(page.locator("#alert-text")).to_contain_text("(Category 1 next) Tell A1 not to go on")
+
+    def test_a_desk_that_may_not_send_gives_the_call_back(self):
+        task = self.call("Mill Lane")
+        page = self.open(self.token("call-handling")[1])
+        self.open_call(page, "Mill Lane")
+        self.answer(page, "Send a unit", callsign="a1")
+        expect(page.locator("#notice")).to_contain_text("Refused")
+        self.assertEqual(self.get(task)["status"], "requested")
+        page.route("**/board/call?*", lambda route: route.fulfill(status=403, body="{}"))
+        expect(page.locator("#call-facts")).to_contain_text("Patient⚠ Your role may not read this")
 
     def test_a_mistyped_service_does_not_look_quiet(self):
         expect(self.open().locator("#tasks-note")).to_contain_text(f"No call of {self.service} is on record")

@@ -4,6 +4,8 @@ import json
 import os
 import signal
 
+import requests
+from cluster import eventually
 from desk import DeskTest
 from playwright.sync_api import expect
 
@@ -19,11 +21,11 @@ class Losses(DeskTest):
         expect(page.locator("#call-facts")).to_contain_text("07700 900123")
         self.press(page, "Claim")
         expect(page.locator("#call-facts")).to_contain_text("You have it")
-        requests = []
+        sent = []
 
         def lose_answer(route):
-            requests.append(route.request.headers["x-request-id"])
-            if len(requests) > 1:
+            sent.append(route.request.headers["x-request-id"])
+            if len(sent) > 1:
                 return route.continue_()
             route.fetch()
             self.kill("A")
@@ -33,7 +35,7 @@ class Losses(DeskTest):
         self.press(page, "Send a unit")
         page.keyboard.type("a7\n")
         self.expect_within(5, "the request is answered by another server", page, "#notice", "✓ A7 is sent")
-        self.assertEqual((len(requests) > 1, len(set(requests))), (True, 1))
+        self.assertEqual((len(sent) > 1, len(set(sent))), (True, 1))
         expect(page.locator("#link")).to_have_text("● Live")
         task = self.get(f"Task?unit={self.service}/A7")["entry"][0]["resource"]["id"]
         page.keyboard.press("Escape")
@@ -84,9 +86,21 @@ class Losses(DeskTest):
 class Isolation(DeskTest):
     def test_no_token_goes_to_an_isolated_supplier(self):
         page = self.open(origin=self.server_of("B"))
+        # This page has no stream that could tell it of the isolation.
+        late = self.browser.new_page()
+        late.goto(f"{self.server_of('B')}/board#{self.service}")
+        late.get_by_label("Your token").fill(self.token("dispatch")[1])
+        with_token = []
+        late.on("request", lambda request: "authorization" in request.headers and with_token.append(request.url))
         self.quartet("cluster", "isolate", "supplier", "B", "--reason", "ransomware", "--yes")
         expect(page.locator("#server")).to_contain_text("via", timeout=15000)
         isolated = tuple(self.origins[name] for name, node in self.nodes.items() if node["supplier"] == "B")
+        for supplier in "AC":
+            eventually(lambda: requests.get(f"{self.server_of(supplier)}/board/servers").json()["isolated"] == ["b"])
+        late.keyboard.press("Enter")
+        expect(late.locator("#link")).to_have_text("● Live")
+        self.assertEqual([url for url in with_token if url.startswith(isolated)], [])
+        late.close()
         asked = []
         page.on("request", lambda request: asked.append(request.url))
         # Only the servers of the isolated supplier are left.

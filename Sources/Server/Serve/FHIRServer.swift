@@ -154,7 +154,8 @@ package final class FHIRServer: Sendable {
     if isGet, path.isEmpty { return HTTPResponse(HTTPStatus(302), headers: ["location": "board"]) }
     if isGet, let file = BoardFiles.response(to: path, connectingTo: settings.otherServers) { return file }
     if isGet, path == ["board", "servers"] {
-      return .json(settings.otherServers.json(ownSupplier: settings.name?.supplier))
+      let isolated = callers?.isolatedSuppliers ?? []
+      return .json(settings.otherServers.json(ownSupplier: settings.name?.supplier, isolated: isolated))
     }
     if let preflight = settings.otherServers.preflight(request) { return preflight }
     if request.method == .get, path.count == 2, path[0] == "board" {

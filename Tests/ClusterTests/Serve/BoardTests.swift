@@ -19,11 +19,12 @@ struct BoardTests {
   private var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[Int($0.rawValue) - 1] } }
   private var handler: FHIRCaller { get throws { try .with(role: "records", on: store.erased) } }
 
-  /// The role `radio` is that of a dispatcher who may not read encounters.
+  /// The role `radio` is that of a dispatcher who may not read encounters. The role `english` covers one nation.
   private func pass(_ role: String) throws -> Pass {
     let rights = try #require(Role.builtIn.first { $0.name == "dispatch" }).rights
     let radio = Role("radio", rights.filter { !"\($0)".contains("Encounter/") })
-    let rules = AccessRules(grants: ["a/token/desk": [role]], roles: [radio])
+    let english = Role("english", rights.map { Right($0.access, in: "england", $0.prefix) })
+    let rules = AccessRules(grants: ["a/token/desk": [role]], roles: [radio, english])
     return Pass(caller: Caller(try #require(Principal("a/token/desk"))), rules: rules)
   }
 
@@ -77,7 +78,9 @@ struct BoardTests {
   func restricted() async throws {
     let label: JSONValue = ["system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"]
     let patient = try await allergic(Sample.patient("9434765919").with("meta", ["security": [label]]))
-    let details = try await details(of: call(for: patient))
+    let task = try await call(for: patient)
+    try await handler.does("Task/\(task)/$upgradePriority", ["priority": "C1", "reason": "Mrs Okafor is worse"])
+    let details = try await details(of: task)
     #expect(details["patient"] == ["missing": "restricted"] && details["allergies"] == ["missing": "restricted"])
     for secret in ["Okafor", "9434765919", "1961", "penicillin"] { #expect(!details.text().contains(secret)) }
     #expect(details["place"]?["lines"] == ["by the bandstand"])
@@ -90,8 +93,8 @@ struct BoardTests {
     for part in ["complaint", "patient", "allergies"] { #expect(details[part] == ["missing": "withheld"]) }
     #expect(details["place"]?["lines"] == ["by the bandstand"])
     let lists = try await event(as: "radio")
-    #expect(
-      lists.elements("tasks").count == 1 && lists["complaints"]?.members == nil && !lists.text().contains("Chest"))
+    #expect(lists.elements("tasks").count == 1 && lists["complaints"]?[task.text] == JSONValue.null)
+    #expect(!lists.text().contains("Chest"))
     #expect(try await event()["complaints"]?[task.text] == "Chest pain")
   }
 
@@ -115,6 +118,64 @@ struct BoardTests {
     let details = try await details(of: task)
     #expect(details["patient"]?["number"] == "9434765919" && details["alerts"] == ["deceased"])
     #expect(details["allergies"]?["active"]?.array?.count == 1)
+  }
+
+  @Test("A record that has the number under another name makes the allergies doubtful, not empty")
+  func rivalRecord() async throws {
+    let nickname = Sample.patient("9434765919").with("birthDate", "1961-02-04")
+      .with("identifier", [["system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765919"]])
+    _ = try await allergic(Sample.patient("9434765919"))
+    let details = try await details(of: call(for: handler.create(nickname)))
+    #expect(details["allergies"]?["active"] == [])
+    #expect(details["allergies"]?["unchecked"]?.text().contains("Another record has this number") == true)
+  }
+
+  @Test("An active flag is an alert, and one that has ended is none")
+  func flags() async throws {
+    let patient = try await handler.create(Sample.patient("9434765919"))
+    let flags = [("active", "Large dog"), ("inactive", "Broken lift")].map { status, text -> JSONValue in
+      [
+        "resourceType": "Flag", "id": .string(status), "status": .string(status), "code": ["text": .string(text)],
+        "subject": ["reference": .string(patient)],
+      ]
+    }
+    _ = try await store.perform(StoreResources(at: .england, flags), as: request)
+    #expect(try await details(of: call(for: patient))["flags"] == ["Large dog"])
+  }
+
+  @Test(
+    "The caller's number stays when the call is linked to a patient of another nation, and an old number is not shown")
+  func linkedCall() async throws {
+    let caller: JSONValue = ["resourceType": "Patient", "telecom": [["system": "phone", "value": "07700 900123"]]]
+    let encounter = try await handler.does("Encounter/$openEncounter", Sample.opening().with("newPatient", caller))
+      .reference("encounter")
+    let task = try await handler.does("\(encounter)/$requestAmbulance", Sample.ambulance("C2")).reference("task")
+    let old: JSONValue = ["use": "old", "system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765870"]
+    let known = Sample.patient("9434765919")
+    let patient = try await handler.does(
+      "Patient/$registerPatient",
+      ["nation": "wales", "patient": known.with("identifier", .array([old] + known.elements("identifier")))]
+    ).reference("resource")
+    try await handler.does("\(encounter)/$linkPatient", ["patient": .string(patient)])
+    let details = try await details(of: #require(ResourceID(String(task.dropFirst("Task/".count)))))
+    #expect(details["patient"]?["phones"]?.text().contains("07700 900123") == true)
+    #expect(details["patient"]?["number"] == "9434765919")
+  }
+
+  @Test("A call from over a border does not shut out a desk of one nation. Only its texts are withheld")
+  func deskOfOneNation() async throws {
+    let own = try await call()
+    let opening = Sample.opening().with("service", "wales/RT4")
+      .with("encounter", Sample.encounter.with("reasonCode", [["text": "Fall"]]))
+    let encounter = try await handler.does("Encounter/$openEncounter", opening).reference("encounter")
+    let asking = Sample.ambulance("red").with("service", "wales/RT4").with("location", R4.Location("Offa's Dyke").json)
+    let task = try await handler.does("\(encounter)/$requestAmbulance", asking).reference("task")
+    try await handler.does("\(task)/$mutualAid", ["service": "england/RX6", "reason": "nearer"])
+    #expect(try await event().text().contains("Offa"))
+    let lists = try await event(as: "english")
+    #expect(lists.elements("tasks").map { $0["place"]?.string ?? "" } == ["", "by the bandstand"])
+    #expect(lists.elements("tasks").first?["is_place_withheld"] == true)
+    #expect(lists["complaints"]?[own.text] == "Chest pain" && !lists.text().contains("Fall"))
   }
 
   @Test("The lists hold more than 200 calls, each with its place and complaint")

@@ -21,6 +21,7 @@ struct OtherServerTests {
     arguments: [
       "board.example.org", "https://*.example.org", "https://a.example; script-src *", "https://a.example/board",
       "https://user@a.example", "https://a.example:0", "https://a.example:70000", "ftp://a.example", "",
+      "https://...", "http://127.999.0.1", "http://127.1",
     ])
   func refused(text: String) { #expect(OtherServer(text) == nil) }
 

@@ -55,6 +55,13 @@ enum ServeCommand {
     let own = try invocation.tlsFiles(for: found).map { try TLSCredentials($0) }
     var settings = try settings(invocation, hasTLS: own != nil)
     settings.name = own?.name.principal
+    let suppliers = Set(found.cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) })
+    // A supplier may run a server without a node, so this is no refusal.
+    for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
+      console.say(
+        "warning: --other-server names the supplier '\(label)', which runs no node of the cluster file. If that is a "
+          + "slip, boards will send tokens to this server after its supplier is isolated")
+    }
     let parent = try invocation.integer("--with-parent", in: 1...Int32.max)
     // No thread exists yet, so every thread inherits the mask.
     var signals = Signals.heard(among: [SIGTERM, SIGINT])
@@ -121,7 +128,9 @@ enum ServeCommand {
     }
     for text in invocation.command.repeatedOptions["--other-server"] ?? [] {
       guard let other = OtherServer(text.trimmed) else {
-        throw .usage("--other-server takes an address without a path, such as B=https://board.example.org:8443")
+        throw .usage(
+          "--other-server takes a host name or an IPv4 address, without a path, such as B=https://board.example.org:8443"
+        )
       }
       guard other.isLoopback || hasTLS && other.isEncrypted else {
         throw .usage("a server on another machine gets tokens, so --other-server needs https:// and a cluster with TLS")

@@ -1,6 +1,6 @@
 package import QuartetBase
 import QuartetClient
-import QuartetJSON
+package import QuartetJSON
 import QuartetModel
 
 /// The active allergies of an encounter's patient, for somebody who cannot wait.
@@ -12,6 +12,12 @@ package struct FoundAllergies: Sendable {
   /// Whatever kept the search from being complete has the code `unchecked`. The others are alerts of other records
   /// that may be the patient's.
   package var warnings: [EncounterWarning] = []
+  /// The active `Flag` resources, if they were asked for.
+  package var flags: [JSONValue] = []
+  /// Whether a record with the patient's number was left out, because it seems to be another person's.
+  package var hasRival: Bool = false
+  /// The record that was made with the call, if a link has replaced it.
+  package var caller: ResourceID?
   /// Nil if the patient was not found.
   var patient: ResourceID?
   var silent: [Nation] = []
@@ -19,10 +25,10 @@ package struct FoundAllergies: Sendable {
 
 extension EncounterStore {
   /// Searches the patient's whole record. It follows index rows only, so it never waits for a scan.
-  package func allergies(in encounter: ResourceID, timeout: Interval) async -> FoundAllergies {
+  package func allergies(in encounter: ResourceID, withFlags: Bool = false, timeout: Interval) async -> FoundAllergies {
     var found = FoundAllergies()
     do throws(EncounterError) {
-      try await searchAllergies(in: encounter, Deadline(timeout), &found)
+      try await searchAllergies(in: encounter, withFlags: withFlags, Deadline(timeout), &found)
     } catch {
       let isRefused = error.code == .unauthorised
       found.warnings.append(.allergiesUnchecked(isRefused ? "your roles may not read them" : "they could not be read"))
@@ -31,7 +37,7 @@ extension EncounterStore {
   }
 
   private func searchAllergies(
-    in encounter: ResourceID, _ clock: Deadline, _ found: inout FoundAllergies
+    in encounter: ResourceID, withFlags: Bool, _ clock: Deadline, _ found: inout FoundAllergies
   ) async throws(EncounterError) {
     guard let home = encounter.home else { return }
     async let patients = try? patients(of: encounter, at: home, clock)
@@ -40,7 +46,7 @@ extension EncounterStore {
       return found.warnings.append(.allergiesUnchecked("no patient's record was found"))
     }
     var patient = named
-    found.patient = patient
+    (found.patient, found.caller) = (patient, caller)
     found.silent = indexes.silent.map(\.nation)
     for (nation, error) in indexes.silent {
       let reason = error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer"
@@ -54,20 +60,28 @@ extension EncounterStore {
     if patient.home == nil {
       patient = try await answering.locate(R4.Patient.type, patient, near: home, timeout: clock.rest)
     }
-    var search = try await RecordSearch(
-      answering, patient, only: R4.AllergyIntolerance.type, lookalikes: caller.map { [$0] } ?? [], scanning: []
-    ) { clock.rest }
-    for other in search.lookalikes {
+    func search(for type: String) async throws(EncounterError) -> RecordSearch<AnsweringKeyspace<Store>> {
+      try await RecordSearch(answering, patient, only: type, lookalikes: caller.map { [$0] } ?? [], scanning: []) {
+        clock.rest
+      }
+    }
+    var allergies = try await search(for: R4.AllergyIntolerance.type)
+    found.hasRival = allergies.hasRival
+    for other in allergies.lookalikes {
       found.warnings += EncounterWarning.of(other.resource.alerts, inLookalike: other.id)
     }
-    let record = try await search.record()
+    let record = try await allergies.record()
+    found.active = record.allergies.filter(\.isActive)
+    if withFlags {
+      var flags = try await search(for: "Flag")
+      found.flags = try await flags.record().resources.map(\.json).filter { $0["status"] == "active" }
+    }
     if let row = damage.rows.first { found.warnings.append(.allergiesUnchecked("the row \(row) is damaged")) }
     if !record.doubtful.isEmpty {
       var warning = EncounterWarning.allergiesUnchecked("these may be the patient's too")
       warning.about = Array(record.doubtful.prefix(FoundAllergies.namedMax))
       found.warnings.append(warning)
     }
-    found.active = record.allergies.filter(\.isActive)
   }
 
   /// Returns the encounter's patient. If a link has replaced the record that was made with the call, it returns that

@@ -39,6 +39,13 @@ extension EncounterStore {
   public func places(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID: String] {
+    try await placesWithSources(of: tasks, in: nation, timeout: timeout).mapValues(\.text)
+  }
+
+  /// - Returns: with each place, the resources that were read for it.
+  package func placesWithSources(
+    of tasks: [ResourceID], in nation: Nation, timeout: Interval
+  ) async throws(EncounterError) -> [ResourceID: (text: String, sources: [ResourceID])] {
     let clock = Deadline(timeout)
     let read = try await details(R4.Task.type, tasks, near: nation, clock).compactMapValues { R4.Task(json: $0) }
     let requests = try await details(
@@ -51,7 +58,12 @@ extension EncounterStore {
     let displayed = read.filter { ids[$0.key] == nil }.compactMapValues { task in
       task.focus.flatMap { requests[$0]?["locationReference"]?[0]?["display"]?.string?.shortened(to: TextLimit.place) }
     }
-    return ids.compactMapValues { places[$0]?.placeText }.merging(displayed) { stored, _ in stored }
+    let texts = ids.compactMapValues { places[$0]?.placeText }.merging(displayed) { stored, _ in stored }
+    return Dictionary(
+      uniqueKeysWithValues: texts.map { task, text in
+        let request = read[task]?.movedTo == nil ? read[task]?.focus : nil
+        return (task, (text, [task, request, ids[task]].compactMap(\.self)))
+      })
   }
 
   /// Reads resources that add details to a list. Ids that name no nation are looked for in `nation`.

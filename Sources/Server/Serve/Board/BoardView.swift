@@ -11,7 +11,7 @@ import Synchronization
 struct BoardView: Sendable {
   private var json: JSONValue = [:]
   /// A viewer must have the right to each of these.
-  private var reads: [(keyspace: String, query: ReadRequest.Query)] = []
+  private var reads: [CallTexts.Read] = []
   private var readAt: Moment?
   private var texts = CallTexts()
 
@@ -23,15 +23,23 @@ struct BoardView: Sendable {
     "C1", "C2", "C3", "C4", "C5", "purple", "red", "orange", "amber", "yellow", "green",
   ]
 
-  /// Returns what one viewer is sent. It has the complaints only if the viewer may read encounters.
+  /// Returns what one viewer is sent. It lacks the places and complaints that the viewer may not read.
   func event(for pass: Pass?, isolated: [String] = []) throws(Problem) -> [UInt8] {
-    func refusal(_ reads: [(keyspace: String, query: ReadRequest.Query)]) -> Problem? {
-      reads.lazy.compactMap { pass?.refusal(of: .read($0.query), in: $0.keyspace) }.first
-    }
-    if let refusal = refusal(reads) { throw refusal }
+    if let refusal = pass?.refusal(of: reads) { throw refusal }
     var json = json
     json.setMember("isolated", to: .array(isolated.map { .string($0) }))
-    json.setMember("complaints", to: refusal(texts.complaintReads) == nil ? texts.complaintsJSON : nil)
+    json.setMember("complaints", to: texts.complaints(for: pass))
+    let withheld = texts.withheldPlaces(from: pass)
+    for list in ["tasks", "units"] where !withheld.isEmpty {
+      let rows = json.elements(list).map { row -> JSONValue in
+        guard withheld.contains(row["task"]?.string ?? "") else { return row }
+        var row = row
+        row.setMember("place", to: nil)
+        row.setMember("is_place_withheld", to: true)
+        return row
+      }
+      json.setMember(list, to: .array(rows))
+    }
     return Self.event(json)
   }
 
@@ -75,7 +83,7 @@ struct BoardView: Sendable {
     }
     let (waiting, due) = (tasks.prefix(rowsMax), callbacks.prefix(rowsMax))
     var texts = texts
-    try await texts.readPlaces(of: waiting, units, in: service.nation, from: store, timeout: patience)
+    try await texts.readPlaces(of: waiting, units, in: service.nation, from: store, ledger, timeout: patience)
     await texts.readComplaints(of: waiting + due, units, in: service.nation, from: cluster)
     let categories = Self.categories.compactMap { Priority(service.nation, $0) }
     var json: JSONValue = [
@@ -93,7 +101,9 @@ struct BoardView: Sendable {
     json.setMember("damaged", to: .list(ledger.damage.rows.map { .string("\($0)") }))
     let facts = ledger.facts.withLock { $0 }
     json.setMember("now", to: .integer((facts.clusterTime ?? Clock.wall()).milliseconds))
-    return BoardView(json: json, reads: facts.reads, readAt: Clock.now(), texts: texts)
+    // A call from over a border must not shut out a desk whose roles cover only its own nation.
+    let reads = facts.reads.filter { $0.keyspace == "\(service.nation)" }
+    return BoardView(json: json, reads: reads, readAt: Clock.now(), texts: texts)
   }
 
   private static func row(_ item: QueueItem, at place: String?) -> JSONValue {

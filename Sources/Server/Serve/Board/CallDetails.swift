@@ -14,6 +14,9 @@ struct CallDetails: Sendable {
   private static let mergesMax: Int = 8
   private static let restricted: JSONValue = ["missing": "restricted"]
   private static let unchecked: JSONValue = ["missing": "unchecked"]
+  private static let rival: String =
+    "Another record has this number, with another name, gender or date of birth. Its allergies and alerts are not "
+    + "shown. Check the details with the caller."
 
   init(_ call: Call) { self.call = call }
 
@@ -23,7 +26,7 @@ struct CallDetails: Sendable {
     guard let task = R4.Task(json: current.json) else { throw Problem.notFound("there is no such Task") }
     let home = current.name.id.home
     async let place = part { try await self.place(of: task, near: home, in: $0) }
-    async let history = part { try await self.history(upTo: current, in: $0) }
+    async let versions = part { try await self.history(upTo: current, in: $0) }
     var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
     do {
       guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
@@ -34,8 +37,13 @@ struct CallDetails: Sendable {
       for member in ["complaint", "patient", "allergies"] { json.setMember(member, to: Self.missing(error)) }
     }
     json.setMember("place", to: await place)
-    json.setMember("history", to: await history)
-    json.setMember("task", to: Self.state(of: current))
+    var (history, state) = (await versions, Self.state(of: current))
+    if json["patient"] == Self.restricted {
+      state = Self.withoutRemarks(state)
+      history.setMember("versions", to: history["versions"]?.array.map { .array($0.map(Self.withoutRemarks)) })
+    }
+    json.setMember("history", to: history)
+    json.setMember("task", to: state)
     return json
   }
 
@@ -91,7 +99,7 @@ struct CallDetails: Sendable {
 
   private func person(in encounter: StoredVersion) async -> JSONValue {
     let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
-    async let search = store.allergies(in: encounter.name.id, timeout: Self.patience)
+    async let search = store.allergies(in: encounter.name.id, withFlags: true, timeout: Self.patience)
     let records: [R4.Patient]
     do { records = try await read { try await self.records(of: encounter, in: $0) } } catch {
       // Without the record nobody knows whether it is restricted.
@@ -106,12 +114,16 @@ struct CallDetails: Sendable {
       "patient": Self.restricted, "allergies": Self.restricted,
     ]
     guard !alerts.contains(.restricted), !others.contains(where: { $0.code == .restricted }) else { return json }
-    json.setMember("patient", to: Self.describe(records))
+    var caller: JSONValue?
+    if let id = found.caller { caller = await part { try await stored(R4.Patient.type, id, near: nil, in: $0).json } }
+    json.setMember("patient", to: Self.describe(records, caller: caller))
+    json.setMember("flags", to: .array(found.flags.map { .string($0["code"]?.conceptText ?? "A flag has no text.") }))
+    let doubts = found.warnings.filter { $0.code == .unchecked }.map(\.message) + (found.hasRival ? [Self.rival] : [])
     json.setMember(
       "allergies",
       to: [
         "active": .array(found.active.map { .string($0.json.allergyText) }),
-        "unchecked": .array(found.warnings.filter { $0.code == .unchecked }.map { .string($0.message) }),
+        "unchecked": .array(doubts.map { .string($0) }),
       ])
     return json
   }
@@ -131,11 +143,14 @@ struct CallDetails: Sendable {
   }
 
   /// The last record stands for the person. The caller's number may be on an earlier one.
-  private static func describe(_ records: [R4.Patient]) -> JSONValue {
+  ///
+  /// - Parameter caller: the record that was made with the call, if a link has replaced it.
+  private static func describe(_ records: [R4.Patient], caller: JSONValue?) -> JSONValue {
     let patient = records.last?.json ?? [:]
     let names = patient.elements("name").filter { !["old", "maiden"].contains($0["use"]?.string) }
-    var phones: [JSONValue] = []
-    for record in records.map(\.json) {
+    let earlier = [caller].compactMap(\.self) + records.dropLast().map(\.json)
+    var phones: [JSONValue] = earlier.flatMap(\.phones).map { ["number": .string($0), "whose": "given in a call"] }
+    for record in earlier + [patient] {
       for contact in record.elements("contact") {
         let whose = [contact["relationship"]?[0]?.conceptText, contact["name"]?.nameText].compactMap(\.self)
         let label = whose.isEmpty ? "contact" : whose.joined(separator: ": ")
@@ -143,13 +158,10 @@ struct CallDetails: Sendable {
       }
     }
     phones += patient.phones.map { ["number": .string($0), "whose": "patient"] }
-    let numbers = patient.elements("identifier").filter { identifier in
-      PatientNumber.Scheme.allCases.contains { $0.system == identifier["system"]?.string }
-    }
     return .object(present: [
       "name": .text(names.lazy.compactMap(\.nameText).first), "born": .text(patient["birthDate"]?.string),
-      "gender": .text(patient["gender"]?.string), "number": .text(numbers.first?["value"]?.string),
-      "phones": .array(phones),
+      "gender": .text(patient["gender"]?.string), "number": .text(records.last?.numbers.first?.number.digits),
+      "phones": .array(phones), "caller_missing": caller?["missing"],
     ])
   }
 
@@ -160,6 +172,11 @@ struct CallDetails: Sendable {
     let first = last > Self.versionsMax ? last - Self.versionsMax + 1 : 1
     let versions = try await store.versions(Array(first...last), upTo: current, timeout: Self.patience)
     return ["versions": .array(versions.map(Self.state)), "is_whole": .bool(versions.count == last)]
+  }
+
+  /// People write a patient's details into these texts.
+  private static func withoutRemarks(_ state: JSONValue) -> JSONValue {
+    .object((state.members ?? []).filter { !["reason", "outcome"].contains($0.name) })
   }
 
   /// The page tells what has happened by comparing one state with the next.

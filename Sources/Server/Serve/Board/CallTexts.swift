@@ -2,38 +2,56 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetJSON
+import QuartetRights
 import QuartetWire
 import Synchronization
 
 /// The places and complaints of a board's calls. A long queue is read several times a second, so they are kept.
 struct CallTexts: Sendable {
+  typealias Read = (keyspace: String, query: ReadRequest.Query)
+
   private struct Place {
     let text: String
     /// The task named this Location when the text was read.
     let movedTo: ResourceID?
+    let keyspaces: Set<String>
   }
 
   /// The places of so many calls are read every time, because a Location itself can be corrected.
   private static let freshPlacesMax: Int = 50
   private static let complaintsPerReadMax: Int = 250
-  private static let complaintLengthMax: Int = 120
+  private static let complaintLengthMax: Int = 250
   private static let patience: Interval = .milliseconds(300)
 
   private var places: [ResourceID: Place] = [:]
   /// The text is empty if the call has no complaint. A task is missing while its call could not be read.
-  private var complaints: [ResourceID: String] = [:]
-  private var readsByKeyspace: [String: ReadRequest.Query] = [:]
-
-  /// A viewer must have the right to these to see complaints.
-  var complaintReads: [(keyspace: String, query: ReadRequest.Query)] { readsByKeyspace.map { ($0, $1) } }
-  var complaintsJSON: JSONValue { .object(complaints.map { JSONMember($0.text, .string($1)) }) }
+  private var complaints: [ResourceID: (text: String, keyspace: String)] = [:]
+  /// A viewer must have the right to these reads to see the texts that came from their keyspaces.
+  private var placeReads: [String: [Read]] = [:]
+  private var complaintReads: [String: [Read]] = [:]
 
   func place(of task: ResourceID) -> String? { places[task]?.text }
+
+  /// Returns the tasks whose places the viewer may not read.
+  func withheldPlaces(from pass: Pass?) -> Set<String> {
+    let refused = Self.refused(placeReads, to: pass)
+    return refused.isEmpty ? [] : Set(places.filter { !$0.value.keyspaces.isDisjoint(with: refused) }.map(\.key.text))
+  }
+
+  /// A complaint that the viewer may not read is null.
+  func complaints(for pass: Pass?) -> JSONValue {
+    let refused = Self.refused(complaintReads, to: pass)
+    return .object(complaints.map { JSONMember($0.text, refused.contains($1.keyspace) ? .null : .string($1.text)) })
+  }
+
+  private static func refused(_ reads: [String: [Read]], to pass: Pass?) -> Set<String> {
+    Set(reads.filter { pass?.refusal(of: $0.value) != nil }.keys)
+  }
 
   /// The place of a task from another nation is unknown while that nation is silent. The board goes on.
   mutating func readPlaces(
     of waiting: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation, from store: GuardedStore,
-    timeout: Interval
+    _ ledger: Ledger, timeout: Interval
   ) async throws {
     var kept: [ResourceID: Place] = [:]
     for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.movedTo == item.movedTo {
@@ -41,10 +59,12 @@ struct CallTexts: Sendable {
     }
     let wanted = waiting.map(\.task).filter { kept[$0] == nil } + units.map(\.task)
     let moves = Dictionary(waiting.map { ($0.task, $0.movedTo) }) { first, _ in first }
-    for (task, text) in try await store.places(of: wanted, in: nation, timeout: timeout) {
-      kept[task] = Place(text: text, movedTo: moves[task] ?? nil)
+    for (task, place) in try await store.placesWithSources(of: wanted, in: nation, timeout: timeout) {
+      let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
+      kept[task] = Place(text: place.text, movedTo: moves[task] ?? nil, keyspaces: keyspaces)
     }
     places = kept
+    placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }
   }
 
   /// No operation changes a complaint, so each is read once. One that cannot be read holds nothing up for long.
@@ -60,18 +80,37 @@ struct CallTexts: Sendable {
     let tasks = Set(units.map(\.task)).filter { complaints[$0] == nil }.prefix(Self.complaintsPerReadMax)
     let read = try? await store.current(tasks.map { (R4.Task.type, $0) }, timeout: Self.patience)
     calls += (read ?? []).map { ($0.name.id, R4.Task(json: $0.json)?.encounter) }
-    for call in calls where call.encounter == nil { complaints[call.task] = "" }
+    for call in calls where call.encounter == nil { complaints[call.task] = ("", "") }
     let unread = calls.filter { complaints[$0.task] == nil }
+    var keyspacesRead: Set<String> = []
     for (home, calls) in Dictionary(grouping: unread, by: { $0.encounter?.home ?? nation }) {
       let calls = calls.prefix(Self.complaintsPerReadMax)
       let ids = Set(calls.compactMap { $0.encounter.flatMap { ResourceID($0.text, at: home) } })
       let found = try? await store.current(ids.map { (R4.Encounter.type, $0) }, timeout: Self.patience)
+      if found?.isEmpty == false { keyspacesRead.insert("\(home)") }
       let texts = Dictionary((found ?? []).map { ($0.name.id.text, $0.json.complaint) }) { first, _ in first }
       for call in calls {
-        complaints[call.task] = texts[call.encounter?.text ?? ""].map { $0.cut(to: Self.complaintLengthMax) }
+        complaints[call.task] = texts[call.encounter?.text ?? ""].map {
+          ($0.cut(to: Self.complaintLengthMax), "\(home)")
+        }
       }
     }
-    for read in ledger.facts.withLock({ $0.reads }) { readsByKeyspace[read.keyspace] = read.query }
+    // A read of tasks alone says nothing about the right to read encounters.
+    for (keyspace, reads) in ledger.readsByKeyspace where keyspacesRead.contains(keyspace) {
+      complaintReads[keyspace] = reads
+    }
+  }
+}
+
+extension Ledger {
+  fileprivate var readsByKeyspace: [String: [CallTexts.Read]] {
+    Dictionary(grouping: facts.withLock { $0.reads }, by: \.keyspace)
+  }
+}
+
+extension Pass {
+  func refusal(of reads: [CallTexts.Read]) -> Problem? {
+    reads.lazy.compactMap { refusal(of: .read($0.query), in: $0.keyspace) }.first
   }
 }
 

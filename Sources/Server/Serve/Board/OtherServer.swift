@@ -7,20 +7,24 @@ package struct OtherServer: Sendable {
   /// It is written as browsers write it in the header `Origin`.
   let origin: String
   /// The label of the supplier that runs it, if the administrator has named one.
-  let supplier: String?
+  package let supplier: String?
   package let isLoopback: Bool
   package let isEncrypted: Bool
 
   /// Reads `URL` or `SUPPLIER=URL`.
   package init?(_ text: String) {
-    let form = /(?:([a-z0-9._-]{1,64})=)?(https?):\/\/([a-z0-9.-]{1,253})(?::([0-9]{1,5}))?\/?/
+    let form = /(?:([a-z0-9._-]{1,64})=)?(https?):\/\/((?:[a-z0-9-]{1,63}\.){0,20}[a-z0-9-]{1,63})(?::([0-9]{1,5}))?\/?/
     guard let (_, supplier, scheme, host, digits) = text.lowercased().wholeMatch(of: form)?.output else { return nil }
+    // A browser takes a host that ends with a number for an address, and refuses or respells an odd one.
+    let labels = host.split(separator: ".")
+    let isAddress = labels.count == 4 && labels.allSatisfy { UInt8($0)?.description == String($0) }
+    guard isAddress || labels.last?.first?.isNumber == false else { return nil }
     isEncrypted = scheme == "https"
     let usualPort: UInt16 = isEncrypted ? 443 : 80
     guard let port = digits.map({ UInt16($0) }) ?? usualPort, port > 0 else { return nil }
     origin = "\(scheme)://\(host)" + (port == usualPort ? "" : ":\(port)")
     self.supplier = supplier.map { Principal.label(ofSupplier: String($0)) }
-    isLoopback = host == "localhost" || host.wholeMatch(of: /127(\.[0-9]{1,3}){3}/) != nil
+    isLoopback = host == "localhost" || isAddress && labels[0] == "127"
   }
 }
 
@@ -49,8 +53,10 @@ extension [OtherServer] {
     response.headers.set("access-control-expose-headers", "x-caller, x-repeat")
   }
 
-  func json(ownSupplier: String?) -> JSONValue {
+  func json(ownSupplier: String?, isolated: [String]) -> JSONValue {
     let others = map { JSONValue.object(present: ["origin": .string($0.origin), "supplier": .text($0.supplier)]) }
-    return .object(present: ["supplier": .text(ownSupplier), "others": .array(others)])
+    return .object(present: [
+      "supplier": .text(ownSupplier), "others": .array(others), "isolated": .array(isolated.map { .string($0) }),
+    ])
   }
 }

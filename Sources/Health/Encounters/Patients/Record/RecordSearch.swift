@@ -17,6 +17,8 @@ struct RecordSearch<Store: KeyValueStore> {
   private var records: [RecordReader<Store>.Record] = []
   /// Records that seem to be the person's too, but were never merged. Their resources count as the person's.
   private(set) var lookalikes: [RecordReader<Store>.Record] = []
+  /// Whether a record has the person's number but contradicts the person's facts. Its resources do not count.
+  private(set) var hasRival: Bool = false
   /// Records with the person's number that were too many to be looked at.
   private var overlooked: [ResourceID] = []
 
@@ -99,6 +101,7 @@ struct RecordSearch<Store: KeyValueStore> {
       guard let record = try await reader.patient(id) else { continue }
       let hasNumber = record.identity.agreesInNumber(with: own.identity) == true
       guard known.contains(id) || hasNumber && record.identity.contradictions(with: own.identity).isEmpty else {
+        if hasNumber, !counts(try await reader.person(of: record).key) { hasRival = true }
         continue
       }
       let survivor = try await reader.person(of: record)

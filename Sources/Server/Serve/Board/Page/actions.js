@@ -3,8 +3,6 @@ import { pause, tell } from "./elements.js";
 import { ask, currentServer, leave, reason } from "./servers.js";
 
 const RESEND_MAX_MS = 30000;
-// The ids of the requests that may have been carried out, by their path and body.
-const unanswered = new Map();
 let underWay = 0;
 
 export const isSending = () => underWay > 0;
@@ -15,12 +13,12 @@ async function isNotApplied(answer) {
 }
 
 // Returns `{ results, warnings }`, `{ refusal }` or `{ isUnknown }`. It tries any server for half a minute.
-export async function perform(path, values, { isRemembered = true } = {}) {
+// An outcome that is unknown has the request's `id`. A caller that passes it in again repeats that very request.
+export async function perform(path, values, unansweredID) {
   const parameter = Object.entries(values).map(([name, value]) => ({ name, ...value }));
   const body = JSON.stringify({ resourceType: "Parameters", parameter });
-  const key = path + body;
-  let isUnknown = unanswered.has(key);
-  const id = unanswered.get(key) ?? crypto.randomUUID();
+  let isUnknown = unansweredID !== undefined;
+  const id = unansweredID ?? crypto.randomUUID();
   const request = { method: "POST", headers: { "content-type": "application/fhir+json", "x-request-id": id }, body };
   const end = performance.now() + RESEND_MAX_MS;
   let refusal = "";
@@ -32,15 +30,13 @@ export async function perform(path, values, { isRemembered = true } = {}) {
         const answer = await ask(`fhir/R4/${path}`, request);
         if (answer.ok) {
           const results = (await answer.json()).parameter ?? [];
-          unanswered.delete(key);
           return { results, warnings: results.filter(({ name }) => name === "warning").map(({ valueCoding }) => valueCoding.display) };
         }
         const isFinal = answer.status < 500 && answer.status !== 429;
         if (!isFinal && !(await isNotApplied(answer))) isUnknown = true;
-        refusal = await reason(answer);
+        refusal = (await reason(answer)).replace(/\.$/, "");
         // A caller who is not let in learns nothing about an earlier try.
         if (isUnknown && [401, 403].includes(answer.status)) break;
-        if (isFinal) unanswered.delete(key);
         if (isFinal || (answer.status === 500 && !isUnknown)) return { refusal, status: answer.status };
         await pause(500);
       } catch {
@@ -48,9 +44,7 @@ export async function perform(path, values, { isRemembered = true } = {}) {
         await leave(server);
       }
     } while (performance.now() < end);
-    if (!isUnknown) return { refusal };
-    if (isRemembered) unanswered.set(key, id);
-    return { isUnknown };
+    return isUnknown ? { isUnknown, id } : { refusal };
   } finally {
     underWay -= 1;
   }

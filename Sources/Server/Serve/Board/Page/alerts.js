@@ -1,13 +1,13 @@
 // Tells of changes that a desk must not miss. An alert stays until somebody has seen it.
 import { byID, setText } from "./elements.js";
 import { ask } from "./servers.js";
-import { describe, isStale, reference, state } from "./state.js";
+import { describe, isStale, reference, service, state } from "./state.js";
 
 const TITLE = "Quartet dispatch board";
 // The first of these is shown first.
 const KINDS = ["left", "moved", "urgent", "claim"];
 
-// `{ task, kind, title, text }`. The title goes into the tab, so it has no word about the call.
+// `{ task, kind, title, text, service }`. The title goes into the tab, so it has no word about the call.
 let alerts = [];
 let audio = null;
 
@@ -39,14 +39,19 @@ export function dismiss(task, kind) {
 
 export function forgetAlerts() {
   alerts = [];
-  byID("arrivals").replaceChildren();
+}
+
+// Whoever has not been let in to the alert's lists must not read its text.
+function shownText(alert) {
+  if (alert.service === service() && state.view?.tasks) return alert.text();
+  return `${alert.title} in ${alert.service}. ${alert.service === service() ? "Its text is shown with the lists." : "Choose that service to read it."}`;
 }
 
 // A new alert goes behind the one that is shown, so that "Seen" cannot dismiss one that nobody has read.
 export function raise(task, kind, title, text) {
   const isAgain = alerts[0]?.task === task && alerts[0].kind === kind;
   dismiss(task, kind);
-  const alert = { task, kind, title, text };
+  const alert = { task, kind, title, text, service: service() };
   const [shown, ...rest] = isAgain ? [alert, ...alerts] : [...alerts, alert];
   alerts = [shown, ...rest.sort((one, other) => KINDS.indexOf(one.kind) - KINDS.indexOf(other.kind))];
   byID("arrivals").textContent = text();
@@ -92,8 +97,9 @@ export function drawAlerts() {
   const [shown, ...rest] = alerts;
   const behind = rest.length ? `(${[...new Set(rest.map(({ title }) => title))].join(", ")} next) ` : "";
   byID("alert").className = shown ? "raised" : "";
-  setText(byID("alert-text"), shown ? `⚠ ${behind}${shown.text()}` : state.view ? "No alerts. F2 takes a call, F4 opens an alert's call, and Esc closes a panel." : "");
-  byID("alert-open").hidden = byID("alert-seen").hidden = !shown;
+  setText(byID("alert-text"), shown ? `⚠ ${behind}${shownText(shown)}` : state.view ? "No alerts. F2 takes a call, F4 opens an alert's call, and Esc closes a panel." : "");
+  byID("alert-open").hidden = byID("alert-seen").hidden = !shown || !state.view?.tasks;
+  if (!state.view) byID("arrivals").replaceChildren();
   setText(byID("alert-seen"), rest.length ? `Seen (${rest.length} more)` : "Seen");
   const titles = alerts.length ? [`(${alerts.length}) ${[...new Set(alerts.map(({ title }) => title))].join(", ")}`] : [];
   const title = [...(state.isListening && isStale() ? ["NOT LIVE"] : []), ...titles, TITLE].join(" – ");

@@ -8,12 +8,14 @@ import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
 import { drawLists } from "./lists.js";
 import "./paper.js";
-import { ask, connectionText, currentServer, learnServers, leave, noteIsolated, reason } from "./servers.js";
+import { ask, connectionText, currentServer, isTrusted, learnServers, leave, noteIsolated, reason, survey } from "./servers.js";
 import { SILENCE_MAX_MS, clusterNow, forgetView, isStale, service, state, takeView } from "./state.js";
 import { clearForm, drawForm, hasDraft, openForm } from "./taking.js";
 
-const [desk] = await Promise.all([deskName(), learnServers().catch(() => {})]);
+const [desk] = await Promise.all([deskName(), learnServers().then(survey).catch(() => {})]);
 let stream = null;
+// `{ service, calls }` of the last lists. They outlast a new sign-in, so that what has changed meanwhile is told.
+let compared = null;
 
 const isSignedIn = () => byID("sign-in").hidden;
 
@@ -23,7 +25,7 @@ function drawStatus() {
   const { view, refusal } = state;
   const stale = state.isListening && (isStale() || refusal !== "");
   const trouble = view?.trouble ? `⚠ New calls may be missing, and units may not be sent. ${view.trouble}` : "";
-  const cause = refusal ? `The server says: ${refusal}.` : view?.problem ? "The cluster does not answer." : "The server does not answer.";
+  const cause = !isTrusted(currentServer()) ? "The server's supplier is isolated." : refusal ? `The server says: ${refusal}.` : view?.problem ? "The cluster does not answer." : "The server does not answer.";
   byID("banner").hidden = !stale && !trouble;
   setText(byID("banner-text"), stale ? `⚠ NOT LIVE. ${cause}${view?.tasks ? " New calls may be missing. Print the lists, and go on with paper." : ""}` : trouble);
   setText(byID("banner-age"), stale && view?.tasks ? `Age of the lists: ${view.age_is_least ? "at least " : ""}${span(performance.now() - state.listsAt)}` : "");
@@ -40,11 +42,13 @@ function draw() {
 // Events
 
 function receive(next) {
-  const before = state.view?.tasks && state.calls;
   state.refusal = "";
   takeView(next);
-  noteIsolated(next.isolated ?? []);
-  if (before) notice(before, state.calls);
+  noteIsolated(next.isolated ?? [], { isCurrent: !next.problem });
+  if (state.view.tasks) {
+    if (compared?.service === service()) notice(compared.calls, state.calls);
+    compared = { service: service(), calls: state.calls };
+  }
   draw();
 }
 
@@ -143,7 +147,6 @@ function show(name) {
 
 function begin() {
   forgetView();
-  forgetAlerts();
   recallClaims();
   closeQuestion();
   closeCall();
@@ -171,16 +174,18 @@ function takeCall() {
 function openAlert() {
   const alert = shownAlert();
   if (!alert || !show("desk")) return;
+  if (alert.service !== service()) return void (location.hash = alert.service);
   // An alert about a crew stays until it is marked as seen, because somebody must still tell the crew.
   if (["urgent", "claim"].includes(alert.kind)) dismiss(alert.task, alert.kind);
   openCall(alert.task);
 }
 
-byID("sign-in").onsubmit = (event) => {
+byID("sign-in").onsubmit = async (event) => {
   event.preventDefault();
   const token = byID("token").value.trim();
   byID("token").value = "";
   if (!/^[!-~]+$/.test(token)) return setText(byID("sign-in-reason"), "That is no token. Paste it again.");
+  await survey();
   sessionStorage.setItem("token", token);
   byID("sign-in").hidden = true;
   show("desk");
@@ -189,6 +194,8 @@ byID("sign-in").onsubmit = (event) => {
 };
 byID("sign-out").onclick = () => {
   clearForm();
+  forgetAlerts();
+  compared = null;
   askForToken("");
 };
 byID("skip").onclick = (event) => {
@@ -229,4 +236,5 @@ addEventListener("hashchange", begin);
 setInterval(draw, 500);
 setInterval(drawCluster, 2000);
 setInterval(refreshMenu, 10000);
+setInterval(survey, 10000);
 begin();

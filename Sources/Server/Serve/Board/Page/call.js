@@ -1,7 +1,7 @@
 // The panel of one call: what is known of it, and what a desk can do with it.
 import { claim, isMine, runningClaim } from "./claims.js";
 import * as dialogs from "./dialogs.js";
-import { button, byID, category, dateAndTime, element, hidePanel, setChildren, setDisabled, showPanel, span, timeOfDay, words } from "./elements.js";
+import { button, byID, category, dateAndTime, dayOf, element, hidePanel, setChildren, setDisabled, showPanel, span, timeOfDay, words } from "./elements.js";
 import { ask, reason } from "./servers.js";
 import { clusterNow, complaintOf, isStale, reference, service, state } from "./state.js";
 
@@ -9,6 +9,7 @@ const REREAD_MS = 3000;
 const MISSING = {
   withheld: "Your role may not read this.", unchecked: "This could not be checked just now.", restricted: "Hidden, because the record is restricted.",
 };
+const WITHHELD = Object.fromEntries(["place", "complaint", "patient", "allergies", "history"].map((name) => [name, { missing: "withheld" }]));
 const ALERTS = {
   deceased: "The record says that the patient has died. Such entries can be wrong: check who it is.",
   restricted: "The record is restricted. Read out no details.", inactive: "The record is marked as not in use.",
@@ -58,6 +59,7 @@ async function read(own) {
   try {
     const answer = await ask(`board/call?task=${encodeURIComponent(own.task)}&nation=${service().split("/")[0]}`);
     if (answer.ok) Object.assign(own, { details: await answer.json(), readAt: performance.now(), problem: "" });
+    else if (answer.status === 403) Object.assign(own, { details: WITHHELD, problem: "" });
     else own.problem = await reason(answer);
   } catch {
     own.problem = "the server does not answer";
@@ -77,11 +79,12 @@ function part(found, lines) {
 
 function age(born) {
   const [year, month, day] = born.split("-").map(Number);
-  const now = new Date(clusterNow());
-  if (!day) return `about ${now.getFullYear() - year} years`;
-  const months = (now.getFullYear() - year) * 12 + now.getMonth() + 1 - month - (now.getDate() < day ? 1 : 0);
+  const today = dayOf(clusterNow());
+  const [thisYear, thisMonth, thisDay] = today.split("-").map(Number);
+  if (!day) return `about ${thisYear - year} years`;
+  const months = (thisYear - year) * 12 + thisMonth - month - (thisDay < day ? 1 : 0);
   if (months >= 24) return `${Math.floor(months / 12)} years`;
-  return months >= 2 ? `${months} months` : `age in days: ${Math.floor((now - new Date(year, month - 1, day)) / 86400000)}`;
+  return months >= 2 ? `${months} months` : `age in days: ${(Date.parse(today) - Date.parse(born)) / 86400000}`;
 }
 
 function patientLines({ name, born, gender, number }) {
@@ -89,15 +92,21 @@ function patientLines({ name, born, gender, number }) {
   return [line([name ?? "Name not known", born ? age(born) : "age not known", gender === "unknown" ? "" : gender].filter(Boolean).join(", ")), line(facts.join(". "))];
 }
 
+function phoneLines({ phones, caller_missing: missing }) {
+  const lines = phones.map(({ number, whose }) => line(`${number} (${whose})`));
+  if (missing) return [...lines, doubt(`The caller's own number: ${MISSING[missing]}`)];
+  return lines.length > 0 ? lines : [line("No number is recorded.")];
+}
+
 // Records are found by the patient's number. Without one, an empty answer says nothing about the person.
 function emptyLines(what) {
   return [opened.details.patient.number ? line(`No ${what} is on record.`) : doubt("Not known: the patient has no number, so no other record was searched.")];
 }
 
-function alertLines({ alerts, other_alerts: others, allergies }) {
-  const lines = [...alerts.map((alert) => ALERTS[alert] ?? alert), ...others].map((text) => line(`⚠ ${text}`, "bad"));
-  if (lines.length > 0) return lines;
-  return allergies.unchecked.length ? [doubt("This record has none. Not all other records could be checked.")] : emptyLines("alert");
+function alertLines({ alerts, other_alerts: others, flags = [], allergies }) {
+  const lines = [...alerts.map((alert) => ALERTS[alert] ?? alert), ...others, ...flags].map((text) => line(`⚠ ${text}`, "bad"));
+  if (allergies.unchecked?.length) return [...lines, doubt("Not all alerts could be checked. The reason is under Allergies.")];
+  return lines.length > 0 ? lines : emptyLines("alert");
 }
 
 function allergyLines({ active, unchecked }) {
@@ -141,7 +150,6 @@ function standing(call, task) {
 function facts(call, details = {}) {
   const listed = (text) => [line(text, "large"), ...(opened.details || opened.problem ? [doubt("This is from the list, and may be cut short.")] : [])];
   const places = ({ lines }) => (lines.length ? lines.map((text) => line(text, "large")) : [doubt("No place is recorded.")]);
-  const phones = (patient) => (patient.phones.length ? patient.phones.map(({ number, whose }) => line(`${number} (${whose})`)) : [line("No number is recorded.")]);
   const isPlaceListed = call?.place && (!details.place?.lines || opened.problem);
   const isComplaintListed = details.complaint?.text === undefined && state.view?.complaints?.[opened.task];
   return [
@@ -151,7 +159,7 @@ function facts(call, details = {}) {
     ["Patient", part(details.patient, patientLines)],
     ["Alerts", details.alerts ? alertLines(details) : part(details.patient)],
     ["Allergies", part(details.allergies, allergyLines)],
-    ["Ring", part(details.patient, phones)],
+    ["Ring", part(details.patient, phoneLines)],
     ["So far", part(details.history, historyLines)],
   ];
 }

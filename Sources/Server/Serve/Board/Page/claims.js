@@ -58,8 +58,7 @@ function inTurn(task, work) {
 
 async function request(task) {
   const operation = state.calls.get(task)?.kind === "callback" ? "claimCallback" : "claimTask";
-  // The answer to a repeat may name a claim that is long over, so each new try has a new id.
-  const outcome = await perform(`Task/${task}/$${operation}`, { holder: { valueString: state.holder } }, { isRemembered: false });
+  const outcome = await perform(`Task/${task}/$${operation}`, { holder: { valueString: state.holder } });
   if (!outcome.results) return outcome;
   held.set(task, { touchedAt: performance.now(), ...held.get(task), lease: result(outcome, "lease").valueInteger, claimedAt: performance.now() });
   remember();
@@ -76,13 +75,16 @@ export function act(task, operation, values, { what, done, needsClaim = false })
   if (turns.get(task)?.isAction) return tell("⚠ The last request about this call is still under way. Wait for its answer.", "warned");
   tell(`… ${what}`, "waiting");
   const turn = inTurn(task, async () => {
-    if (needsClaim && !held.has(task)) {
+    const isClaimedForIt = needsClaim && !held.has(task);
+    if (isClaimedForIt) {
       const claimed = await request(task);
       if (!claimed.results) return report(claimed, what);
     }
     const lease = needsClaim ? { lease: { valueInteger: held.get(task).lease } } : {};
     const outcome = await perform(`Task/${task}/$${operation}`, { ...values, ...lease });
-    if (outcome.results && operation !== "upgradePriority" && held.has(task)) {
+    // A desk that may not do this must not keep the call from those that may.
+    const isGivenBack = isClaimedForIt && outcome.status === 403 && (await perform(`Task/${task}/$releaseTask`, lease)).results;
+    if ((outcome.results || isGivenBack) && operation !== "upgradePriority" && held.has(task)) {
       ended.set(task, held.get(task).lease);
       held.delete(task);
       remember();

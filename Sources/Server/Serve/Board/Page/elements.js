@@ -4,6 +4,9 @@ export const byID = (id) => document.getElementById(id);
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 export const words = (code) => code.replaceAll("-", " ");
 
+// A spare laptop may be set to any time zone, but the clock on the wall and the times on paper are British.
+const ZONE = { timeZone: "Europe/London" };
+
 let noticeTimer = 0;
 let opener = null;
 
@@ -44,11 +47,22 @@ export function span(ms) {
 }
 
 export function timeOfDay(ms) {
-  return new Date(ms).toLocaleTimeString("en-GB");
+  return new Date(ms).toLocaleTimeString("en-GB", ZONE);
 }
 
 export function dateAndTime(ms) {
-  return new Date(ms).toLocaleString("en-GB");
+  return new Date(ms).toLocaleString("en-GB", ZONE);
+}
+
+// Returns a date such as 2026-12-31.
+export function dayOf(ms) {
+  return new Date(ms).toLocaleDateString("sv-SE", ZONE);
+}
+
+// The hour that is repeated in October is taken for the earlier one, so that no call loses its place.
+export function momentOf(day, time) {
+  const inSummer = Date.parse(`${day}T${time}+01:00`);
+  return timeOfDay(inSummer).startsWith(time) ? inSummer : Date.parse(`${day}T${time}Z`);
 }
 
 // `kind` is "refused", "warned" or "waiting". Such a notice stays until the next one.

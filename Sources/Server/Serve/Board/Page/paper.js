@@ -24,7 +24,7 @@ function sheets() {
   const stamp = `${service()} as of ${dateAndTime(clusterNow() - age)}. The list was ${view.age_is_least ? "at least " : ""}${span(age)} old when it was printed.${doubt}`;
   const name = (task) => reference(task).replace("-", "\u2011");
   return [
-    element("p", {}, stamp),
+    element("p", {}, `${stamp} A text that ends with … is cut short: the open call has all of it.`),
     ...(view.damaged ? [element("p", {}, "Some records are damaged, so calls may be missing or incomplete.")] : []),
     ...list("Waiting for an ambulance", stamp, ["Call", "Category", "Called", "Due", "Place", "Complaint", "Unit, times and notes"],
       view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), text(placeOf(task)), text(complaintOf(task)), holder(task)]), view.more_tasks),

@@ -10,16 +10,15 @@ let current = own;
 let leaving = new AbortController();
 let search = null;
 let isolated = JSON.parse(sessionStorage.getItem("isolated") ?? "[]");
-let nextLearning = 0;
 
 // A server of an unknown supplier may be that of an isolated one.
-function isTrusted(server) {
+export function isTrusted(server) {
   return isolated.length === 0 || (server.supplier !== undefined && !isolated.includes(server.supplier));
 }
 
 // A probe carries no token.
 async function probe(server, path) {
-  const answer = await fetch(`${server.origin}/${path}`, { signal: AbortSignal.timeout(PROBE_MAX_MS) });
+  const answer = await fetch(address(server, path), { signal: AbortSignal.timeout(PROBE_MAX_MS) });
   if (!answer.ok) throw new Error("The server is not ready.");
   return answer;
 }
@@ -36,41 +35,59 @@ export async function learnServers() {
   servers = [own, ...others.filter((other) => !isOwn(other))];
 }
 
-// A server in an attacker's hands may lie about itself. So its word counts only while no supplier is isolated.
-function learnSuppliers() {
-  nextLearning = performance.now() + 60000;
-  for (const server of servers.filter(({ supplier, isOwn }) => !supplier && !isOwn)) {
-    probe(server, "board/servers").then(async (answer) => (server.supplier ??= (await answer.json()).supplier)).catch(() => {});
-  }
+// Asks the servers which suppliers are isolated, before a token goes anywhere. A server in an attacker's hands may lie.
+// So its word on its own supplier counts only while none is isolated, and most other suppliers must agree on an isolation.
+export async function survey({ skipped } = {}) {
+  const reports = new Map();
+  await Promise.all(servers.filter((server) => server !== skipped && isTrusted(server)).map(async (server) => {
+    const report = await probe(server, "board/servers").then((answer) => answer.json()).catch(() => null);
+    server.isSilent = !report;
+    if (isolated.length === 0) server.supplier ??= report?.supplier;
+    if (report && server.supplier) reports.set(server.supplier, [...(reports.get(server.supplier) ?? []), ...(report.isolated ?? [])]);
+  }));
+  const isAgreed = (supplier) => {
+    const votes = [...reports].filter(([witness]) => witness !== supplier).map(([, named]) => named.includes(supplier));
+    return 2 * votes.filter(Boolean).length > votes.length;
+  };
+  noteIsolated([...reports.values()].flat().filter(isAgreed));
 }
 
-export function noteIsolated(suppliers) {
-  if (String(suppliers) !== String(isolated)) sessionStorage.setItem("isolated", JSON.stringify(suppliers));
-  isolated = suppliers;
-  if (isolated.length === 0 && performance.now() >= nextLearning) learnSuppliers();
-  if (!isTrusted(current)) leave(current);
+// Only a server that hears the cluster can tell that an isolation is over.
+export function noteIsolated(suppliers, { isCurrent = false } = {}) {
+  const wasTrusted = isTrusted(current);
+  isolated = [...new Set([...suppliers, ...(isCurrent ? [] : isolated)])];
+  sessionStorage.setItem("isolated", JSON.stringify(isolated));
+  if (wasTrusted && !isTrusted(current)) endRequests();
+}
+
+function endRequests() {
+  leaving.abort();
+  leaving = new AbortController();
 }
 
 export const currentServer = () => current;
 
 export function connectionText() {
-  const spare = servers.filter((server) => server !== current && isTrusted(server)).length;
+  const spare = servers.filter((server) => server !== current && isTrusted(server) && !server.isSilent).length;
   if (!isTrusted(current)) return "its supplier is isolated";
   return current.isOwn ? `${spare || "no"} other server${spare === 1 ? "" : "s"}` : `via ${new URL(current.origin).host}`;
 }
 
-// Moves to the first other server that is ready. If none is, it takes one that answers at all, for its last lists.
+// Moves to another server that is ready. If none is, it takes one that answers at all, for its last lists.
 export function leave(server, { isAnswering = false } = {}) {
   if (server !== current) return Promise.resolve();
   search ??= (async () => {
     const others = servers.filter((other) => other !== server && isTrusted(other));
-    const first = (path) => Promise.any(others.map((other) => probe(other, path).then(() => other))).catch(() => null);
-    const [ready, alive] = [first("readyz"), isAnswering ? null : first("livez")];
-    const next = (await ready) ?? (await alive);
-    if (next && isTrusted(next)) {
+    const surveyed = survey({ skipped: server });
+    const isReady = await Promise.all(others.map((other) => probe(other, "readyz").catch(() => null)));
+    await surveyed;
+    const answering = others.filter((other) => isTrusted(other) && !other.isSilent);
+    const ready = answering.filter((other) => isReady[others.indexOf(other)]);
+    // The desks of a lost server spread over all others.
+    const next = ready[Math.floor(Math.random() * ready.length)] ?? (isAnswering ? null : answering[0]);
+    if (next) {
       current = next;
-      leaving.abort();
-      leaving = new AbortController();
+      endRequests();
     } else {
       await pause(500);
     }

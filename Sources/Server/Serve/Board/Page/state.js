@@ -46,8 +46,8 @@ export function takeView(next) {
   state.listsAt = listsAt;
   const calls = new Map();
   const add = (item, kind) => {
-    const { task, priority, rank, place } = item;
-    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, kind, units: [] });
+    const { task, priority, rank, place, is_place_withheld: isPlaceWithheld } = item;
+    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, isPlaceWithheld, kind, units: [] });
     return calls.get(task);
   };
   for (const item of next.tasks) add(item, "dispatch").waiting = item;
@@ -67,12 +67,13 @@ export function reference(task) {
 }
 
 export function placeOf(task) {
-  return state.calls.get(task)?.place ?? "Place not known: open the call";
+  const call = state.calls.get(task);
+  return call?.place ?? (call?.isPlaceWithheld ? "Your role may not read this place: tell another desk" : "Place not known: open the call");
 }
 
 export function complaintOf(task) {
-  if (!state.view?.complaints) return "You may not read the complaint";
-  const complaint = state.view.complaints[task];
+  const complaint = state.view?.complaints?.[task];
+  if (complaint === null) return "You may not read the complaint";
   return complaint === undefined ? "Complaint not read yet" : complaint || "No complaint is recorded";
 }
 

@@ -3,13 +3,13 @@ import { perform, report, result } from "./actions.js";
 import { openCall } from "./call.js";
 import { claim } from "./claims.js";
 import { question } from "./dialogs.js";
-import { byID, element, hidePanel, setChildren, setDisabled, setText, showPanel, tell } from "./elements.js";
+import { byID, dayOf, element, hidePanel, momentOf, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
 import { clusterNow, reference, service, state } from "./state.js";
 
 const DAY_MS = 86400000;
 const form = byID("new-call");
 
-// `{ service, at, opening, encounter, isUnknown }`. What may have been stored is not changed any more.
+// `{ service, at, opening, encounter, isUnknown, id }`. What may have been stored is not changed any more.
 let sent = null;
 let isSending = false;
 
@@ -47,26 +47,27 @@ export function drawForm() {
   for (const id of ["new-send", "new-clear"]) setDisabled(byID(id), isSending);
 }
 
-// Reads 31/12/1950 or 1950-12-31, with any separator.
+// Reads 31/12/1950 or 1950-12-31, with any separator. It returns the latter.
 function readDate(name) {
   const numbers = typed(name).match(/^(\d{1,4})\D+(\d{1,2})\D+(\d{1,4})$/)?.slice(1) ?? [];
   const [day, month, year] = (numbers[0]?.length === 4 ? numbers.reverse() : numbers).map(Number);
-  const date = new Date(year, month - 1, day);
-  if (!(year >= 1880) || date.getMonth() !== month - 1 || date.getDate() !== day) throw new Mistake(name, "Write the date as 31/12/1950, or leave it empty.");
-  if (date > clusterNow()) throw new Mistake(name, "That date is in the future.");
-  return date;
+  const date = new Date(Date.UTC(year, month - 1, day));
+  if (!(year >= 1880) || date.getUTCMonth() !== month - 1 || date.getUTCDate() !== day) throw new Mistake(name, "Write the date as 31/12/1950, or leave it empty.");
+  const text = date.toISOString().slice(0, 10);
+  if (text > dayOf(clusterNow())) throw new Mistake(name, "That date is in the future.");
+  return text;
 }
 
 function paperTime() {
   if (!typed("time") && !typed("day")) return undefined;
   const [, hours, minutes] = typed("time").match(/^([01]?\d|2[0-3])[:. ]?([0-5]\d)$/) ?? [];
   if (!hours) throw new Mistake("time", "Write the time on the paper as 23:40.");
-  const time = typed("day") ? readDate("day") : new Date(clusterNow());
-  time.setHours(hours, minutes, 0, 0);
-  if (time > clusterNow() && !typed("day")) time.setDate(time.getDate() - 1);
+  const now = clusterNow();
+  const days = typed("day") ? [readDate("day")] : [dayOf(now), dayOf(now - DAY_MS)];
+  const time = days.map((day) => momentOf(day, `${hours.padStart(2, "0")}:${minutes}`)).find((moment) => moment <= now);
   // A time that is a little ahead is far more likely a slip than a call of yesterday.
-  if (time > clusterNow() || (!typed("day") && clusterNow() - time > DAY_MS - 3600000)) throw new Mistake("time", "That time is in the future. If it was yesterday, give the date.");
-  return time.toISOString();
+  if (time === undefined || (!typed("day") && now - time > DAY_MS - 3600000)) throw new Mistake("time", "That time is in the future. If it was yesterday, give the date.");
+  return new Date(time).toISOString();
 }
 
 // The first digits tell the scheme: a CHI number begins with a day of the month.
@@ -82,7 +83,7 @@ function patient() {
   const name = { ...(typed("given") && { given: [typed("given")] }), ...(typed("family") && { family: typed("family") }) };
   if (name.given || name.family) resource.name = [name];
   if (typed("gender")) resource.gender = typed("gender");
-  if (typed("born")) resource.birthDate = readDate("born").toLocaleDateString("sv-SE");
+  if (typed("born")) resource.birthDate = readDate("born");
   if (typed("number")) resource.identifier = [identifier()];
   if (typed("phone")) resource.contact = [{ relationship: [{ text: "caller" }], telecom: [{ system: "phone", value: typed("phone") }] }];
   return resource;
@@ -104,13 +105,14 @@ function readForm() {
 async function send(call) {
   const common = { service: { valueString: call.service }, ...call.at };
   if (!call.encounter) {
-    const opened = await perform("Encounter/$openEncounter", { ...common, ...call.opening });
+    const opened = await perform("Encounter/$openEncounter", { ...common, ...call.opening }, call.id);
     if (!opened.results) return opened;
     call.encounter = result(opened, "encounter").valueReference.reference;
     call.warnings = opened.warnings;
+    call.id = undefined;
   }
   const location = { resource: { resourceType: "Location", description: typed("place") } };
-  return perform(`${call.encounter}/$requestAmbulance`, { ...common, priority: { valueCode: typed("priority") }, location });
+  return perform(`${call.encounter}/$requestAmbulance`, { ...common, priority: { valueCode: typed("priority") }, location }, call.id);
 }
 
 function problemText(outcome) {
@@ -119,7 +121,7 @@ function problemText(outcome) {
   return `The call is not in the queue: ${outcome.refusal}.${advice}`;
 }
 
-form.onsubmit = async (event) => {
+form.onsubmit = (event) => {
   event.preventDefault();
   if (isSending) return;
   try {
@@ -128,7 +130,14 @@ form.onsubmit = async (event) => {
     setText(byID("new-problem"), mistake.message);
     return form.elements[mistake.field].focus();
   }
-  const call = sent;
+  const age = clusterNow() - Date.parse(sent.at?.at.valueInstant);
+  if (!(age > DAY_MS) || sent.isUnknown || sent.encounter) return submit(sent);
+  question({
+    title: `Was this call made ${span(age)} ago?`, effect: "It goes before all newer calls of its category.", confirm: "Yes, put it in the queue", run: () => submit(sent),
+  });
+};
+
+async function submit(call) {
   // The fields are locked while the requests are under way, so the focus must leave them.
   byID("new-send").focus();
   isSending = call.isUnknown = true;
@@ -136,7 +145,7 @@ form.onsubmit = async (event) => {
   tell("… The call is being sent.", "waiting");
   drawForm();
   const outcome = await send(call);
-  [isSending, call.isUnknown] = [false, outcome.isUnknown];
+  [isSending, call.isUnknown, call.id] = [false, outcome.isUnknown, outcome.id];
   drawForm();
   if (!outcome.results) {
     setText(byID("new-problem"), problemText(outcome));
@@ -150,7 +159,7 @@ form.onsubmit = async (event) => {
   if (call.at && !(await claim(task))) return;
   const advice = call.at ? " If a unit has gone already, send that one now." : "";
   report({ ...outcome, warnings: [...call.warnings, ...outcome.warnings] }, "", `Call ${reference(task)} is in the queue.${advice}`);
-};
+}
 
 byID("new-clear").onclick = () => hasDraft() && question({
   title: "Clear the form?", effect: sent?.isUnknown ? "The call may or may not be in the queue. Look for it in the list." : "This call is not in the queue.",
