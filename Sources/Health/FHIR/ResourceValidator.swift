@@ -58,6 +58,15 @@ public struct ResourceValidator: Sendable {
 
   /// The types of which R4 has resources.
   public static let resourceTypes: [String] = Schema.r4.resourceNames
+
+  /// Returns the element of a resource that each of its members stands for. A choice is named without its `[x]`.
+  package static func elements(of type: String) -> [String: (name: String, isRequired: Bool)] {
+    guard let shape = Schema.r4.place(type).map({ Schema.r4.shapes[$0] }) else { return [:] }
+    return shape.members.mapValues { member in
+      let element = shape.elements[member.element]
+      return (String(element.name.prefix { $0 != "[" }), element.isRequired)
+    }
+  }
 }
 
 /// One way through a value. The path is written only when something is said of a place.

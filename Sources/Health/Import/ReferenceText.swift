@@ -2,7 +2,7 @@ import QuartetEncounters
 import QuartetFHIR
 
 /// The text of a FHIR R4 reference, by its form (hl7.org/fhir/R4/references.html).
-enum ReferenceText: Hashable {
+package enum ReferenceText: Hashable {
   /// `#id`: a contained resource.
   case contained
   /// `Patient/1`, also with `/_history/2`.
@@ -16,7 +16,7 @@ enum ReferenceText: Hashable {
   /// Any other URL.
   case elsewhere
 
-  init(_ text: String) {
+  package init(_ text: String) {
     if text.hasPrefix("#") {
       self = .contained
     } else if text.hasPrefix("urn:") {
@@ -51,7 +51,7 @@ enum ReferenceText: Hashable {
   private static let types = Set(ResourceValidator.resourceTypes)
 
   /// The identifier in a condition; nil if the condition has anything else.
-  static func identifier(of query: String) -> (system: String, value: String)? {
+  package static func identifier(of query: String) -> (system: String, value: String)? {
     guard query.hasPrefix("identifier="), !query.contains("&") else { return nil }
     let parts = plain(query.dropFirst(11)).split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false)
     guard parts.count == 2, !parts[0].isEmpty, !parts[1].isEmpty else { return nil }

@@ -14,7 +14,7 @@ extension HTTPResponse {
 
   static func fhir(_ status: HTTPStatus, _ version: StoredVersion) -> HTTPResponse {
     var response = fhir(status, version.served)
-    response.headers.set("etag", version.name.entityTag)
+    for field in version.headers.fields { response.headers.set(field.name, field.value) }
     return response
   }
 }
@@ -29,9 +29,13 @@ extension StoredVersion {
   var served: JSONValue {
     var (resource, meta) = (json, json["meta"] ?? [:])
     meta.setMember("versionId", to: .string("\(name.version)"))
-    meta.setMember("lastUpdated", to: .string("\(at)"))
+    meta.setMember("lastUpdated", to: .string("\(storedAt)"))
     resource.setMember("meta", to: meta)
     return resource
+  }
+
+  var headers: HTTPHeaders {
+    ["etag": name.entityTag, "last-modified": HTTPDate.text(WallTime(milliseconds: storedAt.milliseconds))]
   }
 }
 
@@ -43,16 +47,20 @@ extension JSONValue {
     ])
   }
 
+  static func warning(_ issueType: String, code: String, _ text: String) -> JSONValue {
+    [
+      "severity": "warning", "code": .string(issueType),
+      "details": ["coding": [.coding("warning", code)], "text": .string(text)],
+    ]
+  }
+
   /// FHIR allows no empty list.
   static func list(_ elements: [JSONValue]) -> JSONValue? { elements.isEmpty ? nil : .array(elements) }
 
   /// Returns an OperationOutcome that reports a success and its warnings.
   static func success(_ text: String, warnings: [EncounterWarning]) -> JSONValue {
     let done: JSONValue = ["severity": "information", "code": "informational", "details": ["text": .string(text)]]
-    let issues = warnings.map { warning -> JSONValue in
-      let details: JSONValue = ["coding": [.coding("warning", warning.code.name)], "text": .string("\(warning)")]
-      return ["severity": "warning", "code": "business-rule", "details": details]
-    }
+    let issues = warnings.map { JSONValue.warning("business-rule", code: $0.code.name, "\($0)") }
     return ["resourceType": "OperationOutcome", "issue": .array([done] + issues)]
   }
 

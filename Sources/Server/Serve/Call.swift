@@ -1,8 +1,8 @@
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
-import QuartetFHIR
 import QuartetHTTP
+import QuartetImport
 import QuartetJSON
 import QuartetNetwork
 import QuartetRights
@@ -13,92 +13,61 @@ typealias QueryItem = (name: String, value: String)
 /// One request of an admitted caller.
 struct Call: Sendable {
   let request: HTTPRequest
-  let pass: Pass?
+  var pass: Pass?
   /// The absolute address of `/fhir/R4`.
   let base: String
   let cluster: GuardedStore
-  let timeout: Interval
+  var timeout: Interval
 
-  static let bodyLimits = JSONLimits(bytesMax: 1 << 20, depthMax: 64, valuesMax: 50_000)
-  private static let (referencesMax, identifiersMax): (Int, Int) = (128, 16)
-  private static let patienceBeforeStale: Interval = .seconds(1)
+  /// A nation that has not answered by then counts as silent, if the caller has asked for an answer without it.
+  private static let patience: Interval = .seconds(1)
 
   // MARK: Input
 
-  /// Returns the query without `_format`, which can only ask for JSON.
+  /// Returns the query without the parameters that only say how the answer is written.
   func query() throws(Problem) -> [QueryItem] {
-    guard let items = request.queryItems else { throw .badRequest("the query is not percent-encoded UTF-8") }
-    for item in items where item.name == "_format" && !item.value.hasSuffix("json") {
-      throw Problem(.notAcceptable, "not-served", "only JSON is served")
-    }
-    return items.filter { $0.name != "_format" }
+    try request.decodedQuery().filter { !Presentation.parameters.contains($0.name) }
   }
 
   func requireNoQuery() throws(Problem) {
-    if let item = try query().first {
-      throw .notServed("the parameter \(Problem.naming(item.name)) is not served here")
+    if let item = try query().first(where: { !$0.value.isEmpty }), !request.isLenient {
+      throw .notServed("the parameter \(Problem.naming(item.name)) is not served here: leave it out")
     }
-  }
-
-  func requireContentType(_ types: String...) throws(Problem) {
-    let parts = (request.headers["content-type"] ?? "").lowercased().filter { $0 != " " }.split(separator: ";").map(
-      String.init)
-    let isUTF8 = parts.allSatisfy { !$0.hasPrefix("charset") || $0.contains("utf-8") }
-    guard types.contains(parts.first ?? ""), isUTF8, request.headers["content-encoding"] == nil else {
-      throw Problem(
-        .unsupportedMediaType, "not-served", "send the body uncompressed in UTF-8, with 'Content-Type: \(types[0])'")
-    }
-  }
-
-  func body(_ type: String) throws(Problem) -> JSONValue {
-    try requireContentType("application/fhir+json", "application/json")
-    let json: JSONValue
-    // Editors on Windows begin a file with a byte order mark.
-    let bytes = request.body.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(request.body.dropFirst(3)) : request.body
-    do { json = try JSONValue(parsing: bytes, limits: Self.bodyLimits) } catch {
-      throw .badRequest("line \(error.line) of the body is no JSON: \(error.problem)")
-    }
-    guard json["resourceType"]?.string == type else { throw .badRequest("the body must be a resource of type \(type)") }
-    return json
-  }
-
-  static func validated(_ json: JSONValue, _ form: ResourceValidator.Form) throws(Problem) -> JSONValue {
-    let resource = json.unserved
-    // Each reference and number costs a read.
-    guard resource.references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
-      throw .tooMuch("a resource has \(referencesMax) references and \(identifiersMax) identifiers at most")
-    }
-    guard let issue = ResourceValidator(form: form, identifierSeverity: .error).validate(resource).errors.first else {
-      return resource
-    }
-    throw .invalid(issue.path, "\(issue)")
-  }
-
-  /// Returns the version that a header names. Some clients leave out the quotes.
-  func version(in header: String) throws(Problem) -> UInt64? {
-    guard let text = request.headers[header] else { return nil }
-    guard let version = UInt64(text.trimmingPrefix("W/").filter { $0 != "\"" }), version > 0 else {
-      throw .badRequest("'\(header)' takes one version, as W/\"3\"")
-    }
-    return version
   }
 
   // MARK: Reading
 
+  /// Runs a read that has pages. If the caller asks for it, it leaves out the nations that are silent.
+  func reading(_ page: Page, _ read: (Reader) async throws -> Reader.Answer) async throws -> HTTPResponse {
+    let silent =
+      page.seeksSilent ? try await cluster.silentNations(within: min(timeout / 2, Self.patience)) : page.silent
+    do { return try await reading(pins: page.pins, without: silent, read) } catch {
+      var problem = Problem(error)
+      if problem.status == .notFound, let nation = silent.first {
+        throw Problem.unavailable("it was not found, and '\(nation)' does not answer: ask again")
+      }
+      if problem.status == .serviceUnavailable, !page.seeksSilent {
+        problem.message += ". A search with '_partial=true' answers without a nation that is silent"
+      }
+      throw problem
+    }
+  }
+
   /// Runs a read as of one moment in each nation. With `X-Max-Age-Ms` it falls back to a node's own state.
-  func reading(pins: [String: Revision] = [:], _ read: (Reader) async throws -> Reader.Answer) async throws
-    -> HTTPResponse
-  {
+  func reading(
+    pins: [String: Revision] = [:], without silent: [Nation] = [], _ read: (Reader) async throws -> Reader.Answer
+  ) async throws -> HTTPResponse {
     func answer(_ store: EncounterStore<some KeyValueStore>, within timeout: Interval) async throws -> Reader.Answer {
       let ledger = Ledger(pass, pins: pins)
-      let reader = Reader(store: ledger.guarding(store), ledger: ledger, base: base, timeout: timeout)
+      let guarded = silent.isEmpty ? ledger.guarding(store) : ledger.guarding(store.without(silent))
+      let reader = Reader(store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
       return try await ledger.whole { try await read(reader) }
     }
     guard let header = request.headers["x-max-age-ms"] else {
       return try await answer(cluster, within: timeout).response
     }
     guard let maxAge = UInt32(header) else { throw Problem.badRequest("'X-Max-Age-Ms' takes a number of milliseconds") }
-    do { return try await answer(cluster, within: Self.patienceBeforeStale).response } catch {
+    do { return try await answer(cluster, within: Self.patience).response } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
     var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(maxAge))) {
@@ -116,16 +85,19 @@ struct Call: Sendable {
 
   /// Runs a write. A right that the caller lacks decides the status of a failure.
   func writing(needsID: Bool, _ write: (Writer) async throws -> HTTPResponse) async throws -> HTTPResponse {
-    let header = request.headers["x-request-id"]
-    guard let id = header == nil && !needsID ? .random() : header.flatMap({ Identifier($0) }), !id.isZero else {
+    let given = try requestID()
+    guard given != nil || !needsID else {
       throw Problem.badRequest("'X-Request-ID' takes a new UUID. Send the same one again to repeat a request safely")
     }
+    let id = given ?? .random()
     guard let now = Instant(milliseconds: Clock.wall().milliseconds) else {
       throw Problem.unavailable("the clock is not set")
     }
+    let correlation = request.headers["x-correlation-id"].flatMap { Identifier($0) } ?? id
     var order = Request(
-      id, by: try agent(), at: now, correlation: id, deadline: timeout, expecting: try version(in: "if-match"))
-    order.isNew = header == nil
+      id, by: try agent(), at: now, correlation: correlation, deadline: timeout,
+      expecting: try EntityTags("if-match", of: request)?.single)
+    (order.isNew, order.ignoresMemberOrder) = (given == nil, true)
     let ledger = Ledger(pass, pins: nil)
     var response: HTTPResponse
     do {
@@ -138,7 +110,9 @@ struct Call: Sendable {
       }
       response = problem.response(to: request)
     }
-    response.headers.set("x-request-id", "\(id)")
+    if given == nil || request.headers["x-request-id"].flatMap({ Identifier($0) }) != nil {
+      response.headers.set("x-request-id", "\(id)")
+    }
     return response
   }
 
@@ -168,8 +142,12 @@ enum Notation {
     return Unit(String(text[cut...].dropFirst()), of: service)
   }
 
-  /// Reads `ID` or `TYPE/ID`, also behind the server's own address.
+  /// Reads `ID` or `TYPE/ID`, also behind the server's own address. An id that was made here may stand behind any.
   static func reference(_ text: String, to type: String, base: String) -> ResourceID? {
-    ResourceID(String(text.trimmingPrefix(base + "/").trimmingPrefix(type + "/")))
+    switch ReferenceText(text) {
+    case .relative(type, let id): ResourceID(id)
+    case .absolute(let server, type, let id): ResourceID(id).flatMap { $0.isMadeHere || server == base ? $0 : nil }
+    default: ResourceID(text)
+    }
   }
 }

@@ -36,12 +36,14 @@ extension Call {
     }
     guard path.count > 2 else { return try await answer(type, id) }
     if path.count == 3, path[2].hasPrefix("$") { return try await answer(operation: path[2], type, id) }
-    guard path[2] == "_history", path.count <= 4 else {
-      throw Problem.notFound("compartments and other paths are not served")
+    if path.count == 3, isGet, [R4.Patient.type, R4.Encounter.type].contains(type), Capabilities.types.contains(path[2])
+    {
+      return try await search(path[2], [(type.lowercased(), id.text)] + request.decodedQuery())
     }
+    guard path[2] == "_history", path.count <= 4 else { throw Problem.notFound("nothing is served at this path") }
     guard isGet else { throw Problem.notAllowed("history can only be read", allow: "GET") }
     guard path.count == 4 else {
-      let page = try Page(try query(), at: "\(type)/\(id)/_history").requireNoCriteria()
+      let page = try page(at: "\(type)/\(id)/_history")
       return try await reading(pins: page.pins) { try await $0.history(type, id, page) }
     }
     try requireNoQuery()
@@ -49,7 +51,7 @@ extension Call {
   }
 
   private func answer(type: String) async throws -> HTTPResponse {
-    if isGet { return try await search(type, try query()) }
+    if isGet { return try await search(type, try request.decodedQuery()) }
     let isCreated = SaveResources.types.contains(type)
     guard request.method == .post, isCreated else { throw needsOperation(type, allow: isCreated ? "GET, POST" : "GET") }
     return try await writing(needsID: false) { try await $0.create(type) }
@@ -61,11 +63,7 @@ extension Call {
     switch request.method {
     case .get, .head:
       var response = try await reading { try await $0.read(type, id) }
-      if let known = try? version(in: "if-none-match"),
-        response.headers["etag"] == VersionedID(type: type, id: id, version: known).entityTag
-      {
-        (response.status, response.body) = (.notModified, [])
-      }
+      if isUnmodified(response) { (response.status, response.body) = (.notModified, []) }
       return response
     case .put where isUpdated: return try await writing(needsID: false) { try await $0.update(type, id) }
     case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
@@ -79,21 +77,31 @@ extension Call {
     return .notAllowed("this path takes only \(methods)\(advice)", allow: methods)
   }
 
+  /// Returns the page of a list that takes no criteria.
+  private func page(at path: String) throws(Problem) -> Page {
+    let page = try Page(try request.decodedQuery(), at: path)
+    guard let item = page.criteria.first, !request.isLenient else { return page }
+    throw .notServed("the parameter \(Problem.naming(item.name)) is not served here; '_count' is")
+  }
+
   private func search(_ type: String, _ query: [QueryItem]) async throws -> HTTPResponse {
-    let page = try Page(query, at: type)
-    let search = try Search(of: type, answering: page.criteria)
-    return try await reading(pins: page.pins) { try await search.run(page, by: $0) }
+    var page = try Page(query, at: type)
+    let includes = try Includes(takenFrom: &page.criteria, of: type)
+    let search = try Search(of: type, answering: &page, isLenient: request.isLenient)
+    return try await reading(page) { try await search.run(page, including: includes, by: $0) }
   }
 
   private func searchByForm(_ type: String) async throws -> HTTPResponse {
-    guard request.method == .post else { throw Problem.notAllowed("'_search' takes a form", allow: "POST") }
-    if !request.body.isEmpty { try requireContentType("application/x-www-form-urlencoded") }
+    guard request.method == .post || isGet else {
+      throw Problem.notAllowed("'_search' takes a form", allow: "GET, POST")
+    }
+    let text = request.body.isEmpty ? [] : try text(ofTypes: ["application/x-www-form-urlencoded"])
     var form = request
-    form.query = String(decoding: request.body, as: UTF8.self)
-    guard request.body.count <= 8 << 10, let items = form.queryItems else {
+    form.query = String(decoding: text, as: UTF8.self)
+    guard text.count <= 8 << 10, let items = form.queryItems else {
       throw Problem.badRequest("the form must be percent-encoded UTF-8 of 8 KiB at most")
     }
-    return try await search(type, try query() + items)
+    return try await search(type, try request.decodedQuery() + items)
   }
 
   private func answer(operation name: String, _ type: String, _ id: ResourceID?) async throws -> HTTPResponse {
@@ -103,10 +111,10 @@ extension Call {
         throw Problem.notAllowed("$everything is a read", allow: "GET, POST")
       }
       if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
-        throw Problem.notServed("$everything takes only '_count', in the query")
+        throw Problem.notServed("$everything takes only '_count' and '_partial', in the query")
       }
-      let page = try Page(try query(), at: "\(type)/\(id)/$everything").requireNoCriteria()
-      return try await reading(pins: page.pins) {
+      let page = try page(at: "\(type)/\(id)/$everything")
+      return try await reading(page) {
         type == R4.Patient.type
           ? try await $0.everything(ofPatient: id, page) : try await $0.everything(ofEncounter: id, page)
       }
@@ -114,9 +122,8 @@ extension Call {
       guard request.method == .post else {
         throw Problem.notAllowed("$match takes a patient in its body", allow: "POST")
       }
-      try requireNoQuery()
-      let question = try MatchQuestion(try body("Parameters"))
-      return try await reading { try await $0.match(question) }
+      let (page, question) = (try page(at: "Patient/$match"), try MatchQuestion(try body("Parameters")))
+      return try await reading(page) { try await $0.match(question) }
     default:
       let served = Operation.all.filter { $0.type == type }
       guard let operation = served.first(where: { "$\($0.name)" == name && $0.takesID == (id != nil) }) else {

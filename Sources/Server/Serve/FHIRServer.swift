@@ -130,6 +130,7 @@ package final class FHIRServer: Sendable {
   private func respond(_ response: HTTPResponse, to request: HTTPRequest, by responder: HTTPResponder) {
     var response = response
     settings.otherServers.share(&response, withPageOf: request)
+    response.echoNames(of: request)
     response.headers.set("cache-control", "no-store")
     response.headers.set("x-content-type-options", "nosniff")
     answersByStatus.withLock { $0[response.status.code, default: 0] += 1 }
@@ -138,13 +139,15 @@ package final class FHIRServer: Sendable {
 
   private func answer(_ request: HTTPRequest) async throws -> HTTPResponse {
     guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
+    // The page finds its files by relative addresses, which a last slash would lead astray.
+    if path == ["board", ""] { return HTTPResponse(HTTPStatus(302), headers: ["location": "../board"]) }
     if path.last == "" { path.removeLast() }
     // Probes come by whatever address the machine has, and their answers hold nothing of patients.
     if path == ["metrics"] {
       if request.isEncrypted { _ = try callers?.admit(request) }
       return metrics()
     }
-    let base = try origin(of: request) + "/fhir/R4"
+    let base = try settings.address(seenBy: request) + "/fhir/R4"
     func call() throws -> Call {
       Call(
         request: request, pass: try callers?.admit(request), base: base, cluster: cluster.erased,
@@ -164,34 +167,23 @@ package final class FHIRServer: Sendable {
     guard path.starts(with: ["fhir", "R4"]) else {
       throw Problem.notFound("FHIR is at /fhir/R4, and the board at /board")
     }
-    if let accepted = request.headers["accept"], !accepted.contains("json"), !accepted.contains("*") {
-      throw Problem(.notAcceptable, "not-served", "only JSON is served")
-    }
     path.removeFirst(2)
-    if isGet, path == ["metadata"] { return .fhir(.ok, Capabilities.statement(base: base)) }
-    if isGet, let operation = Operation.all.first(where: { path == ["OperationDefinition", $0.name] }) {
-      return .fhir(.ok, Capabilities.definition(of: operation, base: base))
+    if request.method == .get, path == [R4.Task.type, "$feed"] {
+      return try await board.feed(try call()) { [callers] in try callers?.admit(request) }
     }
-    return try await call().answer(path)
-  }
-
-  /// Returns the address under which the caller knows this server. A page of another site must not reach it, neither
-  /// directly nor by pointing its own name at this machine.
-  private func origin(of request: HTTPRequest) throws(Problem) -> String {
-    let (host, scheme) = (request.headers["host"]?.lowercased() ?? "", request.isEncrypted ? "https" : "http")
-    var own = ["\(settings.address)"]
-    if let local = request.local { own += ["\(local)"] + (local.isLoopback ? ["localhost:\(local.port)"] : []) }
-    let isPublic = settings.url?.split(separator: "/").dropFirst().first?.lowercased() == host
-    guard isPublic || own.contains(host) || own.contains("\(host):\(request.isEncrypted ? 443 : 80)") else {
-      throw Problem(HTTPStatus(421), "foreign-host", "this server is not known by that host name: start it with --url")
+    let presentation = try Presentation(request)
+    var response: HTTPResponse
+    do {
+      if isGet, let description = try Capabilities.answer(path, to: request, base: base) {
+        response = description
+      } else {
+        response = try await call().answer(path)
+      }
+    } catch {
+      response = Problem(error).response(to: request)
     }
-    let origin = settings.url ?? "\(scheme)://\(host)"
-    guard
-      request.headers.values(of: "origin").allSatisfy({
-        [origin.lowercased(), "\(scheme)://\(host)"].contains($0.lowercased()) || settings.otherServers.trusts($0)
-      })
-    else { throw Problem(.forbidden, "foreign-origin", "pages of other sites may not call this server") }
-    return origin
+    presentation.apply(to: &response)
+    return response
   }
 
   /// Probes need no proof, so they share one check. Otherwise anybody could crowd out those of a load balancer.

@@ -26,6 +26,7 @@ struct Problem: Error, Sendable {
   static func notFound(_ message: String) -> Problem { Problem(.notFound, "not-found", message) }
   static func unavailable(_ message: String) -> Problem { Problem(.serviceUnavailable, "unavailable", message) }
   static func tooMuch(_ message: String) -> Problem { Problem(.unprocessableContent, "too-much", message) }
+  static func wrongVersion(_ message: String) -> Problem { Problem(.preconditionFailed, "conflict", message) }
   static func overloaded(_ message: String) -> Problem { Problem(.tooManyRequests, "overloaded", message) }
 
   static func invalid(_ path: String, _ message: String) -> Problem {
@@ -113,8 +114,8 @@ struct Problem: Error, Sendable {
       "expression": path.map { [.string($0)] },
     ])
     var response = HTTPResponse.fhir(status, ["resourceType": "OperationOutcome", "issue": [issue]])
-    for field in headers.fields { response.headers.set(field.name, field.value) }
     if status == .unauthorized { response.headers.set("www-authenticate", "Bearer") }
+    for field in headers.fields { response.headers.set(field.name, field.value) }
     if status == .serviceUnavailable || status == .tooManyRequests { response.headers.set("retry-after", "1") }
     return response
   }

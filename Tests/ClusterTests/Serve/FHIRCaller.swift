@@ -32,6 +32,11 @@ struct FHIRCaller: Sendable {
     }
   }
 
+  func transaction(_ entries: [JSONValue], _ headers: String...) async throws -> Answer {
+    let bundle = JSONValue.object(present: ["resourceType": "Bundle", "type": "transaction", "entry": .list(entries)])
+    return try await send("POST", "", bytes: bundle.serialized(), headers)
+  }
+
   /// Runs `body` against a server in this process, on a store of one node.
   static func withServer(_ body: (FHIRCaller, EphemeralStore) async throws -> Void) async throws {
     let store = try await Quartet.ephemeral()
@@ -55,7 +60,8 @@ struct FHIRCaller: Sendable {
 
     let target = whole.split(separator: "?").map(String.init)
     var request = HTTPRequest(
-      method: method == "GET" ? .get : .post, path: target[0], query: target.dropFirst().first, body: bytes)
+      method: ["GET": .get, "PUT": .put, "DELETE": .delete][method] ?? .post, path: target[0],
+      query: target.dropFirst().first, body: bytes)
     for field in all.map({ $0.split(separator: ": ") }) { request.headers.set(String(field[0]), String(field[1])) }
     let response = await handler(request)
     var answer = Answer(status: response.status.code, body: response.body)

@@ -98,16 +98,13 @@ enum WrittenMoment {
     return (hour < 10 ? "0" : "") + "\(hour):\(parts[1]):\(parts.count == 3 ? parts[2] : "00")"
   }
 
-  /// Summer time lasts from the last Sunday of March to the last of October, each at 01:00 UTC. Of the hour that the clocks
-  /// leave out, and of the one that they show twice, nobody can tell what is meant.
+  /// Of the hour that the clocks leave out, and of the one that they show twice, nobody can tell what is meant.
   private static func offset(_ day: WrittenDay, _ time: String) throws(ValueKind.Problem) -> String {
     guard !(1970..<1996).contains(day.year) else {
       throw Problem("names a time before 1996, when summer time had other dates: write GMT or BST behind it")
     }
-    guard let start = lastSunday(day.year, "03"), let end = lastSunday(day.year, "10"),
-      let shown = Instant("\(day)T\(time)Z")
-    else { return "Z" }
-    switch (shown.seconds(since: start), shown.seconds(since: end)) {
+    guard let summer = Instant.summerTime(in: day.year), let shown = Instant("\(day)T\(time)Z") else { return "Z" }
+    switch (shown.seconds(since: summer.lowerBound), shown.seconds(since: summer.upperBound)) {
     case (0..<3_600, _): throw Problem("names a time that clocks leave out that night: write GMT or BST behind it")
     case (_, 0..<3_600): throw Problem("names a time that clocks show twice that night: write GMT or BST behind it")
     case (let since, let until): return since > 0 && until < 0 ? "+01:00" : "Z"
@@ -117,17 +114,7 @@ enum WrittenMoment {
   /// Returns the time that clocks in the UK show, with its zone: `2026-07-01T09:00:00+01:00`, and `…Z` in winter.
   static func ukText(_ instant: Instant) -> String {
     let year = CivilDate(daysSince1970: Int(instant.milliseconds / 86_400_000)).year
-    guard year >= 1996, let start = lastSunday(year, "03"), let end = lastSunday(year, "10"), start <= instant,
-      instant < end
-    else { return "\(instant)" }
+    guard Instant.summerTime(in: year)?.contains(instant) == true else { return "\(instant)" }
     return "\(instant.adding(seconds: 3_600).description.dropLast())+01:00"
-  }
-
-  /// 01:00 UTC of that day.
-  private static func lastSunday(_ year: Int, _ month: String) -> Instant? {
-    guard let last = Instant("\(year)-\(month)-31T01:00:00Z") else { return nil }
-    // 1970 began on a Thursday.
-    let weekday = (last.milliseconds / 86_400_000 + 4) % 7
-    return last.adding(seconds: -weekday * 86_400)
   }
 }

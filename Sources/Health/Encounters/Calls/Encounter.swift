@@ -73,6 +73,10 @@ extension R4 {
       if let start, start > time, start.seconds(since: time) <= DecisionView.clockSlackSeconds { at = start }
       if let old = self.status {
         guard old != status else { return }
+        // An encounter that begins or is called off before its planned time has never had the planned period.
+        if old == .planned, let planned = toldStart.earliest, planned > at {
+          json.setMember("period", to: ["start": .instant(at)])
+        }
         var history = json["statusHistory"]?.array ?? []
         let since = history.last?["period"]?["end"] ?? json["period"]?["start"] ?? .instant(at)
         history.append(["status": .string(old.rawValue), "period": ["start": since, "end": .instant(at)]])

@@ -105,13 +105,15 @@ public struct ReopenEncounter: EncounterOperation {
 extension DecisionView {
   /// A new encounter in the role `encounter`, counted as a call of its patient.
   mutating func open(
-    _ draft: R4.Encounter, of patientID: ResourceID, _ patient: R4.Patient, at service: String?, status: EncounterStatus
+    _ draft: R4.Encounter, id given: ResourceID? = nil, of patientID: ResourceID, _ patient: R4.Patient,
+    at service: String?, status: EncounterStatus
   ) throws(DecisionStop) -> Opened {
     // A link computes the id of the encounter that was opened together with its patient's record.
-    let id =
+    let usual =
       staged.isEmpty
       ? ResourceID(home: home, inMinuteOf: request.id, role: "encounter")
       : ResourceID(home: home, request: request.id, role: "encounter")
+    let id = given ?? usual
     let verdict = try recordCall(of: patient, patientID, by: id, since: at)
     warn(ofAlertsIn: patient, patientID)
     var encounter = draft

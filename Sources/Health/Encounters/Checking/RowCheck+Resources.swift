@@ -73,7 +73,7 @@ extension RowCheck {
   // MARK: 11, references
 
   private mutating func checkReferences(_ name: ResourceName, _ body: CheckedRows.Body, isImported: Bool) {
-    for reference in body.references {
+    for reference in body.references where reference.mustExist || isImported {
       let homes = reference.id.home.map { [$0] } ?? ([nation] + Nation.allCases.filter { $0 != nation })
       let head = Keys.head(reference.type, reference.id)
       // One that is not here is looked for in the others only then.

@@ -1,11 +1,12 @@
 import QuartetBase
-import QuartetJSON
+package import QuartetJSON
 
 /// The digest of an operation's arguments: of its name and of every property that it encodes, in order. A property that is
 /// nil leaves no trace, so that an operation may be given further optional properties later.
 struct ArgumentDigest {
-  static func of(_ operation: some EncounterOperation) -> Digest {
-    let sink = Sink()
+  /// - Parameter sorting: whether the members of resources are sorted first, so that their order does not count.
+  static func of(_ operation: some EncounterOperation, sorting: Bool = false) -> Digest {
+    let sink = Sink(isSorting: sorting)
     sink.token("operation", type(of: operation).name)
     do {
       try operation.encode(to: Tokens(sink: sink))
@@ -16,7 +17,9 @@ struct ArgumentDigest {
   }
 
   private final class Sink {
+    let isSorting: Bool
     private var writer = ByteWriter()
+    init(isSorting: Bool) { self.isSorting = isSorting }
     func token(_ kind: String, _ text: String) {
       writer.text(kind)
       writer.text(text)
@@ -50,6 +53,9 @@ struct ArgumentDigest {
     var codingPath: [any CodingKey] { [] }
     mutating func encodeNil() { sink.token("nil", "") }
     mutating func encode<Value: Encodable>(_ value: Value) throws {
+      if sink.isSorting, let json = value as? JSONValue ?? (value as? any R4Resource)?.json {
+        return sink.token("text", utf8: json.withSortedMembers.serialized())
+      }
       switch value {
       case let text as String: sink.token("text", text)
       case let json as JSONValue: sink.token("text", utf8: json.serialized())
@@ -113,5 +119,13 @@ struct ArgumentDigest {
       return Tokens(sink: sink).unkeyedContainer()
     }
     mutating func superEncoder() -> any Encoder { Tokens(sink: sink) }
+  }
+}
+
+extension JSONValue {
+  package var withSortedMembers: JSONValue {
+    if let array { return .array(array.map(\.withSortedMembers)) }
+    guard let members else { return self }
+    return .object(members.map { JSONMember($0.name, $0.value.withSortedMembers) }.sorted { $0.name < $1.name })
   }
 }

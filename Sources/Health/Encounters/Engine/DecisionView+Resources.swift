@@ -251,10 +251,11 @@ extension DecisionView {
       put(Keys.oldBody(staged.type, staged.id, before.head.version), before.bytes)
       put(Keys.oldHead(staged.type, staged.id, before.head.version), before.head.bytes)
     }
-    let head = ResourceHead(
+    var head = ResourceHead(
       version: version,
       chain: ResourceHead.chain(after: staged.before?.head.chain ?? .zero, version: version, body: bytes),
       isHidden: staged.isHidden, isImported: staged.isImported, request: request.id, at: at)
+    if at != now { head.storedAt = now }
     put(Keys.body(staged.type, staged.id), bytes)
     put(Keys.head(staged.type, staged.id), head.bytes)
     return VersionedID(type: staged.type, id: staged.id, version: version)

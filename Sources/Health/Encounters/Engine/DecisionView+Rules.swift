@@ -126,7 +126,7 @@ extension DecisionView {
     let known = before?.json.localReferences ?? []
     var given = resource.json
     for member in ["subject", "patient", "encounter"] { given.setMember(member, to: nil) }
-    for reference in given.localReferences where !known.contains(reference) {
+    for reference in given.localReferences where reference.mustExist && !known.contains(reference) {
       try requireExists(reference.type, reference.id)
     }
   }

@@ -63,6 +63,10 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notMerged = Code("not-merged")
     /// An encounter was entered in error, and something that was recorded in it is not marked.
     public static let notMarked = Code("not-marked")
+    /// A code or an identifier breaks the rules of its system. It is stored as it was given.
+    public static let doubtfulCode = Code("doubtful-code")
+    /// An open encounter names its service without an ODS code, so it is in no service's list.
+    public static let notListed = Code("not-listed")
 
     public var description: String { name }
   }

@@ -40,6 +40,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
 
   private let work: Work
   private let arguments: Digest
+  private let sortedArguments: String?
   /// Of the request's record.
   private let recordKey: Key
   private let recent: RecentRows?
@@ -70,6 +71,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     self.work = work
     self.recent = recent
     arguments = ArgumentDigest.of(work)
+    sortedArguments = request.ignoresMemberOrder ? String("\(ArgumentDigest.of(work, sorting: true))".prefix(16)) : nil
     recordKey = Keys.request(request.id)
     view = DecisionView(request, home: home, secrets: secrets, isFirstTry: true)
     // An import fills its transactions, so it has no room for the conditions of a first try that failed.
@@ -213,6 +215,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       agent: view.request.agent, correlation: view.request.correlation, at: view.at, patient: view.patient,
       encounter: view.encounter)
     record.clusterTime = view.request.clusterTime
+    record.sortedArguments = sortedArguments
     record.warnings = view.warnings
     record.isFromPaper = view.request.isFromPaper
     if let time = view.request.clusterTime, abs(time.milliseconds - view.request.at.milliseconds) >= 1_000 {
@@ -387,7 +390,8 @@ struct Performance<Work: EncounterOperation>: Sendable {
 
   private func end(_ record: RequestRecord, isRepeat: Bool) -> Demand {
     if let revision = record.undone { return .done(.failure(.undone(at: revision))) }
-    guard record.operation == Work.name, record.arguments == arguments else {
+    let isReordered = sortedArguments != nil && record.sortedArguments == sortedArguments
+    guard record.operation == Work.name, record.arguments == arguments || isReordered else {
       return .done(
         .failure(
           EncounterError(

@@ -23,6 +23,8 @@ public struct Request: Hashable, Sendable {
   public var isFromPaper = false
   /// Whether the caller divides a request that is too large.
   package var isDivisible = false
+  /// Whether a repeat may have the members of its resources in another order, as it may over HTTP.
+  package var ignoresMemberOrder = false
   /// Whether it runs although a restore has undone it. Only the steps that tidy up a request over a border do.
   var replacesUndone = false
   /// The cluster's time when it is decided, as the store learns it; nil where nobody tells it.

@@ -8,6 +8,8 @@ struct RequestRecord: Hashable {
   var operation: String
   /// Of the arguments: tells a repeat from another use of the id.
   var arguments: Digest
+  /// The start of the digest with sorted members, if the request ignores their order.
+  var sortedArguments: String?
   var result: JSONValue
   /// Every version that it wrote.
   var writes: [VersionedID]
@@ -35,7 +37,7 @@ struct RequestRecord: Hashable {
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
       "paper": isFromPaper ? true : nil, "warnings": warnings.isEmpty ? nil : .array(warnings.map(\.json)),
-      "undone": undone.map { .integer($0) },
+      "undone": undone.map { .integer($0) }, "sorted": sortedArguments.map { .string($0) },
     ]).serialized()
   }
 
@@ -76,6 +78,7 @@ struct RequestRecord: Hashable {
       encounter: json["encounter"]?.string.flatMap { ResourceID($0, at: home) })
     clusterTime = json["cluster"]?.int64.flatMap { Instant(milliseconds: $0) }
     statedTime = json["stated"]?.int64.flatMap { Instant(milliseconds: $0) }
+    sortedArguments = json["sorted"]?.string
     undone = json["undone"]?.uint64
     isFromPaper = json["paper"]?.bool ?? false
     warnings = (json["warnings"]?.array ?? []).compactMap { EncounterWarning($0) }

@@ -16,6 +16,8 @@ struct ResourceHead: Hashable {
   var request: Identifier
   /// When that happened, as its caller told.
   var at: Instant
+  /// When it was stored, if ``at`` is the time on a paper form.
+  var storedAt: Instant?
 
   /// Keys give a version ten digits. A row with another number is damaged, so sums of versions cannot overflow.
   static let versions: ClosedRange<UInt64> = 1...9_999_999_999
@@ -37,6 +39,7 @@ struct ResourceHead: Hashable {
     JSONValue.object(present: [
       "version": .integer(version), "chain": .string(chain.description), "hidden": isHidden ? true : nil,
       "imported": isImported ? true : nil, "request": .string(request.hex), "at": .integer(at.milliseconds),
+      "stored": storedAt.map { .integer($0.milliseconds) },
     ]).serialized()
   }
 
@@ -61,6 +64,7 @@ struct ResourceHead: Hashable {
     self.init(
       version: version, chain: chain, isHidden: json["hidden"]?.bool ?? false,
       isImported: json["imported"]?.bool ?? false, request: request, at: at)
+    storedAt = json["stored"]?.int64.flatMap { Instant(milliseconds: $0) }
   }
 }
 

@@ -37,6 +37,11 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
     self.init(row)
   }
 
+  /// Returns the ambulance priorities of a nation, the most urgent first.
+  package static func ambulance(of nation: Nation) -> [Priority] {
+    table.filter { $0.nations.contains(nation) }.map { Priority($0) }.filter(\.isAmbulance)
+  }
+
   /// Whether it asks for an ambulance, in the words of any nation.
   var isAmbulance: Bool { system != Vocabulary.urgency }
 

@@ -208,6 +208,7 @@ public struct Lease: Hashable, Sendable {
   public var isHeld: Bool
   /// Of a claim that is no desk's: for which request over a border the task is held.
   var intent: BorderIntent?
+  package var isOfHandOver: Bool { intent != nil }
 
   public init(number: UInt64, holder: String, until: Instant, isHeld: Bool) {
     self.number = number

@@ -20,10 +20,7 @@ extension EncounterStore {
     timeout: Interval = .seconds(5), _ read: (EncounterStore<AnsweringKeyspace<Store>>) async throws -> Value
   ) async throws -> PartialAnswer<Value> {
     // A silent nation must leave time to ask the others.
-    let options = ReadOptions(timeout: min(timeout / 2, .seconds(3)))
-    let silent = try await everywhere { (store: Store) async throws(QuartetError) in
-      try await store.get(Keys.indexKeys, options: options).revision
-    }.silent.map(\.nation)
+    let silent = try await silentNations(within: min(timeout / 2, .seconds(3)))
     do {
       return PartialAnswer(value: try await read(without(silent)), silent: silent)
     } catch let error as EncounterError where error.code == .notFound && !silent.isEmpty {
@@ -32,8 +29,15 @@ extension EncounterStore {
     }
   }
 
+  /// - Throws: `unavailable` if no nation answers.
+  package func silentNations(within patience: Interval) async throws(EncounterError) -> [Nation] {
+    try await everywhere { (store: Store) async throws(QuartetError) in
+      try await store.get(Keys.indexKeys, options: ReadOptions(timeout: patience)).revision
+    }.silent.map(\.nation)
+  }
+
   /// Returns a store for reading in which the keyspaces of these nations are empty.
-  func without(_ silent: [Nation]) -> EncounterStore<AnsweringKeyspace<Store>> {
+  package func without(_ silent: [Nation]) -> EncounterStore<AnsweringKeyspace<Store>> {
     over { AnsweringKeyspace(store: $1, isSilent: silent.contains($0)) }
   }
 }

@@ -1,21 +1,52 @@
 package import QuartetBase
+package import QuartetIdentifiers
 package import QuartetJSON
 
-/// Creates a patient, an encounter and findings about one person, all or nothing, by the rules of the other operations.
+/// Creates a patient, encounters and findings about one person, all or nothing, by the rules of the other operations.
 package struct SaveResources: EncounterOperation {
   package static let name = "saveResources"
   /// These types have no life cycle here, so they can be written as they are.
   package static let findingTypes: [String] = ["Observation", "Condition", "Procedure", R4.AllergyIntolerance.type]
   package static let types: [String] = [R4.Patient.type, R4.Encounter.type] + findingTypes
 
+  /// A resource is created only if none has this identifier.
+  package enum Condition: Hashable, Sendable {
+    case number(PatientNumber)
+    /// It counts on one patient's record. Without a system, the value alone decides.
+    case identifier(system: String?, value: String)
+
+    package func isMet(by resource: JSONValue) -> Bool {
+      switch self {
+      case .number(let number): R4.Patient(json: resource)?.numbers.contains { $0.number == number } == true
+      case .identifier(let system, let value):
+        (resource["identifier"]?.array ?? []).contains {
+          $0["value"]?.string == value && (system == nil || $0["system"]?.string == system)
+        }
+      }
+    }
+  }
+
+  /// Only what the caller has sent is an argument. What was looked up for it may differ when the request is repeated.
   package struct Entry: Hashable, Sendable, Encodable {
     /// The other entries refer to it by this text.
     package let placeholder: String?
     package let json: JSONValue
+    /// The resource with its references in the store's own form.
+    package var resolved: JSONValue
+    package var condition: Condition?
+    /// The resource that meets the condition. Nothing is created then.
+    package var existing: VersionedID?
+    /// The members whose stated reference was replaced by another.
+    package var replacedMembers: [String] = []
+    /// The codes and identifiers that break the rules of their systems, in words.
+    package var doubts: [String] = []
+
+    private enum CodingKeys: CodingKey { case placeholder, json }
 
     package init(_ json: JSONValue, placeholder: String? = nil) {
       self.placeholder = placeholder
       self.json = json
+      resolved = json
     }
   }
 
@@ -29,47 +60,96 @@ package struct SaveResources: EncounterOperation {
 
   package var home: Nation? { nation }
 
+  /// Returns the reference by which an entry names another that may have no placeholder.
+  package static func link(toEntry place: Int) -> String { "urn:quartet:entry:\(place)" }
+
+  /// The start of the encounter that is opened as a call. It counts like the time on a paper form.
+  package func openingTime(now: Instant) -> Instant? {
+    guard let encounter = opening.flatMap({ R4.Encounter(json: entries[$0].json) }), let start = encounter.start else {
+      return nil
+    }
+    return encounter.status == .planned && start > now ? nil : start
+  }
+
+  /// The place of the first new encounter that is not over. It is opened unless its start is inexact or to come.
+  private var opening: Int? {
+    entries.firstIndex { entry in
+      guard entry.existing == nil, let status = R4.Encounter(json: entry.json)?.status else { return false }
+      return [.planned, .arrived, .inProgress].contains(status) && entry.json["period"]?["end"] == nil
+    }
+  }
+
   /// The result names the resources in the order of the entries.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let types = entries.map { $0.json.resourceType ?? "" }
     try view.require(
       types.allSatisfy(Self.types.contains), "Bundle.entry", "only \(Self.types.joined(separator: ", ")) are saved")
-    for single in [R4.Patient.type, R4.Encounter.type] {
-      try view.require(types.count { $0 == single } <= 1, "Bundle.entry", "a transaction has one \(single) at most")
-    }
-    let ids = types.indices.map { id(of: $0, among: types, view.request.id) }
+    let onePatient = "a transaction is about one patient: send one for each"
+    try view.require(types.count { $0 == R4.Patient.type } <= 1, "Bundle.entry", onePatient)
+    var names: [VersionedID] = []
     var targets: [String: String] = [:]
-    for place in entries.indices {
-      if let placeholder = entries[place].placeholder { targets[placeholder] = "\(types[place])/\(ids[place])" }
+    for (place, entry) in entries.enumerated() {
+      let id = try conditionalID(of: entry, &view) ?? id(of: place, view.request.id)
+      names.append(entry.existing ?? VersionedID(type: types[place], id: id, version: 1))
+      targets[Self.link(toEntry: place)] = names[place].reference
+      if let placeholder = entry.placeholder { targets[placeholder] = names[place].reference }
     }
-    let bodies = entries.map { $0.json.replacingReferences(targets) }
-    var patients: Set<ResourceID> = []
+    let new = entries.indices.filter { entries[$0].existing == nil }
+    let bodies = entries.map { $0.resolved.replacingReferences(targets) }
+    var patients = Set(names.filter { $0.type == R4.Patient.type }.map(\.id))
     // An encounter needs its patient, and a finding both.
     for type in Self.types {
-      for place in types.indices where types[place] == type {
-        patients.insert(try create(bodies[place], ids[place], &view))
+      for place in new where types[place] == type {
+        patients.insert(try create(bodies[place], names[place].id, mayOpen: place == opening, &view))
       }
     }
-    try view.require(patients.count == 1, "Bundle.entry", "a transaction is about one patient")
-    for (type, body) in zip(types, bodies) { try view.requireNew(AnyResource(body), type) }
+    try view.require(patients.count == 1, "Bundle.entry", onePatient)
+    for place in new {
+      try view.requireNew(AnyResource(bodies[place]), types[place])
+      let name = names[place].reference
+      view.warnings += entries[place].replacedMembers.map { .replaced($0, of: name) }
+      view.warnings += entries[place].doubts.map { EncounterWarning(.doubtfulCode, $0, about: [name]) }
+    }
     view.note(encounter: view.encounter, patient: patients.first)
-    return Written(zip(types, ids).map { VersionedID(type: $0, id: $1, version: 1) })
+    return Written(names)
   }
 
   /// A patient and an encounter get the ids that `OpenEncounter` gives them, because other operations compute those again.
-  private func id(of place: Int, among types: [String], _ request: Identifier) -> ResourceID {
-    switch types[place] {
+  private func id(of place: Int, _ request: Identifier) -> ResourceID {
+    switch entries[place].json.resourceType {
     case R4.Patient.type: ResourceID(home: nation, request: request, role: "patient")
-    case R4.Encounter.type where types.contains(R4.Patient.type):
-      ResourceID(home: nation, request: request, role: "encounter")
-    case R4.Encounter.type: ResourceID(home: nation, inMinuteOf: request, role: "encounter")
-    default: ResourceID(home: nation, inMinuteOf: request, role: "entry-\(place)")
+    case _ where place != opening: ResourceID(home: nation, inMinuteOf: request, role: "entry-\(place)")
+    case _ where recorded != nil: ResourceID(home: nation, request: request, role: "encounter")
+    default: ResourceID(home: nation, inMinuteOf: request, role: "encounter")
     }
   }
 
+  /// Two requests with one condition choose the same id, so only one of them can create the resource.
+  ///
+  /// - Returns: nil if no such id is needed, or if the resource under it has ceased to meet the condition.
+  private func conditionalID(of entry: Entry, _ view: inout DecisionView) throws(DecisionStop) -> ResourceID? {
+    guard entry.existing == nil, let condition = entry.condition, let type = entry.json.resourceType else { return nil }
+    let text: String
+    switch condition {
+    case .number(let number):
+      // The claim of a verified number does the same.
+      guard R4.Patient(json: entry.json)?.numbers.contains(where: \.isVerified) == false else { return nil }
+      text = view.secrets.code(of: number)
+    case .identifier(let system, let value):
+      let holder = entries.lazy.compactMap(\.existing).first { $0.type == R4.Patient.type }?.id
+      let named = entry.resolved[entry.json.patientMember]?.referenced(R4.Patient.type)
+      guard recorded == nil, let patient = holder ?? named else { return nil }
+      text = "\(patient)\n\(system ?? "")\n\(value)"
+    }
+    let id = ResourceID(home: nation, digest: Digest(of: Array("conditional \(type)\n\(text)".utf8)))
+    guard let stored = try view.stored(type, id) else { return id }
+    guard condition.isMet(by: stored.body), !stored.head.isHidden, stored.body["active"] != false else { return nil }
+    throw .refused(EncounterError(.duplicate, "another request has created it", about: ["\(type)/\(id)"]))
+  }
+
   /// Returns whose resource it is.
-  private func create(_ body: JSONValue, _ id: ResourceID, _ view: inout DecisionView) throws(DecisionStop)
-    -> ResourceID
+  private func create(_ body: JSONValue, _ id: ResourceID, mayOpen: Bool, _ view: inout DecisionView)
+    throws(DecisionStop) -> ResourceID
   {
     if let patient = R4.Patient(json: body) {
       try view.requireValidNumbers(patient)
@@ -78,138 +158,59 @@ package struct SaveResources: EncounterOperation {
     guard let encounter = R4.Encounter(json: body) else { return try view.createFinding(body, id) }
     let subject = try view.namedPatient(in: body)
     let patient = try view.activePatient(subject)
-    guard let status = encounter.status, [.planned, .arrived, .inProgress].contains(status) else {
-      throw .refused(.invalid("Encounter.status", "an encounter begins planned, arrived or in-progress"))
+    guard let status = encounter.status, status != .enteredInError else {
+      throw .refused(.invalid("Encounter.status", "an encounter that was entered in error is not stored: leave it out"))
     }
     try view.require(
-      body["serviceProvider"] == nil || encounter.service.map(Service.isCode) == true, "Encounter.serviceProvider",
-      "name the service by an identifier of the system \(Vocabulary.odsCode)")
-    _ = try view.open(encounter, of: subject, patient, at: encounter.service, status: status)
+      encounter.service.map(Service.isCode) ?? true, "Encounter.serviceProvider",
+      "an ODS code has 3 to 10 letters and digits")
+    if body["serviceProvider"] != nil, encounter.service == nil, !status.isTerminal {
+      let text =
+        "the encounter is in no service's list of open ones: give 'serviceProvider' an identifier of the system "
+        + Vocabulary.odsCode
+      view.warnings.append(EncounterWarning(.notListed, text, about: ["\(R4.Encounter.type)/\(id)"]))
+    }
+    if mayOpen, body["period"] == nil || view.request.isFromPaper {
+      _ = try view.open(encounter, id: id, of: subject, patient, at: encounter.service, status: status)
+    } else {
+      try view.store(asItStands: encounter, id, of: subject, patient)
+    }
     return subject
   }
 }
 
 extension SaveResources: PatientRecording {
-  var recorded: R4.Patient? { entries.lazy.compactMap { R4.Patient(json: $0.json) }.first }
+  var recorded: R4.Patient? {
+    entries.lazy.filter { $0.existing == nil }.compactMap { R4.Patient(json: $0.json) }.first
+  }
   var amended: ResourceID? { nil }
 }
 
-/// Stores another version of an observation, condition, procedure or allergy. Its patient and its encounter stay.
-package struct ReviseFinding: EncounterOperation {
-  package static let name = "reviseFinding"
-  package let id: ResourceID
-  package let json: JSONValue
-
-  package init(_ id: ResourceID, to json: JSONValue) {
-    self.id = id
-    self.json = json
-  }
-
-  package var home: Nation? { id.home }
-
-  package func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let type = json.resourceType ?? ""
-    try view.require(SaveResources.findingTypes.contains(type), type, "this type is changed by operations")
-    guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
-    if let expected = view.request.expectedVersion, expected != before.head.version {
-      throw .refused(.wrongVersion(before.head.version, not: expected, of: "\(type)/\(id)"))
-    }
-    for member in [json.patientMember, "encounter"]
-    where json[member]?["reference"] != before.body[member]?["reference"]
-      || json[member]?["identifier"] != before.body[member]?["identifier"]
-    {
-      throw .refused(
-        EncounterError(
-          .anothersRecord, "'\(member)' cannot change: mark the resource as entered in error, and create another",
-          about: ["\(type)/\(id)"], path: "\(type).\(member)"))
-    }
-    if before.body.isEnteredInError, !json.isEnteredInError, let encounter = json.encounterReferred {
-      let status = try view.evidence(R4.Encounter.self, encounter).status
-      try view.require(
-        status != .enteredInError, "\(type).encounter",
-        "the encounter was entered in error: record this anew without it")
-    }
-    try view.requireReferred(by: AnyResource(json), before: AnyResource(before.body))
-    view.note(encounter: json.encounterReferred, patient: json[json.patientMember]?.referenced(R4.Patient.type))
-    try view.stageFinding(json, type, id, replacing: before)
-    return VersionedID(type: type, id: id, version: before.head.version + 1)
-  }
-}
-
 extension DecisionView {
-  /// Stores a new finding as it is, and returns its patient.
-  @discardableResult
-  mutating func createFinding(_ body: JSONValue, _ id: ResourceID) throws(DecisionStop) -> ResourceID {
-    let type = body.resourceType ?? ""
-    let subject = try namedPatient(in: body)
-    var own = JSONValue.reference(R4.Patient.type, subject)
-    if let named = body["encounter"] {
-      guard let encounter = named.referenced(R4.Encounter.type) else {
-        throw .refused(.invalid("\(type).encounter", "it must refer to an encounter of this store, as Encounter/ID"))
-      }
-      let found = try evidence(R4.Encounter.self, encounter)
-      try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
-      if type == R4.AllergyIntolerance.type {
-        let nation = try home(of: R4.Encounter.type, encounter)
-        try require(nation == home, "\(type).encounter", "an allergy is at home with its encounter, in '\(nation)'")
-      }
-      try requireExists(R4.Patient.type, subject)
-      own = found.json["subject"] ?? [:]
-      note(encounter: encounter, patient: subject)
-    } else {
-      _ = try activePatient(subject)
-      note(encounter: encounter, patient: subject)
+  /// Stores an encounter that has had its life elsewhere, or is yet to come. Like an imported one, it needs no past.
+  fileprivate mutating func store(
+    asItStands encounter: R4.Encounter, _ id: ResourceID, of subject: ResourceID, _ patient: R4.Patient
+  ) throws(DecisionStop) {
+    var body = encounter.json
+    if let start = encounter.toldStart.earliest, let end = PartialDateTime(body["period"]?["end"]?.string).latest {
+      try require(start <= end, "Encounter.period", "the period ends before it starts")
     }
-    _ = try patient(stated: body[body.patientMember], in: body, is: own, at: "\(type).\(body.patientMember)")
-    guard try fresh(Keys.head(type, id)) == nil else {
-      throw .refused(.damaged("a new resource is there before its request", ["\(type)/\(id)"]))
+    let own = JSONValue.reference(R4.Patient.type, subject)
+    _ = try self.patient(stated: body["subject"], in: body, is: own, at: "Encounter.subject")
+    warn(ofAlertsIn: patient, subject)
+    if let start = encounter.start, start <= now, start > now.adding(seconds: -RepeatCaller.windowSeconds) {
+      try countCall(marks(of: patient, subject), by: id, since: start)
     }
-    try stageFinding(body, type, id, replacing: nil)
-    return subject
-  }
-
-  fileprivate func namedPatient(in body: JSONValue) throws(DecisionStop) -> ResourceID {
-    guard let patient = body[body.patientMember]?.referenced(R4.Patient.type) else {
-      let path = "\(body.resourceType ?? "").\(body.patientMember)"
-      throw .refused(.invalid(path, "it must refer to a patient of this store, as Patient/ID"))
+    guard try fresh(Keys.head(R4.Encounter.type, id)) == nil else {
+      throw .refused(.damaged("a new resource is there before its request", ["\(R4.Encounter.type)/\(id)"]))
     }
-    return patient
-  }
-
-  fileprivate mutating func stageFinding(
-    _ json: JSONValue, _ type: String, _ id: ResourceID, replacing before: StoredResource?
-  )
-    throws(DecisionStop)
-  {
-    if let allergy = R4.AllergyIntolerance(json: json), !json.isEnteredInError {
-      try require(!allergy.substances.isEmpty, "\(type).code", "say what the patient reacts to")
-    }
-    // The usual check passes over what these two members hold.
-    for var member in [json[json.patientMember], json["encounter"]].compactMap(\.self) {
-      member.setMember("reference", to: nil)
-      for reference in member.localReferences { try requireExists(reference.type, reference.id) }
-    }
-    var body = json
     body.setMember("id", to: .string(id.text))
-    stage(
-      Staged(
-        type: type, id: id, before: before, body: body, isHidden: json.isEnteredInError,
-        isImported: before?.head.isImported ?? false))
+    stage(Staged(type: R4.Encounter.type, id: id, before: nil, body: body, isHidden: false, isImported: true))
+    note(encounter: self.encounter ?? id, patient: subject)
   }
-}
-
-/// Lets the checks of references look at a resource of any type.
-private struct AnyResource: R4Resource {
-  static let type = ""
-  var json: JSONValue
-  init(_ json: JSONValue) { self.json = json }
-  init?(json: JSONValue) { self.json = json }
 }
 
 extension JSONValue {
-  /// The member in which an encounter or a finding names its patient.
-  fileprivate var patientMember: String { resourceType == R4.AllergyIntolerance.type ? "patient" : "subject" }
-
   /// FHIR's rules for transactions name references and URIs. An identifier's value stays, as it names something beyond the bundle.
   private static let links: Set<String> = ["reference", "url", "valueUri", "valueUrl", "valueCanonical"]
 
@@ -219,10 +220,20 @@ extension JSONValue {
     case .object(let members):
       .object(
         members.map { member in
-          let target = Self.links.contains(member.name) ? member.value.string.flatMap { targets[$0] } : nil
-          return JSONMember(member.name, target.map { .string($0) } ?? member.value.replacingReferences(targets))
+          guard let text = member.value.string else {
+            return JSONMember(member.name, member.value.replacingReferences(targets))
+          }
+          if member.name == "div" { return JSONMember(member.name, .string(Self.replacingLinks(in: text, targets))) }
+          return JSONMember(member.name, .string(Self.links.contains(member.name) ? targets[text] ?? text : text))
         })
     case .null, .bool, .number, .string: self
+    }
+  }
+
+  private static func replacingLinks(in narrative: String, _ targets: [String: String]) -> String {
+    guard narrative.contains("href") || narrative.contains("src") else { return narrative }
+    return narrative.replacing(/((?:href|src)\s*=\s*["'])([^"'<]{1,2048})/) { match in
+      String(match.1) + (targets[String(match.2)] ?? String(match.2))
     }
   }
 }

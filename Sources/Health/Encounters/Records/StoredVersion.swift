@@ -7,7 +7,9 @@ import QuartetModel
 package struct StoredVersion: Sendable {
   package let name: VersionedID
   package let json: JSONValue
+  /// When it happened. For a paper form that is earlier than ``storedAt``.
   package let at: Instant
+  package let storedAt: Instant
   /// Whether it was entered in error.
   package let isHidden: Bool
 }
@@ -41,7 +43,8 @@ private struct VersionRows {
       throw .unreadable(type, id, row: bodyKey)
     }
     let name = VersionedID(type: type, id: id, version: head.version)
-    return StoredVersion(name: name, json: json, at: head.at, isHidden: head.isHidden)
+    return StoredVersion(
+      name: name, json: json, at: head.at, storedAt: head.storedAt ?? head.at, isHidden: head.isHidden)
   }
 }
 

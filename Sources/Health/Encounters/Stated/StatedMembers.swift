@@ -45,7 +45,7 @@ extension JSONValue {
   /// Returns this stated Reference with the target of `own`.
   func completed(by own: JSONValue) -> JSONValue {
     var completed = self
-    guard completed.setMember("reference", to: nil), completed.localReferences.isEmpty else {
+    guard completed.setMember("reference", to: nil), !completed.localReferences.contains(where: \.mustExist) else {
       // Nobody has checked that the resources exist which it names beside its target.
       return own
     }

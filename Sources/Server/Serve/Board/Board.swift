@@ -92,16 +92,25 @@ final class Board: Sendable {
     return ["queues": .array(queues), "silent": .array(silent), "refused": .array(refused)]
   }
 
+  /// Answers `Task/$feed`. It shares the views of the service's boards.
+  func feed(_ call: Call, admit: @escaping @Sendable () throws -> Pass?) async throws -> HTTPResponse {
+    let start = try await TaskFeed(call)
+    return try stream(of: start.service, for: call.pass?.caller.principal) { views, stream in
+      var feed = start
+      do {
+        for await view in views {
+          guard await stream.send(try await feed.event(for: view, as: try admit())) else { return }
+        }
+      } catch {
+        _ = await stream.send(TaskFeed.event("end", Problem(error).response.body))
+      }
+    }
+  }
+
   private func events(of service: Service, for caller: Principal?, _ admit: @escaping @Sendable () throws -> Pass?)
-    throws
-    -> HTTPResponse
+    throws -> HTTPResponse
   {
-    let (views, sink) = AsyncStream<BoardView>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    let id = Identifier.random()
-    try join(Viewer(service: service, caller: caller, views: sink), as: id)
-    let stream = HTTPStream()
-    stream.run { [self] in
-      defer { leave(id) }
+    try stream(of: service, for: caller) { [self] views, stream in
       do {
         for await view in views {
           guard await stream.send(try view.event(for: try admit(), isolated: isolatedSuppliers())) else { return }
@@ -112,8 +121,25 @@ final class Board: Sendable {
           BoardView.event(["end": .string(problem.message), "status": .integer(problem.status.code)]))
       }
     }
-    var response = HTTPResponse(
-      .ok, headers: ["content-type": "text/event-stream", "x-caller": caller?.description ?? "desk"])
+  }
+
+  private func stream(
+    of service: Service, for caller: Principal?,
+    _ send: @escaping @Sendable (AsyncStream<BoardView>, HTTPStream) async -> Void
+  ) throws -> HTTPResponse {
+    let (views, sink) = AsyncStream<BoardView>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    let id = Identifier.random()
+    try join(Viewer(service: service, caller: caller, views: sink), as: id)
+    let stream = HTTPStream()
+    stream.run { [self] in
+      defer { leave(id) }
+      await send(views, stream)
+    }
+    // Without the last header, nginx holds the events back until its buffer is full.
+    let headers: HTTPHeaders = [
+      "content-type": "text/event-stream", "x-caller": caller?.description ?? "desk", "x-accel-buffering": "no",
+    ]
+    var response = HTTPResponse(.ok, headers: headers)
     response.stream = stream
     return response
   }
@@ -127,7 +153,7 @@ final class Board: Sendable {
       if let caller = viewer.caller,
         state.viewers.values.count(where: { $0.caller == caller }) >= Self.viewersOfCallerMax
       {
-        throw .overloaded("\(caller) has \(Self.viewersOfCallerMax) boards open: close one")
+        throw .overloaded("\(caller) has \(Self.viewersOfCallerMax) boards or feeds open: close one")
       }
       state.viewers[id] = viewer
       if let view = state.newest[service] { viewer.views.yield(view) }

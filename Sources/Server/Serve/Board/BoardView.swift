@@ -14,8 +14,18 @@ struct BoardView: Sendable {
   private var reads: [CallTexts.Read] = []
   private var readAt: Moment?
   private var texts = CallTexts()
+  private var queues: Queues?
 
-  private static let rowsMax: Int = 2_000
+  /// The two queues as of one revision of the nation's keyspace. Each has one item too many if more are waiting.
+  struct Queues: Sendable {
+    let items: [R4.Task.Kind: [QueueItem]]
+    let revision: Revision
+  }
+
+  /// It is nil while the cluster does not answer.
+  var liveQueues: Queues? { json["problem"] == nil ? queues : nil }
+
+  static let rowsMax: Int = 2_000
   private static let patience: Interval = .milliseconds(1_200)
   private static let ageMax: Interval = .seconds(7 * 86_400)
   /// A nation's desks choose from those of these codes that it has.
@@ -103,7 +113,10 @@ struct BoardView: Sendable {
     json.setMember("now", to: .integer((facts.clusterTime ?? Clock.wall()).milliseconds))
     // A call from over a border must not shut out a desk whose roles cover only its own nation.
     let reads = facts.reads.filter { $0.keyspace == "\(service.nation)" }
-    return BoardView(json: json, reads: reads, readAt: Clock.now(), texts: texts)
+    let queues = facts.pins["\(service.nation)"].map {
+      Queues(items: [.dispatch: tasks, .callback: callbacks], revision: $0)
+    }
+    return BoardView(json: json, reads: reads, readAt: Clock.now(), texts: texts, queues: queues)
   }
 
   private static func row(_ item: QueueItem, at place: String?) -> JSONValue {

@@ -186,7 +186,8 @@ struct CallDetails: Sendable {
       "at": .integer(version.at.milliseconds), "status": .text(task.status?.rawValue),
       "kind": .text(task.kind?.rawValue),
       "priority": .text(task.priorityCode), "rank": task.rank.map { .integer($0) }, "service": .text(task.service),
-      "holder": .text(task.lease.flatMap { $0.isHeld ? $0.holder : nil }), "lead": .text(task.lead),
+      // The claim of a hand-over is no desk's.
+      "holder": .text(task.lease.flatMap { $0.isHeld && !$0.isOfHandOver ? $0.holder : nil }), "lead": .text(task.lead),
       "unit_status": .text(task.unitStatus?.rawValue), "support": .array(task.support.map { .string($0) }),
       "moved_to": .text(task.movedTo?.text), "successor": .text(task.successor?.text),
       "reason": .text(task.json["statusReason"]?["text"]?.string),

@@ -106,11 +106,20 @@ final class Callers: Sendable {
       }
       return Pass(caller: Caller(identity.name.principal, via: server), rules: known.rules)
     }
-    guard let token = known.rules.tokens[Digest(of: Array((header.split(separator: " ").last ?? "").utf8))] else {
-      throw refusal("the token is unknown or revoked")
+    let words = header.split(separator: " ")
+    guard words.count < 2 || words[0].lowercased() == "bearer" else {
+      throw refusal("only tokens are taken: send 'Authorization: Bearer TOKEN'")
+    }
+    func badToken(_ message: String) -> Problem {
+      var problem = refusal(message)
+      problem.headers.set("www-authenticate", "Bearer error=\"invalid_token\"")
+      return problem
+    }
+    guard let token = known.rules.tokens[Digest(of: Array((words.last ?? "").utf8))] else {
+      throw badToken("the token is unknown or revoked")
     }
     guard now < token.expires.milliseconds else {
-      throw refusal("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
+      throw badToken("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
     }
     return Pass(caller: Caller(token.principal, via: server), rules: known.rules)
   }

@@ -106,6 +106,7 @@ struct GuardedKeyspace: KeyValueStore {
     case .compacted: Problem(.gone, "compacted", "the moment of these pages is compacted: begin the search again")
     case .futureRevision: .badRequest("'_page' names a moment that the cluster has not reached: use the link 'next'")
     case .unauthorised: Problem(EncounterError(.unauthorised, error.message))
+    case .invalidArgument, .tooLarge: .badRequest("a value of the request is too long or malformed: \(error.message)")
     default: .unavailable(error.message)
     }
   }

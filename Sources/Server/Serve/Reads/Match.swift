@@ -8,12 +8,13 @@ struct MatchQuestion: Sendable {
   let isOnlyCertain: Bool
   let count: Int?
 
+  static let inputs: [Parameter] = [
+    Parameter("resource", "Patient"), Parameter("onlyCertainMatches", "boolean").optional,
+    Parameter("count", "integer", "It is 1 or more.").optional,
+  ]
+
   init(_ parameters: JSONValue) throws {
-    let inputs = [
-      Parameter("resource", "Patient"), Parameter("onlyCertainMatches", "boolean").optional,
-      Parameter("count", "integer", "It is 1 or more.").optional,
-    ]
-    let given = try Arguments(parameters, for: inputs)
+    let given = try Arguments(parameters, for: Self.inputs)
     patient = try given.resource("resource")
     isOnlyCertain = try given.flag("onlyCertainMatches") ?? false
     count = try given.all("count") { $0.int64.flatMap { $0 > 0 ? Int(clamping: $0) : nil } }.first
@@ -36,7 +37,7 @@ extension Reader {
     return Answer(
       json: .object(present: [
         "resourceType": "Bundle", "type": "searchset", "total": .integer(ranked.count - matches.count + entries.count),
-        "entry": .list(entries + damageEntries),
+        "entry": .list(entries + outcomeEntries()),
       ]))
   }
 }

@@ -10,17 +10,23 @@ struct Page: Sendable {
   static let rowsMax: Int = 10_000
 
   /// The parameters that are not about paging.
-  private(set) var criteria: [QueryItem] = []
+  var criteria: [QueryItem] = []
   private(set) var pins: [String: Revision] = [:]
+  /// Whether this first page is to leave out the nations that turn out to be silent.
+  private(set) var seeksSilent: Bool = false
+  /// The nations that the first page has left out. The others do so too, or entries would move.
+  private(set) var silent: [Nation] = []
+  private(set) var ignored: [String] = []
   private var (count, offset): (Int, Int) = (50, 0)
   private var needsTotal: Bool = false
   private let path: String
-  private let query: [QueryItem]
+  private var query: [QueryItem]
 
   init(_ query: [QueryItem], at path: String) throws(Problem) {
     self.query = query
     self.path = path
-    for (name, value) in query {
+    // R4 has a server ignore a parameter without a value.
+    for (name, value) in query where !value.isEmpty {
       switch name {
       case "_count":
         guard let wanted = Int(value), wanted >= 0 else { throw .badRequest("'_count' takes a whole number") }
@@ -34,7 +40,13 @@ struct Page: Sendable {
         for (nation, number) in zip(Nation.allCases, numbers.dropFirst()) where number != 0 {
           pins["\(nation)"] = number.map { Revision($0) }
         }
-      case "_summary" where value == "count", "_total" where value == "none": break
+      case "_partial":
+        seeksSilent = value == "true" && !query.contains { $0.name == "_page" }
+        silent = value.split(separator: ",").compactMap { Nation(String($0)) }
+        guard !silent.isEmpty || ["true", "false"].contains(value) else {
+          throw .badRequest("'_partial' takes true or false")
+        }
+      case "_total" where value == "none", _ where Presentation.parameters.contains(name): break
       case "_total" where ["accurate", "estimate"].contains(value), "_totalMethod" where value == "count":
         needsTotal = true
       default: criteria.append((name, value))
@@ -48,9 +60,11 @@ struct Page: Sendable {
 
   func cut<List: Collection>(_ list: List) -> List.SubSequence { list.dropFirst(offset).prefix(count) }
 
-  func requireNoCriteria() throws(Problem) -> Page {
-    guard let item = criteria.first else { return self }
-    throw .notServed("the parameter \(Problem.naming(item.name)) is not served here; '_count' is")
+  /// Passes over parameters. The link `self` then tells the caller which ones were used.
+  mutating func ignore(_ names: Set<String>) {
+    criteria.removeAll { names.contains($0.name) }
+    query.removeAll { names.contains($0.name) }
+    ignored = names.sorted()
   }
 
   func bundle(_ type: String, _ entries: [JSONValue], found: Int, isWhole: Bool, by reader: Reader) -> Reader.Answer {
@@ -63,7 +77,9 @@ struct Page: Sendable {
     if count > 0, offset + count < found {
       let pins = reader.ledger.facts.withLock { $0.pins }
       let place = ["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }
-      links.append(link("next", query.filter { $0.name != "_page" } + [("_page", place.joined(separator: "."))]))
+      var items = query.filter { $0.name != "_page" && $0.name != "_partial" }
+      if !reader.silent.isEmpty { items.append(("_partial", reader.silent.map(\.description).joined(separator: ","))) }
+      links.append(link("next", items + [("_page", place.joined(separator: "."))]))
     }
     return Reader.Answer(
       json: .object(present: [

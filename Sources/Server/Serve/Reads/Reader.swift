@@ -27,20 +27,22 @@ struct Reader: Sendable {
   let ledger: Ledger
   let base: String
   let timeout: Interval
+  /// The nations that this answer leaves out, because the caller has asked for that.
+  var silent: [Nation] = []
 
   func read(_ type: String, _ id: ResourceID) async throws -> Answer {
     let found = try await store.newest(type, id, timeout: timeout)
     guard !found.isHidden else {
       throw Problem(.gone, "entered-in-error", "it was entered in error; its '_history' stays")
     }
-    return Answer(json: found.served, headers: ["etag": found.name.entityTag])
+    return Answer(json: found.served, headers: found.headers)
   }
 
   func read(_ type: String, _ id: ResourceID, version: UInt64) async throws -> Answer {
     guard let found = try await store.version(version, type, id, timeout: timeout) else {
       throw Problem.notFound("the resource has no such version")
     }
-    return Answer(json: found.served, headers: ["etag": found.name.entityTag])
+    return Answer(json: found.served, headers: found.headers)
   }
 
   func history(_ type: String, _ id: ResourceID, _ page: Page) async throws -> Answer {
@@ -87,19 +89,30 @@ struct Reader: Sendable {
   }
 
   /// Makes one page of a list. `names` is the whole list, or its first ``Page/rowsNeeded``.
-  func bundle(of names: [Name], _ page: Page, isWhole: Bool = true) async throws -> Answer {
+  func bundle(of names: [Name], _ page: Page, isWhole: Bool = true, including includes: Includes? = nil) async throws
+    -> Answer
+  {
     guard names.count <= Page.rowsMax else { throw Problem.tooMuch("the list has more than \(Page.rowsMax) entries") }
     let found = try await store.current(Array(page.cut(names)), timeout: timeout)
-    return page.bundle("searchset", found.map(entry) + damageEntries, found: names.count, isWhole: isWhole, by: self)
+    let included = try await includes?.entries(for: found, by: self) ?? []
+    let ignored = page.ignored.map {
+      JSONValue.warning(
+        "not-supported", code: "ignored", "the parameter \(Problem.naming($0)) is not served, and was ignored")
+    }
+    let entries = found.map { entry($0) } + included + outcomeEntries(with: ignored)
+    return page.bundle("searchset", entries, found: names.count, isWhole: isWhole, by: self)
   }
 
-  /// An entry that names the damaged rows which this request has met, and a patient who is not on record. Or no entry.
-  var damageEntries: [JSONValue] {
-    var issues = ledger.damage.rows.map { row -> JSONValue in
-      let details: JSONValue = ["coding": [.coding("warning", "damaged")], "text": .string(row.warning)]
-      return ["severity": "warning", "code": "incomplete", "details": details]
+  /// Returns an entry that names what the answer lacks, such as damaged rows and silent nations. Or no entry.
+  func outcomeEntries(with others: [JSONValue] = []) -> [JSONValue] {
+    var issues = others + ledger.damage.rows.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
+    for nation in silent {
+      var issue = JSONValue.warning(
+        "incomplete", code: "silent", "'\(nation)' does not answer, so what it keeps is missing")
+      issue.setMember("diagnostics", to: .string("\(nation)"))
+      issues.append(issue)
     }
-    if ledger.facts.withLock({ $0.isPatientUnknown }) {
+    if ledger.facts.withLock({ $0.isPatientUnknown }), silent.isEmpty {
       issues.append(["severity": "warning", "code": "not-found", "details": ["text": "there is no such Patient"]])
     }
     guard !issues.isEmpty else { return [] }
@@ -124,8 +137,8 @@ struct Reader: Sendable {
     resources.map { ($0.type, ResourceID($0.id.text, at: $0.nation) ?? $0.id) }
   }
 
-  func entry(_ version: StoredVersion) -> JSONValue {
-    ["fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served, "search": ["mode": "match"]]
+  func entry(_ version: StoredVersion, mode: JSONValue = "match") -> JSONValue {
+    ["fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served, "search": ["mode": mode]]
   }
 }
 

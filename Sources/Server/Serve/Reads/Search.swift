@@ -35,6 +35,19 @@ struct Search: Sendable {
         "'\(name)' takes \(search.parameters.first { $0.name == name }?.form ?? ""), and no list of values")
     }
 
+    /// Returns all values of a parameter. Each must be understood.
+    ///
+    /// - Parameter isList: whether one value may hold several, with commas between them.
+    func all<Value>(_ name: String, isList: Bool = false, _ read: (String) -> Value?) throws(Problem) -> [Value] {
+      var texts = criteria.filter { $0.name == name }.map(\.value)
+      if isList { texts = texts.flatMap { $0.split(separator: ",").map(String.init) } }
+      let values = texts.compactMap(read)
+      guard values.count == texts.count, values.count <= Page.countMax else {
+        throw .badRequest("'\(name)' takes \(search.parameters.first { $0.name == name }?.form ?? "")")
+      }
+      return values
+    }
+
     /// Returns the value of the search's first parameter.
     func value<Value>(_ read: (String) -> Value?) throws(Problem) -> Value {
       try value(search.parameters[0].name, read)
@@ -60,7 +73,14 @@ struct Search: Sendable {
     }
 
     func reference(to type: String) async throws -> ResourceID {
-      try await store.locate(type, try value { Notation.reference($0, to: type, base: reader.base) }, timeout: timeout)
+      if type == R4.Patient.type, let number = try? value({ $0.contains("|") ? Search.patientNumber($0) : nil }) {
+        guard let holder = try await store.person(with: number, timeout: timeout) else {
+          throw EncounterError(.notFound, "no patient has this number")
+        }
+        return holder.record.name.id
+      }
+      return try await store.locate(
+        type, try value { Notation.reference($0, to: type, base: reader.base) }, timeout: timeout)
     }
   }
 
@@ -80,31 +100,45 @@ struct Search: Sendable {
       separator: " & ")
   }
 
-  init(of type: String, answering criteria: [QueryItem]) throws(Problem) {
+  /// Gives a reference its plain name. `subject:Patient=ID` and `patient.identifier=NUMBER` are such spellings.
+  private static func plain(_ item: QueryItem) -> QueryItem {
+    guard let (_, name, byNumber) = item.name.wholeMatch(of: /(patient|subject)(?::Patient)?([.:]identifier)?/)?.output
+    else { return (item.name == "encounter:Encounter" ? "encounter" : item.name, item.value) }
+    return (String(name), byNumber == nil || item.value.contains("|") ? item.value : "|" + item.value)
+  }
+
+  init(of type: String, answering page: inout Page, isLenient: Bool) throws(Problem) {
     let searches = Self.all(of: type)
+    let known = searches.flatMap(\.parameters).map(\.name)
+    page.criteria = page.criteria.map(Self.plain)
+    if isLenient { page.ignore(Set(page.criteria.map(\.name)).subtracting(known)) }
+    let criteria = page.criteria
     let fitting = searches.first { search in
       let counts = search.parameters.map { parameter in criteria.count { $0.name == parameter.name } }
       return counts.reduce(0, +) == criteria.count
         && zip(search.parameters, counts).allSatisfy { $0.times.contains($1) }
     }
     guard let fitting else {
-      let known = searches.flatMap(\.parameters).map(\.name)
-      let what =
-        criteria.first { !known.contains($0.name) }.map { "the parameter \(Problem.naming($0.name))" } ?? "this search"
+      let served = "These searches of \(type) are: \(searches.map(\.text).joined(separator: "; "))"
+      guard let unknown = criteria.first(where: { !known.contains($0.name) }) else {
+        throw .notServed("this search is not served. \(served)")
+      }
       throw .notServed(
-        "\(what) is not served. These searches of \(type) are: \(searches.map(\.text).joined(separator: "; "))")
+        "the parameter \(Problem.naming(unknown.name)) is not served. \(served). With 'Prefer: handling=lenient' "
+          + "other parameters are ignored")
     }
     self = fitting
   }
 
-  func run(_ page: Page, by reader: Reader) async throws -> Reader.Answer {
+  func run(_ page: Page, including includes: Includes, by reader: Reader) async throws -> Reader.Answer {
     var ids: [ResourceID] = []
     do {
       ids = try await find(Question(search: self, criteria: page.criteria, reader: reader, limit: page.rowsNeeded))
     } catch let error as EncounterError where error.code == .notFound {
       // Nothing refers to a resource that is not there.
     }
-    var answer = try await reader.bundle(of: ids.map { (type, $0) }, page, isWhole: ids.count < page.rowsNeeded)
+    var answer = try await reader.bundle(
+      of: ids.map { (type, $0) }, page, isWhole: ids.count < page.rowsNeeded, including: includes)
     answer.tag(doubtful: reader.ledger.facts.withLock { $0.doubtful })
     return answer
   }

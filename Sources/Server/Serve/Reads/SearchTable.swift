@@ -1,15 +1,24 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetHTTP
 import QuartetIdentifiers
 import QuartetJSON
 
 // Lists have parameters of their own, because `status` or `owner` would promise more than the indexes hold.
 extension Search {
   static func all(of type: String) -> [Search] {
-    let byID = Search(type, Parameter(name: "_id", kind: "token", form: "ID")) {
-      let found = try await $0.store.current(type, try await $0.reference(to: type), timeout: $0.timeout)
-      guard let found, !found.isHidden else { return [] }
-      return [found.name.id]
+    let byID = Search(type, Parameter(name: "_id", kind: "token", form: "ID[,ID]")) { question in
+      var ids: [ResourceID] = []
+      for id in try question.all("_id", isList: true, { Notation.reference($0, to: type, base: question.reader.base) })
+      {
+        do {
+          let found = try await question.store.newest(type, id, timeout: question.timeout)
+          if !found.isHidden, !ids.contains(id) { ids.append(found.name.id) }
+        } catch  where Problem(error).status == .notFound {
+          continue
+        }
+      }
+      return ids
     }
     return [byID] + table.filter { $0.type == type }
   }
@@ -17,7 +26,7 @@ extension Search {
   private static let table: [Search] = patients + encounters + parts + ofPatients + tasks + bookings + prescribing
 
   private static func reference(_ name: String, to type: String) -> Parameter {
-    Parameter(name: name, kind: "reference", form: "\(type)/ID")
+    Parameter(name: name, kind: "reference", form: type == "Patient" ? "Patient/ID or SYSTEM|NUMBER" : "\(type)/ID")
   }
 
   private static func text(_ name: String, _ form: String = "NATION/ODS") -> Parameter {
@@ -31,6 +40,7 @@ extension Search {
   static func patientNumber(_ text: String) -> PatientNumber? {
     // The range of a number tells its scheme.
     guard let (system, digits) = halves(text, at: "|") else { return try? PatientNumber(text) }
+    guard !system.isEmpty else { return try? PatientNumber(digits) }
     return PatientNumber.Scheme(system: system).flatMap { try? PatientNumber(digits, as: $0) }
   }
 
@@ -90,10 +100,13 @@ extension Search {
 
   private static let tasks: [Search] = [
     Search(
-      "Task", text("dispatch-queue"), Parameter(name: "due-before", kind: "special", form: "INSTANT", times: 0...1)
+      "Task", text("dispatch-queue"), Parameter(name: "due-before", kind: "special", form: "DATE", times: 0...1)
     ) {
       let service = try $0.value(Notation.service)
-      guard let due = try $0.optional("due-before", { Instant($0) }) else {
+      guard
+        let due = try $0.optional(
+          "due-before", { SearchDate($0.first?.isNumber == true ? "lt" + $0 : $0)?.upperBoundAlone })
+      else {
         return try await $0.store.dispatchQueue(of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
       }
       return try await $0.store.breaching(before: due, of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
@@ -110,17 +123,18 @@ extension Search {
   private static let bookings: [Search] = [
     Search(
       "Slot", text("service", "NATION/DOS-ID"),
-      Parameter(name: "start", kind: "date", form: "geINSTANT and again ltINSTANT", times: 2...2),
+      Parameter(name: "start", kind: "date", form: "DATE, also behind ge, gt, le or lt", times: 0...2),
       Parameter(name: "status", kind: "token", form: "STATUS", times: 0...1)
     ) { question in
       let (nation, service) = try question.value {
         halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
       }
-      func bound(_ prefix: String) throws -> Instant {
-        try question.value("start") { $0.hasPrefix(prefix) ? Instant(String($0.dropFirst(prefix.count))) : nil }
-      }
+      let dates = try question.all("start") { SearchDate($0) }
+      guard let from = dates.compactMap(\.from).max() ?? Instant(milliseconds: 0),
+        let before = dates.compactMap(\.before).min() ?? Instant("9999-12-31T00:00:00Z"), from < before
+      else { return [] }
       return try await question.store.slots(
-        ofService: service, at: nation, from: try bound("ge"), before: try bound("lt"),
+        ofService: service, at: nation, from: from, before: before,
         status: try question.optional("status") { SlotStatus(rawValue: $0) }, limit: question.limit,
         timeout: question.timeout
       ).map(\.slot)

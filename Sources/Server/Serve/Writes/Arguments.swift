@@ -18,7 +18,7 @@ struct Arguments: Sendable {
         let known = inputs.map(\.name).joined(separator: ", ")
         throw .badRequest("the parameter \(Problem.naming(name)) is unknown; this operation takes \(known)")
       }
-      guard let value = given[input.member], given.members?.count == 2 else {
+      guard let value = given[input.member], given.members?.count(where: { $0.name != "id" }) == 2 else {
         throw .badRequest("the parameter '\(name)' takes '\(input.member)' and nothing else")
       }
       values[name, default: []].append(value)

@@ -20,6 +20,10 @@ struct Operation: Sendable {
     }
 
     func reference(_ name: String, to type: String) async throws -> ResourceID {
+      let stated = try given.one(name) { $0 }
+      if type == R4.Patient.type, stated["reference"] == nil, let number = stated.patientNumber {
+        return try await writer.patient(with: number, at: name)
+      }
       let id = try given.one(name) {
         $0["reference"]?.string.flatMap { Notation.reference($0, to: type, base: writer.call.base) }
       }
@@ -85,6 +89,7 @@ struct Operation: Sendable {
       (writer.request.at, writer.request.isFromPaper) = (time, true)
     }
     let subject: ResourceID? = if let id { try await writer.locate(type, id) } else { nil }
+    if let subject { writer = try await writer.expecting(type, subject) }
     return try await perform(Order(writer: writer, given: given, subject: subject))
   }
 }

@@ -20,7 +20,8 @@ extension Operation {
   ).optional
   private static let priority = Parameter(
     "priority", "code",
-    "the nation's own code, as C2 or red, or " + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
+    Nation.allCases.map { "In \($0): \(Priority.ambulance(of: $0).map(\.code).joined(separator: ", ")). " }.joined()
+      + "Without an ambulance: " + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
 
   private static let calls: [Operation] = [
     Operation(

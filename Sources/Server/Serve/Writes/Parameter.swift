@@ -8,6 +8,8 @@ struct Parameter: Sendable {
   /// A FHIR type, such as `string`, `Reference` or `Patient`.
   let type: String
   var documentation: String?
+  /// All values that it takes, if there is such a list.
+  var codes: [String] = []
   var (min, max): (Int, Int) = (1, 1)
 
   init(_ name: String, _ type: String = "string", _ documentation: String? = nil) {
@@ -20,7 +22,9 @@ struct Parameter: Sendable {
   static func service(_ name: String) -> Parameter { Parameter(name, "string", "NATION/ODS, as england/RX6") }
 
   static func choice<Choice: CaseIterable & RawRepresentable<String>>(_ name: String, _: Choice.Type) -> Parameter {
-    Parameter(name, "code", Choice.allCases.map(\.rawValue).joined(separator: ", "))
+    var parameter = Parameter(name, "code", Choice.allCases.map(\.rawValue).joined(separator: ", "))
+    parameter.codes = Choice.allCases.map(\.rawValue)
+    return parameter
   }
 
   var optional: Parameter { times(0, 1) }

@@ -1,12 +1,42 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetFHIR
+import QuartetHTTP
 import QuartetJSON
 import QuartetNetwork
 
 /// Describes the server from the tables that it runs on, so that it claims only what is served.
 enum Capabilities {
   static let types: Set<String> = Set(ResourceValidator.resourceTypes).subtracting(["Parameters"])
+
+  /// Returns nil unless the path is that of a description. Anybody may read those.
+  static func answer(_ path: [String], to request: HTTPRequest, base: String) throws(Problem) -> HTTPResponse? {
+    if path == ["metadata"] { return .fhir(.ok, statement(base: base)) }
+    if path == ["openapi.json"] { return .json(OpenAPI.document(base: base)) }
+    guard path.first == "OperationDefinition" else { return nil }
+    if path.count == 2 {
+      return Operation.all.first { $0.name == path[1] }.map { .fhir(.ok, definition(of: $0, base: base)) }
+    }
+    let page = try Page(try request.decodedQuery(), at: path[0])
+    let members = ["_id": "id", "code": "code", "name": "name", "url": "url"]
+    guard path.count == 1, page.criteria.allSatisfy({ members[$0.name] != nil }) else { return nil }
+    let found = Operation.all.map { definition(of: $0, base: base) }.filter { definition in
+      page.criteria.allSatisfy { item in
+        item.value.lowercased().split(separator: ",").contains(
+          definition[members[item.name] ?? ""]?.string?.lowercased()[...] ?? "")
+      }
+    }
+    // An id that is none of ours may be that of an imported definition.
+    if found.isEmpty, page.criteria.map(\.name) == ["_id"] { return nil }
+    let entries = found.map {
+      JSONValue.object(present: ["fullUrl": $0["url"], "resource": $0, "search": ["mode": "match"]])
+    }
+    return .fhir(
+      .ok,
+      .object(present: [
+        "resourceType": "Bundle", "type": "searchset", "total": .integer(found.count), "entry": .list(entries),
+      ]))
+  }
 
   static func statement(base: String) -> JSONValue {
     [
@@ -48,8 +78,9 @@ enum Capabilities {
     return .object(present: [
       "type": .string(type), "interaction": .array(interactions.map { ["code": .string($0)] }),
       "versioning": Writer.updatedTypes.contains(type) ? "versioned-update" : "versioned", "readHistory": true,
-      "updateCreate": false, "conditionalCreate": .bool(type == R4.Patient.type), "conditionalRead": "not-match",
-      "searchParam": .array(parameters),
+      "updateCreate": false, "conditionalCreate": .bool(SaveResources.types.contains(type)),
+      "conditionalRead": "not-match",
+      "searchInclude": .list(Includes.values(of: type).map { .string($0) }), "searchParam": .array(parameters),
       "operation": .list(operations.map { ["name": .string($0), "definition": .string($1)] }),
     ])
   }

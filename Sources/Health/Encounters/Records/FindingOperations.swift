@@ -1,0 +1,129 @@
+package import QuartetBase
+package import QuartetJSON
+
+/// Stores another version of an observation, condition, procedure or allergy. Its patient and its encounter stay.
+package struct ReviseFinding: EncounterOperation {
+  package static let name = "reviseFinding"
+  package let id: ResourceID
+  package let json: JSONValue
+  /// See ``SaveResources/Entry/resolved``.
+  package var resolved: JSONValue
+
+  private enum CodingKeys: CodingKey { case id, json }
+
+  package init(_ id: ResourceID, to json: JSONValue) {
+    self.id = id
+    self.json = json
+    resolved = json
+  }
+
+  package var home: Nation? { id.home }
+
+  package func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
+    let (json, type) = (resolved, resolved.resourceType ?? "")
+    try view.require(SaveResources.findingTypes.contains(type), type, "this type is changed by operations")
+    guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
+    if let expected = view.request.expectedVersion, expected != before.head.version {
+      throw .refused(.wrongVersion(before.head.version, not: expected, of: "\(type)/\(id)"))
+    }
+    for member in [json.patientMember, "encounter"]
+    where json[member]?["reference"] != before.body[member]?["reference"]
+      || json[member]?["identifier"] != before.body[member]?["identifier"]
+    {
+      throw .refused(
+        EncounterError(
+          .anothersRecord, "'\(member)' cannot change: mark the resource as entered in error, and create another",
+          about: ["\(type)/\(id)"], path: "\(type).\(member)"))
+    }
+    if before.body.isEnteredInError, !json.isEnteredInError, let encounter = json.encounterReferred {
+      let status = try view.evidence(R4.Encounter.self, encounter).status
+      try view.require(
+        status != .enteredInError, "\(type).encounter",
+        "the encounter was entered in error: record this anew without it")
+    }
+    try view.requireReferred(by: AnyResource(json), before: AnyResource(before.body))
+    view.note(encounter: json.encounterReferred, patient: json[json.patientMember]?.referenced(R4.Patient.type))
+    try view.stageFinding(json, type, id, replacing: before)
+    return VersionedID(type: type, id: id, version: before.head.version + 1)
+  }
+}
+
+extension DecisionView {
+  /// Stores a new finding as it is, and returns its patient.
+  @discardableResult
+  mutating func createFinding(_ body: JSONValue, _ id: ResourceID) throws(DecisionStop) -> ResourceID {
+    let type = body.resourceType ?? ""
+    let subject = try namedPatient(in: body)
+    var own = JSONValue.reference(R4.Patient.type, subject)
+    // An encounter of another system has an address or an identifier. The finding is then filed under its patient.
+    if let text = body["encounter"]?["reference"]?.string, !text.hasPrefix("#"), !text.contains("://") {
+      guard let encounter = body.encounterReferred else {
+        let advice = "write Encounter/ID for an encounter of this store, and an identifier or a full URL for another"
+        throw .refused(.invalid("\(type).encounter", "'\(type).encounter' leads nowhere: \(advice)"))
+      }
+      let found = try evidence(R4.Encounter.self, encounter)
+      try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
+      if type == R4.AllergyIntolerance.type {
+        let nation = try home(of: R4.Encounter.type, encounter)
+        try require(nation == home, "\(type).encounter", "an allergy is at home with its encounter, in '\(nation)'")
+      }
+      try requireExists(R4.Patient.type, subject)
+      own = found.json["subject"] ?? [:]
+      note(encounter: encounter, patient: subject)
+    } else {
+      _ = try activePatient(subject)
+      note(encounter: encounter, patient: subject)
+    }
+    _ = try patient(stated: body[body.patientMember], in: body, is: own, at: "\(type).\(body.patientMember)")
+    guard try fresh(Keys.head(type, id)) == nil else {
+      throw .refused(.damaged("a new resource is there before its request", ["\(type)/\(id)"]))
+    }
+    try stageFinding(body, type, id, replacing: nil)
+    return subject
+  }
+
+  func namedPatient(in body: JSONValue) throws(DecisionStop) -> ResourceID {
+    guard let patient = body[body.patientMember]?.referenced(R4.Patient.type) else {
+      let path = "\(body.resourceType ?? "").\(body.patientMember)"
+      let advice = "write Patient/ID, or give the NHS, CHI or H&C number as its identifier"
+      throw .refused(.invalid(path, "'\(path)' must name a patient of this store: \(advice)"))
+    }
+    return patient
+  }
+
+  fileprivate mutating func stageFinding(
+    _ json: JSONValue, _ type: String, _ id: ResourceID, replacing before: StoredResource?
+  )
+    throws(DecisionStop)
+  {
+    if let allergy = R4.AllergyIntolerance(json: json), !json.isEnteredInError {
+      try require(!allergy.substances.isEmpty, "\(type).code", "say what the patient reacts to")
+    }
+    // The usual check passes over what these two members hold.
+    for var member in [json[json.patientMember], json["encounter"]].compactMap(\.self) {
+      member.setMember("reference", to: nil)
+      for reference in member.localReferences where reference.mustExist {
+        try requireExists(reference.type, reference.id)
+      }
+    }
+    var body = json
+    body.setMember("id", to: .string(id.text))
+    stage(
+      Staged(
+        type: type, id: id, before: before, body: body, isHidden: json.isEnteredInError,
+        isImported: before?.head.isImported ?? false))
+  }
+}
+
+/// Lets the checks of references look at a resource of any type.
+struct AnyResource: R4Resource {
+  static let type = ""
+  var json: JSONValue
+  init(_ json: JSONValue) { self.json = json }
+  init?(json: JSONValue) { self.json = json }
+}
+
+extension JSONValue {
+  /// The member in which an encounter or a finding names its patient.
+  package var patientMember: String { resourceType == R4.AllergyIntolerance.type ? "patient" : "subject" }
+}

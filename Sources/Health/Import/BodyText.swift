@@ -1,0 +1,26 @@
+/// Reads the body of a request with the tolerance that files get.
+package enum BodyText {
+  private final class Bytes: ImportInput, ImportStream {
+    let name: String = "the body"
+    let isOfLines: Bool = false
+    private var bytes: [UInt8]?
+
+    init(_ bytes: [UInt8]) { self.bytes = bytes.isEmpty ? nil : bytes }
+
+    func open() -> any ImportStream { self }
+    func next() -> [UInt8]? { bytes.take() }
+  }
+
+  /// Decompresses gzip, converts UTF-16 and drops a byte order mark.
+  ///
+  /// - Returns: nil as soon as the text has more than `bytesMax` bytes.
+  package static func utf8(_ body: [UInt8], bytesMax: Int) throws(ImportError) -> [UInt8]? {
+    let stream = try TextStream(Bytes(body))
+    var text: [UInt8] = []
+    while let part = try stream.next() {
+      text += part
+      guard text.count <= bytesMax else { return nil }
+    }
+    return text
+  }
+}

@@ -1,0 +1,135 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+import Synchronization
+
+/// Tells a FHIR caller how a queue changes. An event's id is a revision, so any server can go on from there.
+///
+/// Each change is one event. A stream that breaks thus never leaves its caller between two revisions.
+struct TaskFeed: Sendable {
+  let service: Service
+  private let kind: R4.Task.Kind
+  private let includes: Includes
+  private var call: Call
+  /// The caller must keep the right to these.
+  private var reads: [CallTexts.Read] = []
+  /// The queue as the caller knows it. It is nil if the caller needs the whole queue.
+  private var known: (items: [QueueItem], revision: Revision)?
+  private var isBehind: Bool = false
+
+  private static let kinds: [String: R4.Task.Kind] = ["dispatch-queue": .dispatch, "callback-queue": .callback]
+  /// A place in a silent nation must not hold back the news of a call.
+  private static let patience: Interval = .seconds(1)
+
+  private var name: String { "\(kind.rawValue)/\(service)" }
+
+  init(_ call: Call) async throws {
+    var criteria = try call.query()
+    includes = try Includes(takenFrom: &criteria, of: R4.Task.type)
+    guard criteria.count == 1, let kind = Self.kinds[criteria[0].name],
+      let service = Notation.service(criteria[0].value)
+    else {
+      throw Problem.badRequest("$feed takes 'dispatch-queue=NATION/ODS' or 'callback-queue=NATION/ODS', and '_include'")
+    }
+    (self.kind, self.service, self.call) = (kind, service, call)
+    reads = try await queue(limit: 1, at: nil).reads
+    let last = (call.request.headers["last-event-id"] ?? "").split(separator: "@")
+    // If that revision is compacted, or is of another cluster's future, the caller gets the whole queue.
+    if last.count == 2, last[0] == name, let number = UInt64(last[1]), number > 0,
+      let items = try? await queue(limit: BoardView.rowsMax, at: Revision(number)).items
+    {
+      known = (items, Revision(number))
+    }
+    self.call.timeout = min(call.timeout, Self.patience)
+  }
+
+  private func queue(limit: Int, at revision: Revision?) async throws -> (items: [QueueItem], reads: [CallTexts.Read]) {
+    let ledger = Ledger(call.pass, pins: revision.map { ["\(service.nation)": $0] } ?? [:])
+    let store = ledger.guarding(call.cluster)
+    let items = try await ledger.whole {
+      kind == .dispatch
+        ? try await store.dispatchQueue(of: service, limit: limit, timeout: call.timeout)
+        : try await store.callbackQueue(of: service, limit: limit, timeout: call.timeout)
+    }
+    return (items, ledger.facts.withLock { $0.reads })
+  }
+
+  static func event(_ name: String, _ json: [UInt8], id: String? = nil) -> [UInt8] {
+    Array("event: \(name)\n\(id.map { "id: \($0)\n" } ?? "")data: ".utf8) + json + Array("\n\n".utf8)
+  }
+
+  /// - Throws: if the caller may not go on.
+  mutating func event(for view: BoardView, as pass: Pass?) async throws -> [UInt8] {
+    if let refusal = pass?.refusal(of: reads) { throw refusal }
+    call.pass = pass
+    guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind() }
+    // The caller may come from a server that had read the queue a moment later than this one.
+    if let known, queues.revision < known.revision { return Array(": waiting\n\n".utf8) }
+    let (items, id) = (Array(all.prefix(BoardView.rowsMax)), "\(name)@\(queues.revision.rawValue)")
+    let changes = Self.changes(from: known?.items ?? [], to: items)
+    var event = Array("id: \(id)\n\n".utf8)
+    if known == nil || isBehind || !changes.isEmpty {
+      guard let bundle = try await bundle(of: changes, waiting: all.count, at: queues.revision) else { return behind() }
+      event = Self.event(known == nil ? "queue" : "change", bundle, id: id)
+    }
+    (known, isBehind) = ((items, queues.revision), false)
+    return event
+  }
+
+  private mutating func behind() -> [UInt8] {
+    isBehind = true
+    let problem = Problem.unavailable("'\(service.nation)' does not answer here, so changes may be missing")
+    return Self.event("behind", problem.response.body)
+  }
+
+  private typealias Change = (task: ResourceID, word: String)
+
+  private static func changes(from old: [QueueItem], to new: [QueueItem]) -> [Change] {
+    let (before, tasks) = (Dictionary(old.map { ($0.task, $0) }) { first, _ in first }, Set(new.map(\.task)))
+    return new.filter { before[$0.task] != $0 }.map { ($0.task, before[$0.task] == nil ? "entered" : "changed") }
+      + old.filter { !tasks.contains($0.task) }.map { ($0.task, "left") }
+  }
+
+  /// Returns nil if the service's own nation does not answer.
+  private func bundle(of changes: [Change], waiting: Int, at revision: Revision) async throws -> [UInt8]? {
+    func read(without silent: [Nation]) async throws -> [UInt8]? {
+      do {
+        return try await call.reading(pins: ["\(service.nation)": revision], without: silent) {
+          Reader.Answer(json: try await bundle(of: changes, waiting: waiting, by: $0))
+        }.body
+      } catch  where [.serviceUnavailable, .gone].contains(Problem(error).status) {
+        return nil
+      }
+    }
+    if let whole = try await read(without: []) { return whole }
+    guard let silent = try? await call.cluster.silentNations(within: call.timeout), !silent.contains(service.nation)
+    else { return nil }
+    return try await read(without: silent)
+  }
+
+  private func bundle(of changes: [Change], waiting: Int, by reader: Reader) async throws -> JSONValue {
+    let words = Dictionary(changes.map { ($0.task, $0.word) }) { first, _ in first }
+    var (entries, included): ([JSONValue], [JSONValue]) = ([], [])
+    for start in stride(from: 0, to: changes.count, by: Page.countMax) {
+      let names = changes[start...].prefix(Page.countMax).map { (R4.Task.type, $0.task) }
+      let tasks = try await reader.store.current(names, timeout: reader.timeout)
+      for task in tasks {
+        let change: JSONValue = [
+          "url": "https://quartet.example/StructureDefinition/queue-change",
+          "valueCode": .string(words[task.name.id] ?? ""),
+        ]
+        var entry = reader.entry(task)
+        entry.setMember("search", to: ["extension": [change], "mode": "match"])
+        entries.append(entry)
+      }
+      included += try await includes.entries(for: tasks.filter { words[$0.name.id] != "left" }, by: reader)
+    }
+    var seen: Set<JSONValue?> = []
+    entries += included.filter { seen.insert($0["fullUrl"]).inserted }
+    let cut = JSONValue.warning(
+      "too-costly", code: "more-waiting", "the feed has only the first \(BoardView.rowsMax) tasks")
+    entries += reader.outcomeEntries(with: waiting > BoardView.rowsMax ? [cut] : [])
+    return .object(present: ["resourceType": "Bundle", "type": "searchset", "entry": .list(entries)])
+  }
+}

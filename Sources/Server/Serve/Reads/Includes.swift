@@ -1,0 +1,93 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// The resources that a caller wants beside those that it has searched for.
+struct Includes: Sendable {
+  private enum Target: CaseIterable { case request, place, patient, encounter }
+
+  private var targets: Set<Target> = []
+
+  /// Returns the values of `_include` that a type takes.
+  static func values(of type: String) -> [String] {
+    targets(of: type).keys.filter { $0.hasPrefix("\(type):") }.sorted()
+  }
+
+  private static func targets(of type: String) -> [String: Target] {
+    let names = Search.all(of: type).flatMap(\.parameters).map(\.name)
+    var targets: [String: Target] = [:]
+    if names.contains("encounter") { targets["\(type):encounter"] = .encounter }
+    if names.contains("encounter") || names.contains("subject") {
+      for name in ["patient", "subject"] { targets["\(type):\(name)"] = .patient }
+    }
+    if type == R4.Task.type { (targets["Task:focus"], targets["Task:location"]) = (.request, .place) }
+    if [R4.Task.type, R4.ServiceRequest.type].contains(type) { targets["ServiceRequest:location"] = .place }
+    return targets
+  }
+
+  /// Takes the parameters that it understands out of the criteria.
+  init(takenFrom criteria: inout [QueryItem], of type: String) throws(Problem) {
+    let names: Set<String> = ["_include", "_include:iterate", "_include:recurse"]
+    for item in criteria where names.contains(item.name) {
+      let known = Self.targets(of: type)
+      for value in item.value.split(separator: ",") {
+        let name = value.split(separator: ":").prefix(2).joined(separator: ":")
+        guard let found = ["*", "\(type):*"].contains(name) ? Array(known.values) : known[name].map({ [$0] }) else {
+          let served = Self.values(of: type).joined(separator: ", ")
+          throw .notServed(served.isEmpty ? "'_include' is not served for \(type)" : "'_include' takes \(served) or *")
+        }
+        targets.formUnion(found)
+      }
+    }
+    criteria.removeAll { names.contains($0.name) }
+  }
+
+  func entries(for matches: [StoredVersion], by reader: Reader) async throws -> [JSONValue] {
+    guard !targets.isEmpty else { return [] }
+    var included: [StoredVersion] = []
+    if targets.contains(.request) || targets.contains(.place) {
+      included += try await read(R4.ServiceRequest.type, namedBy: matches, reader) { $0["focus"] }
+    }
+    if targets.contains(.place) {
+      let requests = Dictionary(included.map { ($0.name.id, $0.json) }) { first, _ in first }
+      // Only the present place comes along, so that nobody sends a crew to an earlier one.
+      included += try await read(R4.Location.type, namedBy: matches, reader) { json in
+        guard let task = R4.Task(json: json) else { return json["locationReference"]?[0] }
+        if let place = task.movedTo { return ["reference": .string("\(R4.Location.type)/\(place)")] }
+        return task.focus.flatMap { requests[$0]?["locationReference"]?[0] }
+      }
+    }
+    if targets.contains(.patient) {
+      included += try await read(R4.Patient.type, namedBy: matches, reader) {
+        $0["subject"] ?? $0["patient"] ?? $0["for"]
+      }
+    }
+    if targets.contains(.encounter) {
+      included += try await read(R4.Encounter.type, namedBy: matches, reader) { $0["encounter"] }
+    }
+    return included.map { reader.entry($0, mode: "include") }
+  }
+
+  private func read(
+    _ type: String, namedBy matches: [StoredVersion], _ reader: Reader, reference: (JSONValue) -> JSONValue?
+  ) async throws -> [StoredVersion] {
+    var (seen, names): (Set<String>, [Reader.Name]) = ([], [])
+    for match in matches {
+      let home = match.name.id.home
+      guard
+        let id = reference(match.json)?["reference"]?.string.flatMap({
+          Notation.reference($0, to: type, base: reader.base)
+        }),
+        seen.insert("\(id) \(id.home ?? home ?? .england)").inserted
+      else { continue }
+      do {
+        let located = try await reader.store.locate(type, id, near: home, timeout: reader.timeout)
+        if !reader.silent.contains(where: { $0 == located.home }) { names.append((type, located)) }
+      } catch {
+        // A resource may name something that another system keeps.
+        guard error.code == .notFound else { throw error }
+      }
+    }
+    return try await reader.store.current(names, timeout: reader.timeout).filter { !$0.isHidden }
+  }
+}

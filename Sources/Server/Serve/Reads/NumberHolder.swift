@@ -1,0 +1,34 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetIdentifiers
+import QuartetJSON
+
+extension EncounterStore {
+  /// Returns the active record of the person who has this number, or nil if nobody has it.
+  ///
+  /// A number is verified for one person alone. So that record counts, whoever else has the number or is silent.
+  ///
+  /// - Returns: also what the person's records say of the person together.
+  func person(with number: PatientNumber, timeout: Interval) async throws
+    -> (record: StoredVersion, identity: PersonIdentity)?
+  {
+    let damage = DamageLog()
+    let store = reportingDamage { damage.note($0) }
+    let found = try await store.findPatients(number, timeout: timeout)
+    var people = try await store.people(among: found, timeout: timeout).filter(\.identity.isActive)
+    if people.contains(where: { $0.identity.verified.contains(number) }) {
+      people.removeAll { !$0.identity.verified.contains(number) }
+    } else if let nation = found.silent.first {
+      throw Problem.unavailable("'\(nation)' does not answer, and may know the patient")
+    }
+    guard people.count <= 1 else {
+      throw Problem(
+        .preconditionFailed, "duplicate", "several patients have this number: merge them, or name one by its id")
+    }
+    let records = try await store.current(people.map { (R4.Patient.type, $0.id) }, timeout: timeout)
+    // The patient may be the one whose record cannot be read, and must not be registered a second time.
+    if records.isEmpty, let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
+    return Array(zip(records, people.map(\.identity))).first
+  }
+}

@@ -1,0 +1,31 @@
+import QuartetHTTP
+import QuartetNetwork
+
+extension FHIRServer.Settings {
+  /// Returns the address under which the caller knows this server. A page of another site must not reach it, neither
+  /// directly nor by pointing its own name at this machine.
+  func address(seenBy request: HTTPRequest) throws(Problem) -> String {
+    let (host, scheme) = (request.headers["host"]?.lowercased() ?? "", request.isEncrypted ? "https" : "http")
+    var hosts = ["\(address)"]
+    if let local = request.local { hosts += ["\(local)"] + (local.isLoopback ? ["localhost:\(local.port)"] : []) }
+    let asked = Self.origin(of: "\(scheme)://\(host)")
+    // A proxy may speak another scheme to this server than its callers speak to it.
+    let isPublic = url.map { Self.origin(of: $0) == Self.origin(of: "\($0.prefix { $0 != ":" })://\(host)") } ?? false
+    guard !host.contains("/"), isPublic || hosts.contains(where: { Self.origin(of: "\(scheme)://\($0)") == asked })
+    else {
+      throw Problem(HTTPStatus(421), "foreign-host", "this server is not known by that host name: start it with --url")
+    }
+    let own = [asked, url.map(Self.origin)]
+    guard
+      request.headers.values(of: "origin").allSatisfy({ own.contains(Self.origin(of: $0)) || otherServers.trusts($0) })
+    else { throw Problem(.forbidden, "foreign-origin", "pages of other sites may not call this server") }
+    return url ?? "\(scheme)://\(host)"
+  }
+
+  /// Returns a URL without its path and its scheme's usual port, as browsers write it in the header `Origin`.
+  private static func origin(of url: String) -> String {
+    let origin = url.lowercased().split(separator: "/").prefix(2).joined(separator: "//")
+    let usualPort = origin.hasPrefix("https:") ? ":443" : ":80"
+    return origin.hasSuffix(usualPort) ? String(origin.dropLast(usualPort.count)) : origin
+  }
+}

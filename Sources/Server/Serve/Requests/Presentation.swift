@@ -1,0 +1,111 @@
+import QuartetFHIR
+import QuartetHTTP
+import QuartetJSON
+
+/// Says how a caller wants its answer written. Nothing here changes which resources it gets.
+struct Presentation: Sendable {
+  /// jQuery adds the parameter `_` to get past caches.
+  static let parameters: Set<String> = ["_format", "_pretty", "_summary", "_elements", "_"]
+
+  private static let subsetted: JSONValue = [
+    "system": "http://terminology.hl7.org/CodeSystem/v3-ObservationValue", "code": "SUBSETTED",
+  ]
+  /// These elements change what a resource means, so no subset lacks them.
+  private static let alwaysKept: Set<String> = [
+    "id", "meta", "implicitRules", "modifierExtension", "status", "active", "deceased", "link", "clinicalStatus",
+    "verificationStatus", "intent", "doNotPerform",
+  ]
+
+  private var isPretty: Bool = false
+  private let isPlainJSON: Bool
+  /// The elements that are asked for. Nil means all.
+  private var elements: Set<String>?
+  private var dropsNarrative: Bool = false
+
+  init(_ request: HTTPRequest) throws(Problem) {
+    var types = request.headers.tokens(of: "accept")
+    for (name, value) in try request.decodedQuery() where !value.isEmpty {
+      switch (name, value.lowercased()) {
+      case ("_format", let type): types = [type]
+      case ("_pretty", let flag): isPretty = flag != "false"
+      case ("_elements", _):
+        let names = value.split(whereSeparator: { $0 == "," || $0 == " " }).map { $0.split(separator: ".") }
+        // A path may begin with the type. Of a longer path, the whole element is kept.
+        elements = (elements ?? []).union(
+          names.compactMap { $0.first { $0.first?.isLowercase == true } }.map(String.init))
+      case ("_summary", "text"): elements = ["text"]
+      case ("_summary", "data"): dropsNarrative = true
+      // R4 lets a server answer a request for a summary in full.
+      case ("_summary", "true"), ("_summary", "false"), ("_summary", "count"): break
+      case ("_summary", _): throw .badRequest("'_summary' takes true, false, text, data or count")
+      default: break
+      }
+    }
+    guard types.isEmpty || types.contains(where: { $0.contains("json") || $0.contains("*") }) else {
+      throw Problem(
+        .notAcceptable, "not-served", "only JSON is served: accept application/fhir+json, or add _format=json")
+    }
+    isPlainJSON = types.contains { $0.hasPrefix("application/json") } && !types.contains { $0.contains("fhir") }
+  }
+
+  static func isSubset(_ resource: JSONValue) -> Bool {
+    resource["meta"]?.elements("tag").contains { $0["code"] == subsetted["code"] } == true
+  }
+
+  func apply(to response: inout HTTPResponse) {
+    guard !response.body.isEmpty else { return }
+    if isPlainJSON { response.headers.set("content-type", "application/json; charset=utf-8") }
+    let isCut = (elements != nil || dropsNarrative) && response.status.code < 300
+    guard isPretty || isCut, var json = try? JSONValue(parsing: response.body, limits: Self.answerLimits) else {
+      return
+    }
+    if isCut { json = subset(of: json) }
+    response.body = json.serialized(isPretty ? .pretty : .compact)
+  }
+
+  private static let answerLimits = JSONLimits(bytesMax: .max, depthMax: 128, valuesMax: .max)
+
+  private func subset(of resource: JSONValue) -> JSONValue {
+    var resource = resource
+    let type = resource["resourceType"]?.string ?? ""
+    if type == "Bundle" {
+      let entries = resource.elements("entry").map { entry in
+        var entry = entry
+        if entry["search"]?["mode"] != "include" { entry.setMember("resource", to: entry["resource"].map(subset)) }
+        return entry
+      }
+      resource.setMember("entry", to: .list(entries))
+      return resource
+    }
+    guard !["OperationOutcome", "Parameters"].contains(type), let members = resource.members else { return resource }
+    let known = ResourceValidator.elements(of: type)
+    let kept = members.filter { member in
+      guard let element = known[String(member.name.trimmingPrefix("_"))] else { return true }
+      if dropsNarrative, element.name == "text" { return false }
+      guard let elements else { return true }
+      return element.isRequired || Self.alwaysKept.contains(element.name) || elements.contains(element.name)
+        || elements.contains(member.name)
+    }
+    guard kept.count < members.count else { return resource }
+    var (cut, meta) = (JSONValue.object(kept), resource["meta"] ?? [:])
+    meta.setMember("tag", to: .array(meta.elements("tag") + [Self.subsetted]))
+    cut.setMember("meta", to: meta)
+    return cut
+  }
+}
+
+extension HTTPRequest {
+  func decodedQuery() throws(Problem) -> [QueryItem] {
+    guard let items = queryItems else { throw .badRequest("the query is not percent-encoded UTF-8") }
+    return items
+  }
+
+  /// Returns the value of a preference in the header `Prefer`, in lower case.
+  func preference(_ name: String) -> String? {
+    let parts = headers.tokens(of: "prefer").flatMap { $0.filter { !" \"".contains($0) }.split(separator: ";") }
+    return parts.first { $0.hasPrefix("\(name)=") }.map { String($0.dropFirst(name.count + 1)) }
+  }
+
+  /// Whether the caller would rather have a parameter ignored than refused.
+  var isLenient: Bool { preference("handling") == "lenient" }
+}

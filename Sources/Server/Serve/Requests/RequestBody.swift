@@ -1,0 +1,79 @@
+import QuartetEncounters
+import QuartetFHIR
+import QuartetHTTP
+import QuartetImport
+import QuartetJSON
+
+extension Call {
+  static let bodyLimits = JSONLimits(bytesMax: 1 << 20, depthMax: 64, valuesMax: 50_000)
+  private static let (referencesMax, identifiersMax): (Int, Int) = (128, 16)
+  private static let jsonTypes: [String] = [
+    "application/fhir+json", "application/json", "application/json+fhir", "text/json",
+  ]
+  private static let latinCharsets: Set<String> = ["iso-8859-1", "latin1", "windows-1252"]
+
+  /// Returns the body in UTF-8, if it has one of these media types.
+  func text(ofTypes types: [String]) throws(Problem) -> [UInt8] {
+    func refusal(_ message: String) -> Problem { Problem(.unsupportedMediaType, "not-served", message) }
+    let parts = (request.headers["content-type"] ?? "").lowercased().filter { !" \"".contains($0) }.split(
+      separator: ";")
+    func parameter(_ name: String) -> String? {
+      parts.first { $0.hasPrefix("\(name)=") }.map { String($0.dropFirst(name.count + 1)) }
+    }
+    guard types.contains(String(parts.first ?? "")) else {
+      throw refusal("send the body with 'Content-Type: \(types[0])'")
+    }
+    guard parameter("fhirversion")?.hasPrefix("4.0") ?? true else { throw refusal("only FHIR 4.0 is served") }
+    guard request.headers.tokens(of: "content-encoding").allSatisfy(["gzip", "x-gzip", "identity"].contains) else {
+      throw refusal("send the body uncompressed, or with 'Content-Encoding: gzip'")
+    }
+    let text: [UInt8]?
+    do { text = try BodyText.utf8(request.body, bytesMax: Self.bodyLimits.bytesMax) } catch {
+      throw .badRequest("\(error)")
+    }
+    guard let text else { throw Problem(.contentTooLarge, "too-much", "the body unpacks to more than 1 MiB") }
+    let charset = parameter("charset") ?? "utf-8"
+    guard !charset.hasPrefix("utf"), text.contains(where: { $0 >= 0x80 }) else { return text }
+    // Some libraries name Latin-1 whatever they send. It differs from Windows-1252 in the bytes from 0x80 to 0x9F.
+    if Self.latinCharsets.contains(charset) {
+      if String(validating: text, as: UTF8.self) != nil { return text }
+      if !text.contains(where: { 0x80 <= $0 && $0 <= 0x9F }) { return text.flatMap { Unicode.Scalar($0).utf8 } }
+    }
+    throw refusal("send the body in UTF-8")
+  }
+
+  func body(_ type: String) throws(Problem) -> JSONValue {
+    let bytes = try text(ofTypes: Self.jsonTypes)
+    let json: JSONValue
+    do { json = try JSONValue(parsing: bytes, limits: Self.bodyLimits) } catch {
+      throw .badRequest("line \(error.line) of the body is no JSON: \(error.problem)")
+    }
+    guard json["resourceType"]?.string == type else { throw .badRequest("the body must be a resource of type \(type)") }
+    return json
+  }
+
+  static func validated(_ json: JSONValue, _ form: ResourceValidator.Form) throws(Problem) -> JSONValue {
+    try validated(json, by: ResourceValidator(form: form, identifierSeverity: .error)).resource
+  }
+
+  /// Returns a resource for a plain write, with the codes and identifiers that break the rules of their systems.
+  /// Such a slip would hide a patient or an allergy from a prescriber, so there it is refused.
+  static func validatedWithDoubts(_ json: JSONValue) throws(Problem) -> (resource: JSONValue, doubts: [String]) {
+    let isStrict = [R4.Patient.type, R4.AllergyIntolerance.type].contains(json["resourceType"]?.string)
+    return try validated(json, by: ResourceValidator(identifierSeverity: isStrict ? .error : .warning))
+  }
+
+  private static func validated(_ json: JSONValue, by validator: ResourceValidator) throws(Problem)
+    -> (resource: JSONValue, doubts: [String])
+  {
+    let resource = json.unserved
+    // Each reference and number costs a read.
+    guard resource.references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
+      throw .tooMuch("a resource has \(referencesMax) references and \(identifiersMax) identifiers at most")
+    }
+    let report = validator.validate(resource)
+    if let issue = report.errors.first { throw .invalid(issue.path, "\(issue)") }
+    let doubts = report.issues.filter { if case .identifier = $0.problem { true } else { false } }
+    return (resource, doubts.prefix(4).map { "\($0)" })
+  }
+}

@@ -1,0 +1,234 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetIdentifiers
+import QuartetImport
+import QuartetJSON
+
+/// Looks up what the resources of a plain write name: the matches of their conditions, and the targets of references
+/// that are not in the store's own form. It follows R4's rules for transactions.
+struct Resolver: Sendable {
+  private typealias Found = (id: ResourceID, json: JSONValue)
+
+  private let writer: Writer
+  private let submissions: [Submission]
+  /// For each submission, the resource that meets its condition.
+  private(set) var existing: [StoredVersion?]
+  /// An existing patient stays as it is, so an alert that the caller has brought must not vanish without a word.
+  private(set) var warnings: [EncounterWarning] = []
+  /// The patient whom the write is about. It is nil if that one is new.
+  private var patient: ResourceID?
+  /// The references to the patients who were found by a number.
+  private var subjects: [PatientNumber: String] = [:]
+  /// The patient's resources of the types that conditions ask for.
+  private var records: [String: [Found]] = [:]
+
+  private var timeout: Interval { writer.call.timeout }
+
+  init(writer: Writer, _ submissions: [Submission]) async throws {
+    self.writer = writer
+    self.submissions = submissions
+    existing = submissions.map { _ in nil }
+    let conditions = submissions.compactMap { one in one.condition.map { [AnyHashable(one.type), AnyHashable($0)] } }
+    guard Set(conditions).count == conditions.count else {
+      throw Problem.invalid("Bundle.entry.request.ifNoneExist", "two entries have the same condition: send one of them")
+    }
+    if let place = submissions.firstIndex(where: { $0.type == R4.Patient.type }) {
+      existing[place] = try await existingPatient(submissions[place])
+      patient = existing[place]?.name.id
+    } else if submissions.contains(where: { $0.condition != nil || $0.json.references.contains { $0.contains("?") } }) {
+      patient = try await namedPatient()
+    }
+    for (place, submission) in submissions.enumerated() where submission.type != R4.Patient.type {
+      guard let condition = submission.condition, let id = try await match(submission.type, condition) else { continue }
+      existing[place] = try await writer.store.newest(submission.type, id, timeout: timeout)
+    }
+  }
+
+  func entries() async throws -> [SaveResources.Entry] {
+    var (resolver, entries): (Resolver, [SaveResources.Entry]) = (self, [])
+    for (submission, found) in zip(submissions, existing) {
+      var entry = SaveResources.Entry(submission.json, placeholder: submission.fullURL)
+      (entry.condition, entry.existing, entry.doubts) = (submission.condition, found?.name, submission.doubts)
+      if found == nil {
+        entry.resolved = try await resolver.resolving(submission.json, in: submission)
+        try await resolver.findSubjectByNumber(of: &entry)
+      }
+      entries.append(entry)
+    }
+    return entries
+  }
+
+  // MARK: Conditions
+
+  private mutating func existingPatient(_ submission: Submission) async throws -> StoredVersion? {
+    guard case .number(let number) = submission.condition,
+      let (record, identity) = try await writer.store.person(with: number, timeout: timeout)
+    else { return nil }
+    if let doubt = PersonIdentity(patient: submission.json).doubt(thatItIs: identity),
+      try await !writer.hasMade(record.name)
+    {
+      throw Problem(
+        .conflict, "anothers-record", "\(record.name.reference) has this number, and \(doubt): check who it is")
+    }
+    if let stated = R4.Patient(json: submission.json), let stored = R4.Patient(json: record.json) {
+      warnings = stated.warnings(ofAlertsNotIn: stored, record.name)
+    }
+    return record
+  }
+
+  private mutating func namedPatient() async throws -> ResourceID? {
+    guard let first = submissions.first else { return nil }
+    let member = first.json.patientMember
+    var entry = SaveResources.Entry(first.json)
+    if let subject = first.json[member] {
+      entry.resolved.setMember(member, to: try await resolving(subject, in: first))
+    }
+    try await findSubjectByNumber(of: &entry)
+    return try await stored(patient: entry.resolved[member]?["reference"]?.string ?? "")
+  }
+
+  private func stored(patient reference: String) async throws -> ResourceID? {
+    guard case .relative(R4.Patient.type, let text) = ReferenceText(reference), let id = ResourceID(text) else {
+      return nil
+    }
+    do { return try await writer.locate(R4.Patient.type, id) } catch let error as EncounterError
+      where error.code == .notFound
+    {
+      return nil
+    }
+  }
+
+  /// No index leads from an identifier to a resource, so the patient's record is searched.
+  private mutating func match(_ type: String, _ condition: SaveResources.Condition) async throws -> ResourceID? {
+    guard let patient else { return nil }
+    if records[type] == nil { records[type] = try await record(of: patient, type) }
+    let matches = (records[type] ?? []).filter { condition.isMet(by: $0.json) && !$0.json.isEnteredInError }
+    guard matches.count <= 1 else {
+      throw Problem(
+        .preconditionFailed, "duplicate", "the patient has several of the type \(type) with this identifier")
+    }
+    return matches.first?.id
+  }
+
+  private func record(of patient: ResourceID, _ type: String) async throws -> [Found] {
+    let store = writer.store
+    guard type == R4.Encounter.type else {
+      return try await store.record(of: patient, only: type, timeout: timeout).resources.map {
+        (ResourceID($0.id.text, at: $0.nation) ?? $0.id, $0.json)
+      }
+    }
+    let names = try await store.encounters(of: patient, limit: Page.rowsMax, timeout: timeout).map {
+      (type, $0.encounter)
+    }
+    var found: [Found] = []
+    for start in stride(from: 0, to: names.count, by: Page.countMax) {
+      let some = Array(names[start...].prefix(Page.countMax))
+      found += try await store.current(some, timeout: timeout).map { ($0.name.id, $0.json) }
+    }
+    return found
+  }
+
+  // MARK: References
+
+  private mutating func resolving(_ json: JSONValue, in submission: Submission) async throws -> JSONValue {
+    if var elements = json.array {
+      for place in elements.indices { elements[place] = try await resolving(elements[place], in: submission) }
+      return .array(elements)
+    }
+    guard var members = json.members else { return json }
+    for place in members.indices { members[place].value = try await resolving(members[place].value, in: submission) }
+    var resolved = JSONValue.object(members)
+    guard let text = json["reference"]?.string, !submissions.contains(where: { $0.fullURL == text }) else {
+      return resolved
+    }
+    if case .conditional(let type, let query) = ReferenceText(text), !SaveResources.types.contains(type) {
+      // Nothing of such a type can be searched for here, and the identifier says the same.
+      guard let (system, value) = ReferenceText.identifier(of: query) else { return resolved }
+      resolved.setMember("reference", to: nil)
+      resolved.setMember("type", to: .string(type))
+      resolved.setMember("identifier", to: ["system": .string(system), "value": .string(value)])
+    } else {
+      resolved.setMember("reference", to: .string(try await target(of: text, in: submission)))
+    }
+    return resolved
+  }
+
+  private mutating func target(of text: String, in submission: Submission) async throws -> String {
+    switch ReferenceText(text) {
+    case .relative(let type, let id):
+      var absolute: String?
+      if case .absolute(let base, _, _) = ReferenceText(submission.fullURL ?? "") { absolute = "\(base)/\(type)/\(id)" }
+      // Many systems name an entry by its own id, whatever its fullUrl is.
+      let isForeign = ResourceID(id)?.isMadeHere == false && submissions.count > 1
+      let place =
+        submissions.firstIndex { absolute != nil && $0.fullURL == absolute }
+        ?? submissions.firstIndex { isForeign && $0.type == type && $0.sourceID == id }
+      return place.map(SaveResources.link) ?? text
+    case .absolute(let base, let type, let id):
+      let isSubject = [R4.Patient.type, R4.Encounter.type].contains(type)
+      let isOwn = base == writer.call.base || isSubject && ResourceID(id)?.isMadeHere == true
+      return isOwn ? String(text.dropFirst(base.count + 1)) : text
+    case .conditional(let type, let query):
+      guard let condition = SaveResources.Condition(try Writer.condition(query), for: type) else {
+        throw Submission.conditionNotServed(for: type)
+      }
+      if case .number(let number) = condition { return try await reference(toPatientWith: number, at: submission.type) }
+      if let place = submissions.firstIndex(where: { $0.type == type && condition.isMet(by: $0.json) }) {
+        return SaveResources.link(toEntry: place)
+      }
+      guard let id = try await match(type, condition) else {
+        throw Problem.invalid(
+          submission.type, "the patient has no \(type) with the identifier of a conditional reference")
+      }
+      return "\(type)/\(id)"
+    case .contained, .urn, .elsewhere: return text
+    }
+  }
+
+  /// Finds a subject by its number, unless its reference leads to a patient.
+  private mutating func findSubjectByNumber(of entry: inout SaveResources.Entry) async throws {
+    let (member, type) = (entry.json.patientMember, entry.json["resourceType"]?.string ?? "")
+    guard var subject = entry.resolved[member], let number = subject.patientNumber else { return }
+    if let text = subject["reference"]?.string {
+      let isEntry = submissions.indices.contains {
+        [submissions[$0].fullURL, SaveResources.link(toEntry: $0)].contains(text)
+      }
+      guard !isEntry, !text.hasPrefix("#"), try await stored(patient: text) == nil else { return }
+      entry.replacedMembers.append("\(type).\(member).reference")
+    }
+    subject.setMember("reference", to: .string(try await reference(toPatientWith: number, at: "\(type).\(member)")))
+    entry.resolved.setMember(member, to: subject)
+  }
+
+  private mutating func reference(toPatientWith number: PatientNumber, at path: String) async throws -> String {
+    if let place = submissions.firstIndex(where: { SaveResources.Condition.number(number).isMet(by: $0.json) }) {
+      return SaveResources.link(toEntry: place)
+    }
+    if let known = subjects[number] { return known }
+    let reference = "\(R4.Patient.type)/\(try await writer.patient(with: number, at: path))"
+    subjects[number] = reference
+    return reference
+  }
+}
+
+extension Writer {
+  func patient(with number: PatientNumber, at path: String) async throws -> ResourceID {
+    guard let holder = try await store.person(with: number, timeout: call.timeout) else {
+      throw Problem(
+        .unprocessableContent, "not-found", "no patient has the number in '\(path)': create the patient first", at: path
+      )
+    }
+    return holder.record.name.id
+  }
+}
+
+extension JSONValue {
+  /// The national number in a Reference's identifier. Without its system, ten digits may be any hospital's own number.
+  var patientNumber: PatientNumber? {
+    guard let system = self["identifier"]?["system"]?.string, let value = self["identifier"]?["value"]?.string else {
+      return nil
+    }
+    return PatientNumber.Scheme(system: system).flatMap { try? PatientNumber(value, as: $0) }
+  }
+}
