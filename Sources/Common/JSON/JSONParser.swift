@@ -10,6 +10,12 @@ extension JSONValue {
   public init(parsing text: String, limits: JSONLimits = JSONLimits()) throws(JSONError) {
     try self.init(parsing: Array(text.utf8), limits: limits)
   }
+
+  /// Parses one or more values that follow each other. The limits hold for all of them together.
+  package static func sequence(parsing bytes: [UInt8], limits: JSONLimits) throws(JSONError) -> [JSONValue] {
+    var parser = JSONParser(bytes: bytes, limits: limits)
+    return try parser.sequence()
+  }
 }
 
 /// Recursive descent over the bytes; `position` is the next byte not yet taken.
@@ -28,11 +34,25 @@ struct JSONParser {
   }
 
   mutating func whole() throws(JSONError) -> JSONValue {
+    let value = try first()
+    guard position == bytes.count else { throw error(.trailing) }
+    return value
+  }
+
+  mutating func sequence() throws(JSONError) -> [JSONValue] {
+    var found = [try first()]
+    while position < bytes.count {
+      found.append(try value())
+      skipSpace()
+    }
+    return found
+  }
+
+  private mutating func first() throws(JSONError) -> JSONValue {
     guard bytes.count <= limits.bytesMax else { throw error(.tooLarge(limit: limits.bytesMax), at: 0) }
     if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { throw error(.byteOrderMark, at: 0) }
     let value = try self.value()
     skipSpace()
-    guard position == bytes.count else { throw error(.trailing) }
     return value
   }
 

@@ -138,6 +138,7 @@ struct EtcdCalls: Sendable {
       }
       return try await store.transaction(transaction, options: writeOptions)
     } catch {
+      if error.code == .tooLarge, let refusal = await fullLease(in: transaction) { throw refusal }
       throw GatewayError(error)
     }
   }

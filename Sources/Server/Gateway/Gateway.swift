@@ -21,6 +21,8 @@ public import QuartetWire
 public final class Gateway: Sendable {
   private let stores: any Stores
   private let node: String
+  /// The keyspace of a plain `/v3`.
+  private let etcdKeyspace: String?
   private let limits: GatewayLimits
   private let probe: StatusProbe
   private let admission: Admission
@@ -65,19 +67,20 @@ public final class Gateway: Sendable {
 
   package convenience init(
     client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
-    noteRefusal: @escaping @Sendable (String) -> Void, refusals: GatewayRefusals,
+    noteRefusal: @escaping @Sendable (String) -> Void, refusals: GatewayRefusals, etcdKeyspace: String?,
     status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
   ) {
     self.init(
       stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls,
-      noteRefusal: noteRefusal, refusals: refusals)
+      noteRefusal: noteRefusal, refusals: refusals, etcdKeyspace: etcdKeyspace)
   }
 
   init(
     stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
     tls: (@Sendable () -> TLSState)? = nil, noteRefusal: @escaping @Sendable (String) -> Void = { _ in },
-    refusals: GatewayRefusals = GatewayRefusals()
+    refusals: GatewayRefusals = GatewayRefusals(), etcdKeyspace: String? = nil
   ) {
+    self.etcdKeyspace = etcdKeyspace
     self.noteRefusal = noteRefusal
     self.refusals = refusals
     self.tls = tls
@@ -104,7 +107,7 @@ public final class Gateway: Sendable {
 
   /// - Parameter answer: called once.
   func handle(_ request: HTTPRequest, answer: @escaping @Sendable (HTTPResponse) -> Void) {
-    let match = RouteMatch(request)
+    let match = RouteMatch(request, etcdKeyspace: etcdKeyspace)
     let exchange = Exchange(match.route, request, metrics, answer: answer)
     let state = match.route.isProbe ? nil : tls?()
     var caller: Caller?
@@ -136,7 +139,7 @@ public final class Gateway: Sendable {
     case .noKeyspace: exchange.respond(.noKeyspace())
     case .unimplemented: exchange.respond(.unimplemented("this service of etcd's is not served here"))
     case .put, .range, .deleteRange, .transaction, .compaction, .status, .outcome, .keyspaces, .grant, .keepAlive, .revoke,
-      .timeToLive, .leases:
+      .timeToLive, .leases, .members:
       answerFromStore(match, exchange, caller, state)
     }
   }
@@ -171,12 +174,12 @@ public final class Gateway: Sendable {
     _ match: RouteMatch, _ request: HTTPRequest, _ ticket: Admission.Ticket, _ caller: Caller?, _ state: TLSState?
   ) async throws(GatewayError) -> [UInt8] {
     let headers = try CallHeaders(request.headers, limits: limits)
-    let showsStatus = match.route == .keyspaces || match.route == .status
+    let showsStatus = [.keyspaces, .status, .members].contains(match.route)
     if showsStatus, let caller, let refusal = state?.rules.refusal(of: .seeStatus, in: "", by: caller) {
       noteRefusal(refusal.message)
       throw GatewayError(QuartetError(code: .unauthorised, outcome: .notApplied, message: refusal.message))
     }
-    if match.route == .keyspaces { return try await keyspaces(headers).serialized() }
+    if match.route == .keyspaces { return EtcdAnswer.keyspaces(try await clusterMap(headers)).serialized() }
     // A keyspace is named like a node: whatever else is asked for cannot exist.
     guard NodeID(match.keyspace) != nil else { throw .unknownKeyspace() }
     var store: any KeyValueStore = OwnHistoryStore(store: stores.store(match.keyspace), node: node, probe: probe, limits: limits)
@@ -187,6 +190,7 @@ public final class Gateway: Sendable {
     if match.route == .outcome {
       return try await calls.outcome(of: try CallHeaders.identifier("the request's id", match.argument)).serialized()
     }
+    if match.route == .keepAlive { return try await calls.keepAlive(body: request.body) }
     var reader = try MessageReader(
       body: request.body, tooMany: match.route == .transaction ? EtcdText.tooManyOperations : EtcdText.tooLarge)
     switch match.route {
@@ -196,15 +200,16 @@ public final class Gateway: Sendable {
     case .transaction: return try await calls.transaction(try EtcdTransaction(from: &reader)).serialized()
     case .compaction: return try await calls.compact(try EtcdCompaction(from: &reader)).serialized()
     case .grant: return try await calls.grant(&reader).serialized()
-    case .keepAlive: return try await calls.keepAlive(&reader).serialized()
     case .revoke: return try await calls.revoke(&reader).serialized()
     case .timeToLive: return try await calls.timeToLive(&reader).serialized()
     case .leases: return try await calls.leases(&reader).serialized()
     case .status:
       try reader.finish()
       return try await status(of: match.keyspace, headers).serialized()
+    case .members:
+      return try await members(of: match.keyspace, &reader, headers, isEncrypted: request.isEncrypted).serialized()
     case .server, .root, .version, .livez, .readyz, .metrics, .keyspaces, .outcome, .unimplemented, .noKeyspace, .unknown,
-      .watch:
+      .watch, .keepAlive:
       throw .unknownPath()
     }
   }
@@ -222,28 +227,36 @@ public final class Gateway: Sendable {
 
   private func answerWatch(_ match: RouteMatch, _ exchange: Exchange, _ share: Share?) async {
     do throws(GatewayError) {
-      let place = try placeOfWatch(in: match.keyspace, by: share)
+      let firstPlace = try placeOfWatch(in: match.keyspace, by: share)
       let headers = try CallHeaders(exchange.request.headers, limits: limits)
-      var reader = try MessageReader(body: exchange.request.body)
-      let watch = try EtcdWatch(from: &reader)
+      let wanted = try EtcdWatch.all(in: exchange.request.body)
       guard NodeID(match.keyspace) != nil, let source = stores.store(match.keyspace) as? any ChangeSource else {
         throw .unknownKeyspace()
       }
       var request = exchange.request
       request.body = []
-      @Sendable func admit(_ request: HTTPRequest) throws(GatewayError) {
-        guard request.isEncrypted, let state = tls?() else { return }
-        guard state.knowsRevocations else { throw .unknownRevocations() }
-        let caller = try state.caller(of: request, at: Clock.wall())
-        let rights = CallersKeyspace(store: source, caller: caller, rules: state.rules, noteRefusal: noteRefusal)
-        do { try rights.require(.read(.range(RangeQuery(range: watch.range)))) } catch { throw GatewayError(error) }
+      let deadline = Deadline(in: headers.timeout)
+      var begun: [(watch: EtcdWatch, start: WatchStart, place: Admission.Ticket)] = []
+      for watch in wanted {
+        let place = begun.isEmpty ? firstPlace : try placeOfWatch(in: match.keyspace, by: share)
+        try admit(request, to: watch.range, of: source)
+        begun.append((watch, try await watch.begin(on: source, timeout: deadline.remaining), place))
       }
-      try admit(request)
-      let first = try await watch.begin(on: source, timeout: headers.timeout)
       let stream = HTTPStream()
-      stream.run { [request] in
-        await watch.serve(MeteredSource(source, place), from: first, to: stream) { () throws(GatewayError) in try admit(request) }
-        place.leave()
+      stream.run { [self, request, begun] in
+        let shared = WatchStream(stream)
+        // Clients learn the ids of their watches from the order of these messages.
+        for (watch, start, _) in begun { _ = await shared.send(watch.created(start)) }
+        await withDiscardingTaskGroup { group in
+          for (watch, start, place) in begun {
+            group.addTask {
+              await watch.serve(MeteredSource(source, place), from: start, to: shared) { () throws(GatewayError) in
+                try self.admit(request, to: watch.range, of: source)
+              }
+              place.leave()
+            }
+          }
+        }
       }
       var response = HTTPResponse.json(.ok, [])
       response.stream = stream
@@ -253,12 +266,33 @@ public final class Gateway: Sendable {
     }
   }
 
-  private func keyspaces(_ headers: CallHeaders) async throws(GatewayError) -> JSONValue {
+  private func admit(_ request: HTTPRequest, to range: KeyRange, of source: any ChangeSource) throws(GatewayError) {
+    guard request.isEncrypted, let state = tls?() else { return }
+    guard state.knowsRevocations else { throw .unknownRevocations() }
+    let caller = try state.caller(of: request, at: Clock.wall())
+    let rights = CallersKeyspace(store: source, caller: caller, rules: state.rules, noteRefusal: noteRefusal)
+    do { try rights.require(.read(.range(RangeQuery(range: range)))) } catch { throw GatewayError(error) }
+  }
+
+  private func clusterMap(_ headers: CallHeaders) async throws(GatewayError) -> ClusterMap {
     do {
-      return EtcdAnswer.keyspaces(try await stores.cluster(timeout: headers.timeout))
+      return try await stores.cluster(timeout: headers.timeout)
     } catch {
       throw GatewayError(error)
     }
+  }
+
+  /// It needs no majority, so that a client can look for another node during an outage.
+  private func members(
+    of name: String, _ reader: inout MessageReader, _ headers: CallHeaders, isEncrypted: Bool
+  ) async throws(GatewayError) -> JSONValue {
+    guard try !reader.bool("linearizable") else {
+      throw .unimplemented("field 'linearizable' is not served: leave it out to get the members that one node knows")
+    }
+    try reader.finish()
+    let map = try await clusterMap(headers)
+    guard let keyspace = map.keyspaces.first(where: { $0.name == name }) else { throw .unknownKeyspace() }
+    return EtcdAnswer.members(map, keyspace, node: node, scheme: isEncrypted ? "https" : "http")
   }
 
   /// As in etcd it is this node's own view.

@@ -63,7 +63,8 @@ struct GatewayError: Error, Hashable, Sendable {
     GatewayError(
       .notFound, reason: "unknownPath",
       "each keyspace has an API of its own: ask at /keyspaces/{keyspace}/v3 in place of /v3, as /keyspaces/england/v3; GET "
-        + "/keyspaces names them")
+        + "/keyspaces names them. For a client that cannot change its path, set etcd-keyspace under [service] in every "
+        + "node's settings, or run 'quartet dev --etcd-keyspace NATION'")
   }
 
   static func plaintext() -> GatewayError {

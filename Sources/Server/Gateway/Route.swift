@@ -22,6 +22,7 @@ enum Route: String, Hashable, Sendable, CaseIterable {
   case timeToLive = "/v3/lease/timetolive"
   case leases = "/v3/lease/leases"
   case status = "/v3/maintenance/status"
+  case members = "/v3/cluster/member/list"
   case outcome = "/v3/outcome"
   /// A service of etcd's that this store does not have.
   case unimplemented = "/v3/unimplemented"
@@ -35,7 +36,7 @@ enum Route: String, Hashable, Sendable, CaseIterable {
     case .server: .options
     case .root, .version, .livez, .readyz, .metrics, .keyspaces, .outcome: .get
     case .put, .range, .deleteRange, .transaction, .compaction, .status, .watch, .grant, .keepAlive, .revoke, .timeToLive,
-      .leases:
+      .leases, .members:
       .post
     case .unimplemented, .noKeyspace, .unknown: nil
     }
@@ -79,8 +80,15 @@ struct RouteMatch: Hashable, Sendable {
   }
 
   /// Where a request leads.
-  init(_ request: HTTPRequest) {
-    if request.path == "*" { self.init(.server) } else { self.init(request.pathSegments) }
+  /// - Parameter etcdKeyspace: the keyspace of a plain `/v3`.
+  init(_ request: HTTPRequest, etcdKeyspace: String? = nil) {
+    if request.path == "*" {
+      self.init(.server)
+    } else if let etcdKeyspace, let segments = request.pathSegments, segments.first == "v3" {
+      self.init(["keyspaces", etcdKeyspace] + segments)
+    } else {
+      self.init(request.pathSegments)
+    }
   }
 
   /// Reads a path's decoded parts; nil parts are those of a malformed path.
@@ -117,6 +125,7 @@ struct RouteMatch: Hashable, Sendable {
     case ["lease", "timetolive"], ["kv", "lease", "timetolive"]: .timeToLive
     case ["lease", "leases"], ["kv", "lease", "leases"]: .leases
     case ["maintenance", "status"]: .status
+    case ["cluster", "member", "list"]: .members
     case _ where rest.count == 2 && rest[0] == "outcome": .outcome
     case _ where etcdServices.contains(rest[0]): .unimplemented
     default: .unknown
@@ -125,7 +134,7 @@ struct RouteMatch: Hashable, Sendable {
 
   static let index = """
     Quartet. Keys and values in etcd's v3 JSON shape. Each keyspace has an API of its own: an etcd client is told the path
-    /keyspaces/{keyspace}/v3 in place of /v3.
+    /keyspaces/{keyspace}/v3 in place of /v3. With the setting etcd-keyspace, /v3 itself serves that keyspace.
       POST /keyspaces/{keyspace}/v3/kv/put
       POST /keyspaces/{keyspace}/v3/kv/range
       POST /keyspaces/{keyspace}/v3/kv/deleterange
@@ -138,6 +147,7 @@ struct RouteMatch: Hashable, Sendable {
       POST /keyspaces/{keyspace}/v3/lease/timetolive
       POST /keyspaces/{keyspace}/v3/lease/leases
       POST /keyspaces/{keyspace}/v3/maintenance/status
+      POST /keyspaces/{keyspace}/v3/cluster/member/list
       GET  /keyspaces/{keyspace}/v3/outcome/{request-id}
       GET  /keyspaces
       GET  /version

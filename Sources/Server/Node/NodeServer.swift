@@ -270,7 +270,8 @@ public final class NodeServer: Sendable {
       let refused: @Sendable (String) -> Void = { [tls = context.tls] in tls?.noteRefusal($0) }
       let gateway = Gateway(
         client: client, node: configuration.node.id.name, tls: state, noteRefusal: refused,
-        refusals: context.tls?.gatewayRefusals ?? GatewayRefusals()
+        refusals: context.tls?.gatewayRefusals ?? GatewayRefusals(),
+        etcdKeyspace: configuration.service.etcdKeyspace?.description
       ) { answer in
         mailbox.put(.status(StatusQuestion(answer: answer)))
       }

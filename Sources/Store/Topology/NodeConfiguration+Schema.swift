@@ -220,7 +220,15 @@ extension NodeConfiguration {
       Knob(
         "http-request-max", .duration(.seconds(1) ... .seconds(3_600)), .means(.duration(.seconds(60))),
         "How long the sending of one request may take. At least http-idle."),
+      etcdKeyspace,
     ])
+
+  static let etcdKeyspace: Knob = Knob(
+    "etcd-keyspace", .nation, .off(example: .text("england")),
+    """
+    The keyspace that is served at /v3, for etcd's clients that cannot be given another path. All nodes must have the \
+    same, because these clients move from node to node.
+    """)
 
   private static let diagnostics = SettingsSchema.Table(
     "diagnostics", doc: "What the node says about itself. Keys and values of data are never logged.",

@@ -44,6 +44,8 @@ public struct NodeConfiguration: Hashable, Sendable {
     public var httpBodyBytesMax: Int
     public var httpIdle: Interval
     public var httpRequestMax: Interval
+    /// The nation whose keyspace a plain `/v3` serves. It is nil if that path is refused.
+    public var etcdKeyspace: Nation?
   }
 
   /// Paths of PEM files.
@@ -154,7 +156,8 @@ public struct NodeConfiguration: Hashable, Sendable {
     self.service = Service(
       maxConnections: service.integer("max-connections"), httpHeaderBytesMax: service.size("http-header-max"),
       httpBodyBytesMax: service.size("http-body-max"), httpIdle: service.duration("http-idle"),
-      httpRequestMax: service.duration("http-request-max"))
+      httpRequestMax: service.duration("http-request-max"),
+      etcdKeyspace: service.optionalText("etcd-keyspace").flatMap { Nation($0) })
     logLevel = LogLevel(rawValue: settings["diagnostics"].text("log-level")) ?? .info
     let backup = settings["backup"]
     if let directory = backup.optionalText("directory"), let certificate = backup.optionalText("certificate") {

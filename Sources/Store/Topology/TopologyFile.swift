@@ -7,6 +7,8 @@ public struct TopologyFile: Hashable, Sendable {
   public let dataDirectory: String
   /// What the cluster is to survive; nil when the file does not say.
   public let goals: [SurvivalGoal]?
+  /// The nation whose keyspace every node serves at `/v3`. It is nil if the file names none.
+  public let etcdKeyspace: Nation?
 
   /// Node i, from 0, takes this many ports from base-port + `portsPerNode` × i: client, peer, http, the rest spare.
   public static let portsPerNode = 10
@@ -29,6 +31,7 @@ public struct TopologyFile: Hashable, Sendable {
           Knob(
             "survives", .text, .off(example: .text("supplier+node, nation")),
             "Goals that changes of members must keep: supplier, nation or a label, each with +node for one node more."),
+          NodeConfiguration.etcdKeyspace,
         ]),
       SettingsSchema.Table(
         "node", isRepeated: true, countMin: 1, doc: "One table for each node.",
@@ -81,6 +84,7 @@ public struct TopologyFile: Hashable, Sendable {
     }
     cluster = ClusterDescription(nodes: nodes)
     dataDirectory = settings[""].text("data")
+    etcdKeyspace = settings[""].optionalText("etcd-keyspace").flatMap { Nation($0) }
     goals = settings[""].optionalText("survives")?.split(separator: ",").compactMap { word in
       let goal = SurvivalGoal(word: String(word))
       switch goal?.dimension {
@@ -114,6 +118,7 @@ public struct TopologyFile: Hashable, Sendable {
     }
     var lines = ["# Settings of node \(id), made from a topology file."] + identity(node)
     lines += [line("data", "\(dataDirectory)/\(id)"), "", "[listen]"] + addresses(node)
+    if let etcdKeyspace { lines += ["", "[service]", line("etcd-keyspace", etcdKeyspace.description)] }
     for node in cluster.nodes { lines += ["", "[[node]]"] + identity(node) + addresses(node) }
     return lines.joined(separator: "\n") + "\n"
   }

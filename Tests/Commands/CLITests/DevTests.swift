@@ -56,6 +56,23 @@ import QuartetTopology
     #expect(throws: CommandFailure.self) { try plan("--topology", path, "--nodes", "5") }
   }
 
+  @Test("The keyspace of a plain /v3 reaches each node's settings, from the option or from a topology file")
+  func etcdKeyspace() throws {
+    func keyspaces(_ plan: DevPlan) throws -> Set<Nation?> {
+      let settings = plan.topology.cluster.nodes.compactMap { plan.topology.nodeSettings(of: $0.id) }
+      return Set(try settings.map { try NodeConfiguration(parsing: $0).service.etcdKeyspace })
+    }
+    #expect(try keyspaces(plan()) == [nil])
+    #expect(try keyspaces(plan("--etcd-keyspace", "wales")) == [.wales])
+    #expect(throws: (any Error).self) { try plan("--etcd-keyspace", "system") }
+    let directory = try TemporaryDirectory()
+    let path = directory.path + "/a.topology"
+    let text = DevPlan.text(try plan().topology.cluster, data: "/d", basePort: 9_000, etcdKeyspace: "scotland")
+    try LocalFiles.replace(path, with: Array(text.utf8))
+    #expect(try keyspaces(plan("--topology", path)) == [.scotland])
+    #expect(try keyspaces(plan("--topology", path, "--etcd-keyspace", "wales")) == [.wales])
+  }
+
   @Test("Each node's settings file can be read as a node reads it")
   func settings() throws {
     let plan = try plan("--data", "/d")

@@ -46,7 +46,13 @@ final class FakeCluster: Stores {
 
   func cluster(timeout: Interval) async throws(QuartetError) -> ClusterMap {
     ClusterMap(
-      cluster: Self.clusterID, nodes: [],
+      cluster: Self.clusterID,
+      nodes: [
+        .init(
+          name: Self.nodeName, nation: "england", supplier: "A", client: "127.0.0.1:7400", peer: "127.0.0.1:7401",
+          http: "127.0.0.1:7402"),
+        .init(name: "wales-1", nation: "wales", supplier: "B", client: "[::1]:7410", peer: "[::1]:7411", http: "[::1]:7412"),
+      ],
       keyspaces: [.init(name: "england", group: GroupID(1), leader: Self.nodeName, term: 7)])
   }
 

@@ -40,6 +40,9 @@ enum DevCommands {
       OptionSpec("--tls", nil, "Use TLS, with certificates that are made in DIR/tls. --fresh keeps their keys."),
       OptionSpec("--backup", "REPO", "Two nodes write backups there. The private key is left as DIR/backup.key."),
       OptionSpec("--restored", "DIR", "Begin with the states that 'quartet restore' has made, and load no encounters."),
+      OptionSpec(
+        "--etcd-keyspace", "NATION", "Serve this nation's keyspace at /v3 too, for etcd's clients such as Patroni.",
+        .word(Nation.allCases.map(\.description))),
       IndexKeyFile.option,
       OptionSpec("--supplier", "NAME", "With kill and restart: all nodes of this supplier."),
       OptionSpec("--cluster", "FILE", "With kill, restart and stop: the cluster.json of the one that is meant."),

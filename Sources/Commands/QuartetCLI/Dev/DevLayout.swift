@@ -92,10 +92,15 @@ struct DevPlan: Sendable {
     let data = try invocation.text("--data").map { (path) throws(FileProblem) in try LocalFiles.absolute(path) }
     let description: ClusterDescription
     let directory: String
+    var etcdKeyspace: String?
+    if invocation.has("--etcd-keyspace") {
+      etcdKeyspace = try invocation.choice("--etcd-keyspace", of: Nation.allCases.map(\.description), default: "")
+    }
     if let path = invocation.text("--topology") {
       if invocation.has("--nodes") { throw CommandFailure.usage("--nodes and --topology exclude each other") }
       let given = try Self.read(path)
       description = given.cluster
+      etcdKeyspace = etcdKeyspace ?? given.etcdKeyspace?.description
       directory = try data ?? LocalFiles.absolute(given.dataDirectory)
     } else {
       let table = nodes == "5" ? Self.five : Self.seven
@@ -110,7 +115,8 @@ struct DevPlan: Sendable {
     backups = try DevBackups(invocation, layout)
     certificates = invocation.has("--tls") ? DevCertificates(layout) : nil
     let text = Self.text(
-      description, data: directory, basePort: invocation.has("--topology") ? basePort : basePort ?? 7_400)
+      description, data: directory, basePort: invocation.has("--topology") ? basePort : basePort ?? 7_400,
+      etcdKeyspace: etcdKeyspace)
     do {
       topology = try TopologyFile(parsing: text)
     } catch {
@@ -127,10 +133,11 @@ struct DevPlan: Sendable {
   }
 
   /// The topology with this data directory, and with addresses from this port where one is given.
-  static func text(_ cluster: ClusterDescription, data: String, basePort: Int?) -> String {
+  static func text(_ cluster: ClusterDescription, data: String, basePort: Int?, etcdKeyspace: String?) -> String {
     func line(_ key: String, _ value: String) -> String { "\(key) = \(SettingsValue.text(value))" }
     var lines = [line("data", data)]
     if let basePort { lines.append("base-port = \(basePort)") }
+    if let etcdKeyspace { lines.append(line("etcd-keyspace", etcdKeyspace)) }
     for node in cluster.nodes {
       lines += ["", "[[node]]", line("name", node.id.name), line("nation", node.nation.description)]
       lines.append(line("supplier", node.supplier.name))

@@ -76,6 +76,22 @@ enum EtcdAnswer {
     ])
   }
 
+  /// etcd's MemberListResponse. Its header has no revision, as in etcd.
+  ///
+  /// - Parameter scheme: of the request. Either all nodes of a cluster have TLS, or none has.
+  static func members(_ map: ClusterMap, _ keyspace: ClusterMap.Keyspace, node: String, scheme: String) -> JSONValue {
+    let origin = Origin(
+      keyspace: keyspace.name, revision: .zero, node: node, nation: map.nodes.first { $0.name == node }?.nation ?? "",
+      cluster: map.cluster, term: keyspace.term)
+    let members = map.nodes.map { member in
+      JSONValue.object(present: [
+        "ID": number(memberID(member.name)), "name": text(member.name),
+        "peerURLs": [.string("quartet://\(member.peer)")], "clientURLs": [.string("\(scheme)://\(member.http)")],
+      ])
+    }
+    return ["header": header(origin), "members": .array(members)]
+  }
+
   /// What etcd answers at `/version`: its clients take the API's path from it. The version is the one whose answers these are.
   static let version: JSONValue = ["etcdserver": "3.5.0", "etcdcluster": "3.5.0"]
 

@@ -30,8 +30,16 @@ extension EtcdCalls {
     return ["header": EtcdAnswer.header(reply.origin), "ID": reply.value.id.json, "TTL": whole(reply.value.timeToLive)]
   }
 
-  func keepAlive(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
-    let id = try Self.id(&reader)
+  /// Returns one line for each message of the body.
+  func keepAlive(body: [UInt8]) async throws(GatewayError) -> [UInt8] {
+    var ids: [LeaseID] = []
+    for var reader in try MessageReader.stream(body: body) { ids.append(try Self.id(&reader)) }
+    var lines: [[UInt8]] = []
+    for id in ids { lines.append(try await keepAlive(id).serialized()) }
+    return Array(lines.joined(separator: [UInt8(ascii: "\n")]))
+  }
+
+  private func keepAlive(_ id: LeaseID) async throws(GatewayError) -> JSONValue {
     guard let reply = try await lease(.renew(id), unnamedOptions) else { return ["result": ["ID": id.json]] }
     return ["result": ["header": EtcdAnswer.header(reply.origin), "ID": id.json, "TTL": whole(reply.value.timeToLive)]]
   }
@@ -66,6 +74,20 @@ extension EtcdCalls {
     } catch {
       throw GatewayError(error)
     }
+  }
+
+  /// The store has one code for all that is too large, so the leases are asked whether one of them is the reason.
+  func fullLease(in transaction: Transaction) async -> GatewayError? {
+    for id in Set(transaction.leases.values).sorted() {
+      guard let held = try? await lease(.inspect(id), unnamedOptions)?.value.keys else { continue }
+      let added = transaction.leases.filter { $0.value == id }.keys
+      guard Set(held).union(added).count > LeaseState.keysMax else { continue }
+      return GatewayError(
+        .invalidArgument, reason: "tooLarge",
+        "a lease holds at most \(LeaseState.keysMax) keys, and lease \(id) has \(held.count): "
+          + "grant another lease for further keys")
+    }
+    return nil
   }
 
   /// A renewal that was answered from the memory of an earlier one would promise time that the lease does not have.

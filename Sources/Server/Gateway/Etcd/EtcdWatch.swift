@@ -1,23 +1,25 @@
 import QuartetBase
 import QuartetClient
-import QuartetHTTP
 import QuartetJSON
 import QuartetModel
 import QuartetWire
 
-/// Serves etcd's WatchRequest with one `create_request`, as a stream of one message a chunk.
+/// Serves one `create_request` of etcd's WatchRequest.
 struct EtcdWatch: Sendable {
   let range: KeyRange
   /// Zero stands for now.
   private let start: UInt64
   private let wantsMarks: Bool
   private let wantsPrevious: Bool
-  private let id: Int64
+  private var id: Int64
   private var (skipsPuts, skipsDeletions): (Bool, Bool) = (false, false)
 
   init(from reader: inout MessageReader) throws(GatewayError) {
-    for other in ["cancel_request", "progress_request"] where try reader.take(other) != nil {
-      throw .unimplemented("field '\(other)' is not served: a stream has one watch, and ends with its connection")
+    guard try reader.take("cancel_request") == nil else {
+      throw .unimplemented("field 'cancel_request' is not served: close the connection to end its watches")
+    }
+    guard try reader.take("progress_request") == nil else {
+      throw .unimplemented("field 'progress_request' is not served: set 'progress_notify' in 'create_request'")
     }
     let given = try reader.message("create_request")
     try reader.finish()
@@ -39,9 +41,30 @@ struct EtcdWatch: Sendable {
     try request.finish()
   }
 
+  /// Reads the watches of one body. As in etcd, a watch without an id gets the lowest one that is free.
+  static func all(in body: [UInt8]) throws(GatewayError) -> [EtcdWatch] {
+    var watches: [EtcdWatch] = []
+    var taken: Set<Int64> = []
+    for var reader in try MessageReader.stream(body: body) {
+      var watch = try EtcdWatch(from: &reader)
+      if watch.id == 0 {
+        while taken.contains(watch.id) { watch.id += 1 }
+      }
+      guard !taken.contains(watch.id) else { throw .invalid("two watches have the 'watch_id' \(watch.id)") }
+      taken.insert(watch.id)
+      watches.append(watch)
+    }
+    return watches
+  }
+
   /// Fixes the start. What is refused here is an ordinary error, because no stream has begun.
-  func begin(on source: any ChangeSource, timeout: Interval) async throws(GatewayError) -> Origin {
-    do { return try await bounds(source, timeout).origin } catch { throw GatewayError(error) }
+  func begin(on source: any ChangeSource, timeout: Interval) async throws(GatewayError) -> WatchStart {
+    do {
+      let origin = try await bounds(source, timeout).origin
+      return WatchStart(origin: origin, after: start == 0 ? origin.revision : Revision(start - 1))
+    } catch {
+      throw GatewayError(error)
+    }
   }
 
   private func bounds(_ source: any ChangeSource, _ timeout: Interval) async throws(QuartetError) -> ChangeReply {
@@ -50,37 +73,55 @@ struct EtcdWatch: Sendable {
     return try await source.changes(query, options: ReadOptions(timeout: timeout))
   }
 
+  func created(_ start: WatchStart) -> JSONValue {
+    message(["created": true], from: start.origin, delivered: min(start.after, start.origin.revision))
+  }
+
+  /// Sends all that follows `created`.
   /// - Parameter admit: throws if the caller has lost its right. It is asked before each message.
   func serve(
-    _ source: MeteredSource, from first: Origin, to stream: HTTPStream, admit: () throws(GatewayError) -> Void
+    _ source: MeteredSource, from start: WatchStart, to stream: WatchStream, admit: () throws(GatewayError) -> Void
   ) async {
-    var (origin, through) = (first, start == 0 ? first.revision : Revision(start - 1))
-    guard await send(["created": true], origin, to: stream) else { return }
+    var origin = start.origin
+    var delivered = start.after
     do {
-      for try await update in source.watch(range, after: through, options: WatchOptions(wantsPrevious: wantsPrevious)) {
+      let options = WatchOptions(wantsPrevious: wantsPrevious)
+      for try await update in source.watch(range, after: delivered, options: options) {
         try admit()
-        let isRevisionWhole = update.through > through
+        let isRevisionWhole = update.through > delivered
         defer { if isRevisionWhole { source.release() } }
-        (origin, through) = (update.origin ?? origin, update.through)
-        // Clients resume after the header's revision, so it must not pass a change that they have not got.
-        origin.revision = through
+        // This may throw, so it comes before the position moves.
         let events = try update.changes.filter { $0.isDeletion ? !skipsDeletions : !skipsPuts }.map(event)
+        origin = update.origin ?? origin
+        delivered = update.through
         guard !events.isEmpty || wantsMarks && update.changes.isEmpty else { continue }
         let age = update.isBehind ? Staleness(age: update.age ?? .zero, isLeast: update.age == nil) : nil
-        guard await send(["events": events.isEmpty ? nil : .array(events)], origin, age: age, to: stream) else {
-          return
-        }
+        let next = message(
+          ["events": events.isEmpty ? nil : .array(events)], from: origin, delivered: delivered, age: age)
+        guard await stream.send(next) else { return }
       }
     } catch let error as QuartetError where error.code == .compacted {
-      let now = try? await bounds(source, .seconds(2))
-      // A revision that is refused though it is not compacted was skipped by a restore.
-      let known = now.map { $0.page.compacted > through ? $0.page.compacted : $0.origin.revision } ?? .zero
-      let oldest = max(known.rawValue, through.rawValue + 1) + 1
-      _ = await send(["canceled": true, "compact_revision": .protobuf(oldest)], origin, to: stream)
+      let oldest = await oldestStart(source, after: delivered)
+      let reason =
+        "the changes of revision \(delivered.rawValue + 1) are compacted: read the keys again, or watch from "
+        + "'compact_revision', which is the first revision after the compacted ones"
+      let last = message(
+        ["canceled": true, "compact_revision": .protobuf(oldest), "cancel_reason": .string(reason)],
+        from: origin, delivered: delivered)
+      _ = await stream.send(last)
     } catch {
       let reason = (error as? GatewayError)?.explanation ?? (error as? QuartetError)?.message ?? "the watch has failed"
-      _ = await send(["canceled": true, "cancel_reason": .string(reason)], origin, to: stream)
+      let last = message(["canceled": true, "cancel_reason": .string(reason)], from: origin, delivered: delivered)
+      _ = await stream.send(last)
     }
+  }
+
+  /// A watch cannot start at the compacted revision itself, because compaction has removed that revision's deletions.
+  private func oldestStart(_ source: MeteredSource, after delivered: Revision) async -> UInt64 {
+    let now = try? await bounds(source, .seconds(2))
+    // A revision that is refused though it is not compacted was skipped by a restore.
+    let known = now.map { $0.page.compacted > delivered ? $0.page.compacted : $0.origin.revision } ?? .zero
+    return max(known.rawValue, delivered.rawValue + 1) + 1
   }
 
   private func event(_ change: KeyChange) throws(GatewayError) -> JSONValue {
@@ -90,14 +131,24 @@ struct EtcdWatch: Sendable {
     ])
   }
 
-  private func send(
-    _ fields: KeyValuePairs<String, JSONValue?>, _ origin: Origin, age: Staleness? = nil, to stream: HTTPStream
-  ) async -> Bool {
+  /// Clients resume after the header's revision, so it must not pass a change that they have not got.
+  private func message(
+    _ fields: KeyValuePairs<String, JSONValue?>, from origin: Origin, delivered: Revision, age: Staleness? = nil
+  ) -> JSONValue {
+    var origin = origin
+    // Zero would be left out, and means "now" to a client. Revision 1 founds the keyspace and changes no key.
+    origin.revision = max(delivered, Revision(1))
     var result = JSONValue.object(present: [
       "header": EtcdAnswer.header(origin, age: age), "watch_id": id == 0 ? nil : .protobuf(id),
     ])
     for (name, value) in fields { result.setMember(name, to: value) }
-    let message: JSONValue = ["result": result]
-    return await stream.send(message.serialized() + [UInt8(ascii: "\n")])
+    return ["result": result]
   }
+}
+
+/// Where a watch begins.
+struct WatchStart: Sendable {
+  let origin: Origin
+  /// The changes through this revision are not wanted.
+  let after: Revision
 }

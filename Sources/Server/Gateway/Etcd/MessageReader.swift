@@ -10,6 +10,7 @@ struct MessageReader {
 
   /// The largest transaction has fewer than 6,000 values.
   private static let limits = JSONLimits(depthMax: 32, valuesMax: 10_000)
+  private static let messagesMax: Int = 128
 
   init(_ value: JSONValue, path: String = "") throws(GatewayError) {
     guard let members = value.members else {
@@ -24,18 +25,30 @@ struct MessageReader {
   ///
   /// - Parameter tooMany: etcd's words for a body with too many values.
   init(body: [UInt8], tooMany: String = EtcdText.tooLarge) throws(GatewayError) {
-    guard !body.isEmpty else {
-      try self.init(.object([]))
-      return
+    let values = try Self.values(of: body, tooMany: tooMany)
+    guard values.count == 1 else {
+      throw .invalid("the body has \(values.count) messages, and only watch and lease/keepalive take more than one")
     }
-    let value: JSONValue
+    try self.init(values[0])
+  }
+
+  /// The body of a request that is a stream in gRPC. Its messages follow each other.
+  static func stream(body: [UInt8]) throws(GatewayError) -> [MessageReader] {
+    let values = try values(of: body, tooMany: EtcdText.tooLarge)
+    guard values.count <= messagesMax else {
+      throw .invalid("the body has more than \(messagesMax) messages: send the others in another request")
+    }
+    return try values.map { (value) throws(GatewayError) in try MessageReader(value) }
+  }
+
+  private static func values(of body: [UInt8], tooMany: String) throws(GatewayError) -> [JSONValue] {
+    guard !body.isEmpty else { return [.object([])] }
     do {
-      value = try JSONValue(parsing: body, limits: Self.limits)
+      return try JSONValue.sequence(parsing: body, limits: limits)
     } catch {
       guard !error.hasTooManyValues else { throw .invalid("the body is too large: \(error.problem)", error: tooMany) }
       throw .invalid("the body is no JSON: \(error)")
     }
-    try self.init(value)
   }
 
   /// How an error names the field.
