@@ -1,0 +1,146 @@
+"""Debian's Patroni runs unchanged, and fails a PostgreSQL over while a supplier is lost."""
+
+import contextlib
+import glob
+import json
+import os
+import pwd
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+
+from cluster import ClusterTest, eventually
+
+# Patroni allows no shorter time for the leader's lease.
+TTL = 20
+# Outgoing connections get higher ports, so none of them takes one of these before PostgreSQL listens.
+PORTS = iter(range(25000, 26000))
+# PostgreSQL refuses to run as root.
+ACCOUNT = pwd.getpwnam("postgres") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
+AS_ACCOUNT = {"user": ACCOUNT.pw_uid, "group": ACCOUNT.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
+
+
+def free_port():
+    for port in PORTS:
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            return port
+    raise AssertionError("no port is free")
+
+
+class Member:
+    """One Patroni with its PostgreSQL. It is told of one node only, and must find the others in the member list."""
+
+    def __init__(self, name, node):
+        self.programs = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb")))
+        self.directory = tempfile.mkdtemp(prefix="quartet-patroni")
+        os.chown(self.directory, ACCOUNT.pw_uid, ACCOUNT.pw_gid)
+        self.port = free_port()
+        self.api = f"127.0.0.1:{free_port()}"
+        settings = {
+            "scope": "records",
+            "name": name,
+            "etcd3": {"host": node["http"]},
+            "restapi": {"listen": self.api, "connect_address": self.api},
+            "watchdog": {"mode": "off"},
+            "bootstrap": {
+                "dcs": {"ttl": TTL, "loop_wait": 2, "retry_timeout": 8},
+                "initdb": ["no-sync", {"auth": "trust"}, {"locale": "C"}],
+            },
+            "postgresql": {
+                "listen": f"127.0.0.1:{self.port}",
+                "connect_address": f"127.0.0.1:{self.port}",
+                "bin_dir": self.programs,
+                "data_dir": f"{self.directory}/data",
+                "pgpass": f"{self.directory}/pgpass",
+                "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "replicator"}},
+                "parameters": {"unix_socket_directories": self.directory},
+                "basebackup": [{"checkpoint": "fast"}],
+            },
+        }
+        # JSON is YAML too.
+        with open(f"{self.directory}/patroni.yml", "w") as file:
+            json.dump(settings, file)
+        with open(f"{self.directory}/log", "w") as log:
+            self.patroni = subprocess.Popen(
+                ["patroni", "patroni.yml"], cwd=self.directory, stdout=log, stderr=log, **AS_ACCOUNT
+            )
+
+    def is_(self, role):
+        """Asks as a load balancer does."""
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.api}/{role}", timeout=5):
+                return True
+        except OSError:
+            return False
+
+    def sql(self, statement):
+        """Returns the output, or None if the statement fails."""
+        command = [f"{self.programs}/psql", "-XAt", "-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres"]
+        done = subprocess.run([*command, "-c", statement], capture_output=True, text=True, timeout=30)
+        return done.stdout.strip() if done.returncode == 0 else None
+
+    def crash(self):
+        """Patroni gets no chance to give up the leader's key, so only the end of its lease frees that."""
+        self.patroni.send_signal(signal.SIGKILL)
+        self.patroni.wait()
+        stop = [f"{self.programs}/pg_ctl", "stop", "--mode", "immediate", "--pgdata", f"{self.directory}/data"]
+        subprocess.run(stop, cwd=self.directory, capture_output=True, timeout=90, **AS_ACCOUNT)
+
+    def remove(self):
+        self.crash()
+        shutil.rmtree(self.directory)
+
+    def log(self):
+        with open(f"{self.directory}/log") as file:
+            return file.read()
+
+
+class Patroni(ClusterTest):
+    options = ["--etcd-keyspace", "england"]
+
+    def start(self, name, node):
+        member = Member(name, self.nodes[node])
+        self.members.append(member)
+        self.addCleanup(member.remove)
+        return member
+
+    def wait(self, what, probe):
+        """Prints how long it took. A failure comes with Patroni's logs."""
+        begun = time.monotonic()
+        try:
+            eventually(probe, seconds=90)
+        except AssertionError:
+            self.fail("\n".join([f"waited in vain until {what}", *(member.log()[-4000:] for member in self.members)]))
+        print(f"\n  {time.monotonic() - begun:4.1f} s until {what}", end=" ", file=sys.stderr, flush=True)
+
+    def renewals(self, member):
+        return member.log().count("the leader with the lock")
+
+    def test_failover_while_a_supplier_is_lost(self):
+        self.members = []
+        # Supplier A runs both nodes that Patroni is told of, and the keyspace's leader.
+        eventually(lambda: self.leader("england") in ["england-1", "england-2"])
+        first = self.start("first", "england-1")
+        self.wait("the first is primary", lambda: first.is_("primary"))
+        self.assertIsNotNone(first.sql("create table calls as select 1 as number"))
+        second = self.start("second", "england-2")
+        self.wait("the second is a replica", lambda: second.is_("replica") and second.sql("table calls") == "1")
+
+        self.quartet("dev", "kill", "--supplier", "A")
+        before = self.renewals(first)
+        self.wait("the primary has renewed its lease twice without A", lambda: self.renewals(first) >= before + 2)
+        self.assertNotIn("demot", first.log().lower())
+        self.assertIsNotNone(first.sql("insert into calls values (2)"))
+        self.wait("the replica has the new row", lambda: second.sql("select count(*) from calls") == "2")
+        self.assertFalse(second.is_("primary"))
+
+        first.crash()
+        self.wait("the second takes writes", lambda: second.is_("primary") and second.sql("insert into calls values (3)"))
+        self.assertEqual(second.sql("select count(*) from calls"), "3")
+        self.assertIn("second", json.dumps(self.quartet("kv", "get", "/service/records/leader", "--keyspace", "england")))
