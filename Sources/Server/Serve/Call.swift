@@ -47,7 +47,7 @@ struct Call: Sendable {
         throw Problem.unavailable("it was not found, and '\(nation)' does not answer: ask again")
       }
       if problem.status == .serviceUnavailable, !page.seeksSilent {
-        problem.message += ". A search with '_partial=true' answers without a nation that is silent"
+        problem.message += ". If other nations answer, '_partial=true' searches without the silent one"
       }
       throw problem
     }

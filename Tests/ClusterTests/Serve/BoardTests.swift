@@ -122,7 +122,7 @@ struct BoardTests {
 
   @Test("A record that has the number under another name makes the allergies doubtful, not empty")
   func rivalRecord() async throws {
-    let nickname = Sample.patient("9434765919").with("birthDate", "1961-02-04")
+    let nickname = try Sample.patient("9434765919").with("birthDate", "1961-02-04")
       .with("identifier", [["system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765919"]])
     _ = try await allergic(Sample.patient("9434765919"))
     let details = try await details(of: call(for: handler.create(nickname)))
@@ -151,7 +151,7 @@ struct BoardTests {
       .reference("encounter")
     let task = try await handler.does("\(encounter)/$requestAmbulance", Sample.ambulance("C2")).reference("task")
     let old: JSONValue = ["use": "old", "system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765870"]
-    let known = Sample.patient("9434765919")
+    let known = try Sample.patient("9434765919")
     let patient = try await handler.does(
       "Patient/$registerPatient",
       ["nation": "wales", "patient": known.with("identifier", .array([old] + known.elements("identifier")))]

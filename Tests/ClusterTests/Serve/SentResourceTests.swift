@@ -1,3 +1,4 @@
+import Glibc
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
@@ -50,7 +51,7 @@ struct SentResourceTests {
   }
 
   private func hoursAgo(_ hours: Int64) throws -> String {
-    "\(try #require(Instant(milliseconds: Clock.wall().milliseconds - hours * 3_600_000)))"
+    "\(try #require(Instant(milliseconds: Int64(time(nil)) * 1_000 - hours * 3_600_000)))"
   }
 
   @Test("References to what other systems keep stay as they are, and a missing finding or patient gets 422")
@@ -178,6 +179,33 @@ struct SentResourceTests {
     let nowhere = later.with("encounter", ["reference": "Encounter?identifier=v3"])
     #expect(try await caller.send("POST", "Observation", nowhere).status == 422)
     try await expectSoundStore()
+  }
+
+  @Test("A condition never matches on the record of another patient than its entry names")
+  func conditionOfAnotherPatient() async throws {
+    let one = try await caller.create(Sample.patient(number))
+    let other = try await caller.create(Sample.patient("9434765870", family: "Price"))
+    let pulse = Sample.observation(of: one).with("identifier", [["value": "o1"]])
+    _ = try await caller.create(pulse)
+    let foreign = entry(pulse.with("subject", ["reference": .string(other)]), unless: "identifier=o1")
+    let own = entry(try Sample.patient(number), unless: "identifier=\(number)")
+    for first in [entry(Sample.observation(of: one)), own] {
+      #expect(try await caller.transaction([first, foreign]).verdict == "422 invalid")
+    }
+  }
+
+  @Test("A conditional create finds what it has made, also a bare patient and a finding that was entered in error")
+  func sentAgain() async throws {
+    let bare: JSONValue = ["resourceType": "Patient", "identifier": [byNumber["identifier"] ?? [:]]]
+    let patient = try #require(try await caller.send("POST", "Patient?identifier=\(number)", bare).json?.name)
+    #expect(try await caller.send("POST", "Patient?identifier=\(number)", bare).status == 200)
+    let crew: JSONValue = [["reference": "Practitioner?identifier=urn:staff|7", "identifier": ["value": "777"]]]
+    let withdrawn = Sample.observation(of: patient).with("status", "entered-in-error")
+      .with("identifier", [["value": "o1"]]).with("performer", crew)
+    for status in [201, 200] {
+      let answer = try await caller.send("POST", "Observation?identifier=o1", withdrawn)
+      #expect(answer.status == status && answer.json?["performer"] == crew)
+    }
   }
 
   @Test("Of rival conditional creates only one stores, and a deleted match does not block the next")

@@ -37,10 +37,16 @@ struct Resolver: Sendable {
       existing[place] = try await existingPatient(submissions[place])
       patient = existing[place]?.name.id
     } else if submissions.contains(where: { $0.condition != nil || $0.json.references.contains { $0.contains("?") } }) {
-      patient = try await namedPatient()
+      patient = try await namedPatient(of: submissions[0])
     }
     for (place, submission) in submissions.enumerated() where submission.type != R4.Patient.type {
-      guard let condition = submission.condition, let id = try await match(submission.type, condition) else { continue }
+      guard let condition = submission.condition else { continue }
+      // A match on one patient's record must never stand in for what was sent about another.
+      guard try await namedPatient(of: submission) == patient else {
+        throw Problem.invalid("Bundle.entry[\(place)]", "a transaction is about one patient: send one for each")
+      }
+      let isWithdrawn = submission.json.isEnteredInError
+      guard let id = try await match(submission.type, condition, alsoWithdrawn: isWithdrawn) else { continue }
       existing[place] = try await writer.store.newest(submission.type, id, timeout: timeout)
     }
   }
@@ -65,7 +71,11 @@ struct Resolver: Sendable {
     guard case .number(let number) = submission.condition,
       let (record, identity) = try await writer.store.person(with: number, timeout: timeout)
     else { return nil }
-    if let doubt = PersonIdentity(patient: submission.json).doubt(thatItIs: identity),
+    // A record that is word for word what was sent is that person's, however little it says.
+    var stored = record.json
+    stored.setMember("id", to: nil)
+    let isSame = stored.withSortedMembers == submission.json.withSortedMembers
+    if !isSame, let doubt = PersonIdentity(patient: submission.json).doubt(thatItIs: identity),
       try await !writer.hasMade(record.name)
     {
       throw Problem(
@@ -77,15 +87,20 @@ struct Resolver: Sendable {
     return record
   }
 
-  private mutating func namedPatient() async throws -> ResourceID? {
-    guard let first = submissions.first else { return nil }
-    let member = first.json.patientMember
-    var entry = SaveResources.Entry(first.json)
-    if let subject = first.json[member] {
-      entry.resolved.setMember(member, to: try await resolving(subject, in: first))
+  private mutating func namedPatient(of submission: Submission) async throws -> ResourceID? {
+    let member = submission.json.patientMember
+    var entry = SaveResources.Entry(submission.json)
+    if let subject = submission.json[member] {
+      entry.resolved.setMember(member, to: try await resolving(subject, in: submission))
     }
     try await findSubjectByNumber(of: &entry)
-    return try await stored(patient: entry.resolved[member]?["reference"]?.string ?? "")
+    let reference = entry.resolved[member]?["reference"]?.string ?? ""
+    if let place = place(of: reference) { return existing[place]?.name.id }
+    return try await stored(patient: reference)
+  }
+
+  private func place(of reference: String) -> Int? {
+    submissions.indices.first { [submissions[$0].fullURL, SaveResources.link(toEntry: $0)].contains(reference) }
   }
 
   private func stored(patient reference: String) async throws -> ResourceID? {
@@ -100,10 +115,14 @@ struct Resolver: Sendable {
   }
 
   /// No index leads from an identifier to a resource, so the patient's record is searched.
-  private mutating func match(_ type: String, _ condition: SaveResources.Condition) async throws -> ResourceID? {
+  private mutating func match(_ type: String, _ condition: SaveResources.Condition, alsoWithdrawn: Bool = false)
+    async throws -> ResourceID?
+  {
     guard let patient else { return nil }
     if records[type] == nil { records[type] = try await record(of: patient, type) }
-    let matches = (records[type] ?? []).filter { condition.isMet(by: $0.json) && !$0.json.isEnteredInError }
+    let matches = (records[type] ?? []).filter {
+      condition.isMet(by: $0.json) && (alsoWithdrawn || !$0.json.isEnteredInError)
+    }
     guard matches.count <= 1 else {
       throw Problem(
         .preconditionFailed, "duplicate", "the patient has several of the type \(type) with this identifier")
@@ -144,7 +163,8 @@ struct Resolver: Sendable {
     }
     if case .conditional(let type, let query) = ReferenceText(text), !SaveResources.types.contains(type) {
       // Nothing of such a type can be searched for here, and the identifier says the same.
-      guard let (system, value) = ReferenceText.identifier(of: query) else { return resolved }
+      guard json["identifier"] == nil, !query.contains(","), let (system, value) = ReferenceText.identifier(of: query)
+      else { return resolved }
       resolved.setMember("reference", to: nil)
       resolved.setMember("type", to: .string(type))
       resolved.setMember("identifier", to: ["system": .string(system), "value": .string(value)])
@@ -191,10 +211,7 @@ struct Resolver: Sendable {
     let (member, type) = (entry.json.patientMember, entry.json["resourceType"]?.string ?? "")
     guard var subject = entry.resolved[member], let number = subject.patientNumber else { return }
     if let text = subject["reference"]?.string {
-      let isEntry = submissions.indices.contains {
-        [submissions[$0].fullURL, SaveResources.link(toEntry: $0)].contains(text)
-      }
-      guard !isEntry, !text.hasPrefix("#"), try await stored(patient: text) == nil else { return }
+      guard place(of: text) == nil, !text.hasPrefix("#"), try await stored(patient: text) == nil else { return }
       entry.replacedMembers.append("\(type).\(member).reference")
     }
     subject.setMember("reference", to: .string(try await reference(toPatientWith: number, at: "\(type).\(member)")))

@@ -1,6 +1,7 @@
 // Sends operations. A request keeps its id until it has an answer, so it is never carried out twice.
 import { pause, tell } from "./elements.js";
 import { ask, currentServer, leave, reason } from "./servers.js";
+import { reference } from "./state.js";
 
 const RESEND_MAX_MS = 30000;
 let underWay = 0;
@@ -34,7 +35,7 @@ export async function perform(path, values, unansweredID) {
         }
         const isFinal = answer.status < 500 && answer.status !== 429;
         if (!isFinal && !(await isNotApplied(answer))) isUnknown = true;
-        refusal = (await reason(answer)).replace(/\.$/, "");
+        refusal = (await reason(answer)).replace(/\.$/, "").replace(/Task\/([\w.-]+)/g, (_, task) => `call ${reference(task)}`);
         // A caller who is not let in learns nothing about an earlier try.
         if (isUnknown && [401, 403].includes(answer.status)) break;
         if (isFinal || (answer.status === 500 && !isUnknown)) return { refusal, status: answer.status };
@@ -54,10 +55,10 @@ export function result(outcome, name) {
   return outcome.results.find((one) => one.name === name);
 }
 
-// Tells how a request has ended. `what` names it, and `done` says that it was carried out.
+// Tells how a request has ended. `what` names it, and `done` says that it was carried out. That may be a function of the outcome.
 export function report(outcome, what, done) {
   if (outcome.isUnknown) tell(`✕ ${what}: no answer came, so it may or may not be done. Look at the list before you do it again.`, "refused");
   else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.`, "refused");
-  else tell([...outcome.warnings.map((warning) => `⚠ ${warning}.`), `✓ ${done}`].join(" "), outcome.warnings.length ? "warned" : "");
+  else tell([...outcome.warnings.map((warning) => `⚠ ${warning}.`), `✓ ${typeof done === "function" ? done(outcome) : done}`].join(" "), outcome.warnings.length ? "warned" : "");
   return outcome.results !== undefined;
 }

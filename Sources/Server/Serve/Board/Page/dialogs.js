@@ -1,13 +1,14 @@
 // Asks before anything that cannot be taken back. The question names the call by its present values.
+import { result } from "./actions.js";
 import { act } from "./claims.js";
 import { byID, element, setDisabled, setText, words } from "./elements.js";
-import { clusterNow, complaintOf, describe, isStale, service, state } from "./state.js";
+import { clusterNow, complaintOf, describe, isStale, reference, service, state } from "./state.js";
 
 let asked = null;
 
 const text = (valueString) => ({ valueString });
 const unit = (callsign) => text(`${service()}/${callsign}`);
-const plain = (callsign) => callsign.trim().toUpperCase();
+const plain = (callsign) => callsign.replace(/\s/g, "").toUpperCase();
 const input = (name, label, properties = {}) =>
   element("label", {}, label, element("input", { name, required: true, maxLength: 200, pattern: ".*\\S.*", ...properties }));
 const choice = (name, label, options) => element("label", {}, label,
@@ -124,6 +125,12 @@ export function askToStandDown(task) {
   });
 }
 
+function handOver(task, to, reason) {
+  const call = describe(task);
+  const done = (outcome) => `${to} has ${call}. Its reference there is ${reference(result(outcome, "resource").valueReference.reference.split("/")[1])}.`;
+  return act(task, "mutualAid", { service: text(to), reason: text(reason) }, { what: `hand ${call} to ${to}`, done });
+}
+
 export function askForMutualAid(task) {
   const field = input("to", "Service, as wales/RT4", { pattern: "\\s*[A-Za-z\\-]+/[A-Za-z0-9]+\\s*" });
   field.control.setAttribute("list", "services");
@@ -132,8 +139,15 @@ export function askForMutualAid(task) {
   question({
     task, title: "Ask for mutual aid", effect: "The call leaves this board, and joins the other service's queue. Ring that service too.",
     fields: [field, reasonField(), list], confirm: "Hand it over", applies: (call) => call.waiting,
-    run: ({ to, reason }) => act(task, "mutualAid", { service: text(to.trim()), reason: text(reason) },
-      { what: `hand ${describe(task)} to ${to}`, done: `${to} has ${describe(task)}.` }),
+    run: ({ to, reason }) => {
+      const [nation, code] = to.trim().split("/");
+      const name = `${nation.toLowerCase()}/${code.toUpperCase()}`;
+      if (known.some(({ value }) => value === name)) return handOver(task, name, reason);
+      question({
+        task, title: `Is ${name} right?`, effect: "No call waits there now. If the code is mistyped, no desk will see this call.",
+        confirm: "Yes, hand it over", applies: (call) => call.waiting, run: () => handOver(task, name, reason),
+      });
+    },
   });
 }
 
