@@ -246,6 +246,32 @@ class Board(DeskTest):
         page.route("**/board/call?*", lambda route: route.fulfill(status=403, body="{}"))
         expect(page.locator("#call-facts")).to_contain_text("Patient⚠ Your role may not read this")
 
+    def test_what_a_desk_has_begun_follows_the_other_desks(self):
+        encounter = self.encounter()["encounter"]
+        task = self.call("Mill Lane", "C2", encounter)
+        page = self.open()
+        page.keyboard.press("F2")
+        page.keyboard.type("11 Draft Lane")
+        for key in ("Escape", "F2", "1"):
+            page.keyboard.press(key)
+        expect(page.locator("[name=place]")).to_have_value("11 Draft Lane")
+        page.keyboard.press("Escape")
+        page.get_by_role("button", name="Claim C2").click()
+        expect(page.locator("#tasks input")).to_be_visible()
+        self.call("Canal Walk", "C2", encounter)
+        expect(page.locator("#alert-text")).to_contain_text("New address for your call")
+        page.get_by_role("button", name="Seen").click()
+        page.locator("#tasks").get_by_role("button", name="Release").click()
+        expect(page.locator("#notice")).to_contain_text("✓ Any desk")
+        self.open_call(page, "Canal Walk")
+        page.get_by_role("button", name="Stand down").click()
+        self.send("A1", task)
+        expect(page.locator("#question-confirm")).to_be_disabled()
+        self.post(f"{task}/$rejectTask", reason="broken down")
+        expect(page.locator("#alert-text")).to_contain_text("Tell A1 not to go on")
+        self.send("A1", task)
+        expect(page.locator("#alert-text")).to_contain_text("A1 has since been sent to C2")
+
     def test_a_mistyped_service_does_not_look_quiet(self):
         expect(self.open().locator("#tasks-note")).to_contain_text(f"No call of {self.service} is on record")
 

@@ -78,7 +78,6 @@ struct SentResourceTests {
   @Test("A subject is found by a server's address, by its number and by a search, but not by bare digits")
   func subjects() async throws {
     let patient = try await caller.create(Sample.patient(number))
-    _ = try await caller.create(unverified)
     let forms: [JSONValue] = [
       ["reference": .string("https://b.example/fhir/R4/\(patient)")], byNumber,
       ["reference": .string("Patient?identifier=\(Sample.nhs)|\(number)")],
@@ -92,6 +91,10 @@ struct SentResourceTests {
     for name in ["patient", "subject:Patient.identifier", "patient:identifier"] {
       #expect(try await caller.find("Observation?\(name)=\(Sample.nhs)|\(number)").count == forms.count)
     }
+    _ = try await caller.create(unverified)
+    #expect(try await caller.send("GET", "Observation?patient=\(Sample.nhs)|\(number)").status == 412)
+    let added = try await caller.send("POST", "Observation", Sample.observation(of: "").with("subject", byNumber))
+    #expect(added.json?["subject"]?["reference"]?.string == patient)
     let stranger: JSONValue = ["identifier": ["system": .string(Sample.nhs), "value": "9434765870"]]
     let refused: [JSONValue] = [
       stranger, stranger.with("reference", .string(patient)), ["identifier": ["value": .string(number)]],
@@ -124,6 +127,7 @@ struct SentResourceTests {
     #expect(try await caller.get(names[6]).text().contains("2099") == false)
     let backwards = encounter(of: patient, "finished", "2021-03-02", "2021-03-01")
     #expect(try await caller.send("POST", "Encounter", backwards).status == 422)
+    #expect(try await caller.send("POST", "Encounter", encounter(of: patient, "triaged", "2099")).status == 422)
     let unlisted = encounter(of: patient, "arrived", nil).with("serviceProvider", ["reference": "Organization/1"])
     #expect(try await caller.send("POST", "Encounter", unlisted).headers["x-warning"] == "not-listed")
     try await expectSoundStore()
@@ -206,6 +210,17 @@ struct SentResourceTests {
       let answer = try await caller.send("POST", "Observation?identifier=o1", withdrawn)
       #expect(answer.status == status && answer.json?["performer"] == crew)
     }
+  }
+
+  @Test("A repeat gets its first answer although the number has come to mean nobody, or somebody in another nation")
+  func numberThatMoves() async throws {
+    let patient = try await caller.create(unverified)
+    let (pulse, id) = (Sample.observation(of: "").with("subject", byNumber), "x-request-id: \(Identifier.random())")
+    let first = try #require(try await caller.send("POST", "Observation", pulse, id).json?.name)
+    try await caller.does("\(patient)/$correctNumber", ["number": "9434765870", "isVerified": true])
+    #expect(try await caller.send("POST", "Observation", pulse, id).json?.name == first)
+    try await caller.does("Patient/$registerPatient", ["nation": "wales", "patient": Sample.patient(number)])
+    #expect(try await caller.send("POST", "Observation", pulse, id).json?.name == first)
   }
 
   @Test("Of rival conditional creates only one stores, and a deleted match does not block the next")

@@ -148,7 +148,7 @@ struct ServeSilenceTests {
     let intent: JSONValue = [["url": "https://quartet.example/StructureDefinition/intent", "valueString": "merge"]]
     #expect(try await nations.send(.post, "Patient", ["resourceType": "Patient", "extension": intent]).status == 422)
     let subject: JSONValue = [
-      "reference": .string(patient), "identifier": ["assigner": ["reference": "Organization/none"]],
+      "reference": .string(patient), "identifier": ["assigner": ["reference": "Encounter/none"]],
     ]
     #expect(
       try await nations.send(.post, "Observation", Sample.observation(of: patient).with("subject", subject)).status

@@ -52,6 +52,10 @@ package struct SaveResources: EncounterOperation {
 
   package let nation: Nation
   package let entries: [Entry]
+  /// Whether the request's record has been seen. Only that may answer then, because nothing was looked up again.
+  package var isKnownRepeat: Bool = false
+
+  private enum CodingKeys: CodingKey { case nation, entries }
 
   package init(at nation: Nation, _ entries: [Entry]) {
     self.nation = nation
@@ -81,6 +85,9 @@ package struct SaveResources: EncounterOperation {
 
   /// The result names the resources in the order of the entries.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    guard !isKnownRepeat else {
+      throw .refused(EncounterError(.unavailable, "the request's record is gone: ask again"))
+    }
     let types = entries.map { $0.json.resourceType ?? "" }
     try view.require(
       types.allSatisfy(Self.types.contains), "Bundle.entry", "only \(Self.types.joined(separator: ", ")) are saved")
@@ -116,9 +123,10 @@ package struct SaveResources: EncounterOperation {
 
   /// A patient and an encounter get the ids that `OpenEncounter` gives them, because other operations compute those again.
   private func id(of place: Int, _ request: Identifier) -> ResourceID {
-    switch entries[place].json.resourceType {
+    let first = opening ?? entries.firstIndex { $0.existing == nil && $0.json.resourceType == R4.Encounter.type }
+    return switch entries[place].json.resourceType {
     case R4.Patient.type: ResourceID(home: nation, request: request, role: "patient")
-    case _ where place != opening: ResourceID(home: nation, inMinuteOf: request, role: "entry-\(place)")
+    case _ where place != first: ResourceID(home: nation, inMinuteOf: request, role: "entry-\(place)")
     case _ where recorded != nil: ResourceID(home: nation, request: request, role: "encounter")
     default: ResourceID(home: nation, inMinuteOf: request, role: "encounter")
     }
@@ -194,6 +202,11 @@ extension DecisionView {
     var body = encounter.json
     if let start = encounter.toldStart.earliest, let end = PartialDateTime(body["period"]?["end"]?.string).latest {
       try require(start <= end, "Encounter.period", "the period ends before it starts")
+    }
+    if encounter.status != .planned, encounter.status?.isTerminal == false, let start = encounter.toldStart.earliest {
+      try require(
+        start <= now.adding(seconds: 3_600), "Encounter.period",
+        "the encounter starts later: give it the status planned")
     }
     let own = JSONValue.reference(R4.Patient.type, subject)
     _ = try self.patient(stated: body["subject"], in: body, is: own, at: "Encounter.subject")

@@ -10,14 +10,14 @@ extension EncounterStore {
   /// A number is verified for one person alone. So that record counts, whoever else has the number or is silent.
   ///
   /// - Returns: also what the person's records say of the person together.
-  func person(with number: PatientNumber, timeout: Interval) async throws
+  func person(with number: PatientNumber, prefersVerified: Bool = true, timeout: Interval) async throws
     -> (record: StoredVersion, identity: PersonIdentity)?
   {
     let damage = DamageLog()
     let store = reportingDamage { damage.note($0) }
     let found = try await store.findPatients(number, timeout: timeout)
     var people = try await store.people(among: found, timeout: timeout).filter(\.identity.isActive)
-    if people.contains(where: { $0.identity.verified.contains(number) }) {
+    if prefersVerified, people.contains(where: { $0.identity.verified.contains(number) }) {
       people.removeAll { !$0.identity.verified.contains(number) }
     } else if let nation = found.silent.first {
       throw Problem.unavailable("'\(nation)' does not answer, and may know the patient")

@@ -74,7 +74,8 @@ struct Search: Sendable {
 
     func reference(to type: String) async throws -> ResourceID {
       if type == R4.Patient.type, let number = try? value({ $0.contains("|") ? Search.patientNumber($0) : nil }) {
-        guard let holder = try await store.person(with: number, timeout: timeout) else {
+        // The other record may have an allergy, so a search must not pass over it.
+        guard let holder = try await store.person(with: number, prefersVerified: false, timeout: timeout) else {
           throw EncounterError(.notFound, "no patient has this number")
         }
         return holder.record.name.id

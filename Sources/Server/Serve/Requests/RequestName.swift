@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
+import QuartetImport
 import QuartetJSON
 import QuartetRights
 
@@ -15,12 +16,14 @@ extension Call {
       guard !id.isZero else { throw .badRequest("'X-Request-ID' is all zeros: give a new UUID") }
       return id
     }
-    let body = try? JSONValue(parsing: request.body, limits: Self.bodyLimits).withSortedMembers.serialized()
+    // The same text is gzipped differently each second.
+    let unpacked = (try? BodyText.utf8(request.body, bytesMax: Self.bodyLimits.bytesMax)) ?? request.body
+    let body = try? JSONValue(parsing: unpacked, limits: Self.bodyLimits).withSortedMembers.serialized()
     let parts = [
       text, pass?.caller.principal.description ?? "", "\(request.method)", request.path,
       request.headers["if-match"] ?? "", "",
     ]
-    let digest = Digest(of: Array(parts.joined(separator: "\n").utf8) + (body ?? request.body))
+    let digest = Digest(of: Array(parts.joined(separator: "\n").utf8) + (body ?? unpacked))
     return Identifier(high: digest.word0 | 1, low: digest.word1)
   }
 }

@@ -14,6 +14,11 @@ struct Submission: Sendable {
 
   var type: String { json["resourceType"]?.string ?? "" }
 
+  /// Whether it has a condition, or names something by a number or a search.
+  var needsLookUp: Bool {
+    condition != nil || json[json.patientMember]?.patientNumber != nil || json.references.contains { $0.contains("?") }
+  }
+
   init(_ json: JSONValue) { self.json = json }
 
   /// - Parameter query: the condition, or nothing.
@@ -104,7 +109,9 @@ extension Writer {
         name == (names.first { warning.about.contains($0.reference) } ?? names[0])
       }
       var isNew = existing == nil
-      if let existing, saved.performed?.isRepeat == true { isNew = (try? await hasMade(existing.name)) == true }
+      if saved.performed?.isRepeat == true, submissions[entries.count].condition != nil {
+        isNew = (try? await hasMade(name)) ?? isNew
+      }
       entries.append(await entry(name, isNew: isNew, warnings: warnings))
     }
     var response = HTTPResponse.fhir(
@@ -178,6 +185,7 @@ extension Writer {
     guard call.request.headers["if-match"] == nil else {
       throw Problem.badRequest("'If-Match' does not go with a new resource")
     }
+    if let repeated = try await repeated(submissions) { return repeated }
     var refusal: (error: EncounterError, found: Int)?
     while true {
       let resolver = try await Resolver(writer: self, submissions)
@@ -195,6 +203,22 @@ extension Writer {
         refusal = (error, found)
       }
     }
+  }
+
+  /// A number may lead to another record by now, even in another nation. So a repeat looks nothing up again.
+  private func repeated(_ submissions: [Submission]) async throws -> Saved? {
+    guard !request.isNew, submissions.contains(where: \.needsLookUp),
+      let nation = try await store.home(ofRequest: request.id, timeout: min(call.timeout, .seconds(1)))
+    else { return nil }
+    if submissions.count == 1, let resolver = try? await Resolver(writer: self, submissions),
+      let found = resolver.existing[0], try await hasMade(found.name)
+    {
+      return Saved(existing: [found], warnings: resolver.warnings)
+    }
+    var saving = SaveResources(at: nation, submissions.map { SaveResources.Entry($0.json, placeholder: $0.fullURL) })
+    saving.isKnownRepeat = true
+    let performed = try await store.perform(saving, as: request)
+    return Saved(existing: submissions.map { _ in nil }, performed: performed, warnings: performed.warnings)
   }
 
   /// A number is claimed before its record is stored, so a rival's patient may not be there to be found yet.
@@ -215,21 +239,16 @@ extension Writer {
     return try await store.perform(saving, as: request)
   }
 
-  /// A home tag or the bundle's patient decides first, then the encounter, then the patient who is referred to.
+  /// A home tag or a new patient decides first, then the encounter, then the patient who is referred to.
   private func home(of entries: [SaveResources.Entry]) async throws -> Nation {
     let contentHome = ContentHome(nhs: .england)
     // A tag counts before a patient's number, so the resources that are no patients come first.
-    let ordered = entries.filter { R4.Patient(json: $0.json) == nil } + entries
-    let stated = ordered.lazy.compactMap { entry in
-      entry.existing?.type == R4.Patient.type ? entry.existing?.id.home : contentHome.statedHome(of: entry.json)
-    }
-    if let nation = stated.first { return nation }
-    if let nation = entries.compactMap(\.existing).first(where: { $0.type == R4.Encounter.type })?.id.home {
-      return nation
-    }
+    let ordered = entries.filter { R4.Patient(json: $0.json) == nil } + entries.filter { $0.existing == nil }
+    if let nation = ordered.lazy.compactMap({ contentHome.statedHome(of: $0.json) }).first { return nation }
     for (member, type) in [
       ("encounter", R4.Encounter.type), ("subject", R4.Patient.type), ("patient", R4.Patient.type),
     ] {
+      if let nation = entries.compactMap(\.existing).first(where: { $0.type == type })?.id.home { return nation }
       let references = entries.compactMap { $0.resolved[member]?["reference"]?.string }
       guard let reference = references.first(where: { $0.hasPrefix("\(type)/") }) else { continue }
       guard let id = Notation.reference(reference, to: type, base: call.base) else { continue }

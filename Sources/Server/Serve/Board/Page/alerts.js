@@ -52,7 +52,9 @@ export function raise(task, kind, title, text) {
   const isAgain = alerts[0]?.task === task && alerts[0].kind === kind;
   dismiss(task, kind);
   const alert = { task, kind, title, text, service: service() };
-  const [shown, ...rest] = isAgain ? [alert, ...alerts] : [...alerts, alert];
+  // A lost claim is the one alert that must not hide a more urgent one.
+  const goesFirst = isAgain || (alerts[0]?.kind === "claim" && kind !== "claim");
+  const [shown, ...rest] = goesFirst ? [alert, ...alerts] : [...alerts, alert];
   alerts = [shown, ...rest.sort((one, other) => KINDS.indexOf(one.kind) - KINDS.indexOf(other.kind))];
   byID("arrivals").textContent = text();
   beep();
@@ -69,7 +71,9 @@ async function explainLeaving(call, units) {
   if (task && !isOpen && task.status !== "cancelled" && (task.status !== "completed" || units.some(({ part }) => part === "lead"))) return;
   const cause = !task ? "has left the list" : isOpen ? "waits for another unit" : task.status === "completed" ? "is cleared" : "is stood down";
   const text = `Tell ${callsigns(units)} not to go on: ${call.priority} ${reference(call.task)} ${cause}. It was at ${call.lastPlace ?? "an unknown place"}.`;
-  raise(call.task, "left", "Stand-down", () => (task ? text : `Check with ${callsigns(units)}: call ${reference(call.task)} ${cause}.`));
+  const sentAgain = () => [...state.calls.values()].flatMap((one) => one.units).filter((one) => units.some(({ callsign }) => callsign === one.callsign));
+  const news = () => sentAgain().map((unit) => `${unit.callsign} has since been sent to ${describe(unit.task)}.`).join(" ");
+  raise(call.task, "left", "Stand-down", () => (news() ? `${callsigns(units)} left call ${reference(call.task)}. ${news()}` : task ? text : `Check with ${callsigns(units)}: call ${reference(call.task)} ${cause}.`));
 }
 
 // Compares the calls of two views.
@@ -81,8 +85,8 @@ export function notice(before, after) {
       const change = !old ? "New" : call.rank < old.rank ? "Upgraded" : "Waits again";
       raise(task, "urgent", "Category 1", () => `${change}: ${describe(task)}.`);
     }
-    if (old?.lastPlace && call.place && call.place !== old.lastPlace && call.units.length > 0) {
-      raise(task, "moved", "New address", () => `New address for ${callsigns((state.calls.get(task) ?? call).units)}: ${describe(task)}.`);
+    if (old?.lastPlace && call.place && call.place !== old.lastPlace && (call.units.length > 0 || call.waiting?.claim?.holder === state.holder)) {
+      raise(task, "moved", "New address", () => `New address for ${callsigns((state.calls.get(task) ?? call).units) || "your call"}: ${describe(task)}.`);
     }
   }
   for (const old of before.values()) {

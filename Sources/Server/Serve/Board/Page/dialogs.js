@@ -119,8 +119,11 @@ export function askToReject(task) {
 }
 
 export function askToStandDown(task) {
+  const unitsOf = (call) => call.units.map(({ callsign }) => callsign).join(", ");
+  const units = unitsOf(state.calls.get(task));
   question({
-    task, title: "Stand the call down", effect: "No ambulance will go. This cannot be taken back.", fields: [reasonField()], confirm: "Stand down",
+    applies: (call) => unitsOf(call) === units,
+    task, title: "Stand the call down", effect: `${units ? `This frees ${units}.` : "No ambulance will go."} This cannot be taken back.`, fields: [reasonField()], confirm: "Stand down",
     run: ({ reason }) => act(task, "standDown", { reason: text(reason) }, { what: `stand down ${describe(task)}`, done: `Stood down: ${describe(task)}.` }),
   });
 }

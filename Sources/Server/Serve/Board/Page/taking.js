@@ -27,7 +27,10 @@ export const hasDraft = () => [...form.elements].some((field) => field.name && t
 export function openForm() {
   showPanel("taking");
   drawForm();
-  form.querySelector("fieldset:enabled input, #new-send").focus();
+  if (!hasDraft() || sent?.isUnknown) return form.querySelector("fieldset:enabled input, #new-send").focus();
+  // Otherwise the next caller's place would be typed behind the last one's.
+  tell("⚠ The form still holds a call that is not in the queue. Finish it, or clear the form.", "warned");
+  byID("taking-close").focus();
 }
 
 export function clearForm() {
