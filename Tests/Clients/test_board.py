@@ -221,6 +221,26 @@ class Board(DeskTest):
         expect(page.locator("#notice")).to_contain_text("✓ A1 is free")
         self.assertEqual(self.get(task)["status"], "requested")
 
+    def test_a_call_that_is_sent_again_keeps_its_time_and_is_claimed(self):
+        page = self.open()
+
+        def lose_request(route):
+            page.evaluate("() => { const now = performance.now.bind(performance); performance.now = () => now() + 31000; }")
+            route.abort()
+
+        page.route("**/$openEncounter", lose_request, times=1)
+        page.keyboard.press("F2")
+        page.locator("[name=priority]").select_option("C2")
+        for name, value in {"place": "Mill Lane", "complaint": "Fall"}.items():
+            page.locator(f"[name={name}]").fill(value)
+        page.keyboard.press("Enter")
+        expect(page.locator("#new-problem")).to_contain_text("No answer came")
+        before_resending = datetime.datetime.now(datetime.UTC)
+        page.get_by_role("button", name="Send it again").click()
+        expect(page.locator("#call-facts")).to_contain_text("You have it")
+        (entry,) = self.get(f"Task?dispatch-queue={self.service}")["entry"]
+        self.assertLess(datetime.datetime.fromisoformat(entry["resource"]["executionPeriod"]["start"]), before_resending)
+
     def test_alerts_outlast_a_new_sign_in(self):
         name, token = self.token("dispatch")
         task = self.call("Mill Lane", "C2")

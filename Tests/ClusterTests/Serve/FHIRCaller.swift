@@ -26,7 +26,8 @@ struct FHIRCaller: Sendable {
     let pass = Pass(caller: caller, rules: AccessRules(grants: ["a/service/desk": [role]]))
     return FHIRCaller(address: "") { request in
       let call = Call(request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600))
-      do { return try await call.answer(Array((request.pathSegments ?? []).dropFirst(2))) } catch {
+      do { return try await call.answer(Array((request.pathSegments ?? []).dropFirst(2).filter { !$0.isEmpty })) } catch
+      {
         return Problem(error).response(to: request)
       }
     }

@@ -146,13 +146,15 @@ struct SentResourceTests {
 
   @Test("A paper record was last updated when it was stored")
   func paperTime() async throws {
-    let patient = try await caller.create(Sample.patient(number))
-    let start = try hoursAgo(5)
-    let name = try await caller.create(encounter(of: patient, "arrived", start))
-    let read = try await caller.get(name)
-    #expect(read["period"]?["start"]?.string == start)
-    let updated = try #require(read["meta"]?["lastUpdated"]?.string.flatMap { Instant($0) })
-    #expect(try updated > #require(Instant(hoursAgo(1))))
+    try await FHIRCaller.withServer { caller, _ in
+      let patient = try await caller.create(Sample.patient(number))
+      let start = try hoursAgo(5)
+      let name = try await caller.create(encounter(of: patient, "arrived", start))
+      let read = try await caller.get(name)
+      #expect(read["period"]?["start"]?.string == start)
+      let updated = try #require(read["meta"]?["lastUpdated"]?.string.flatMap { Instant($0) })
+      #expect(try updated > #require(Instant(hoursAgo(1))))
+    }
   }
 
   @Test("A transaction with conditions stores everything once, however often it is sent", arguments: [true, false])
@@ -221,6 +223,19 @@ struct SentResourceTests {
     #expect(try await caller.send("POST", "Observation", pulse, id).json?.name == first)
     try await caller.does("Patient/$registerPatient", ["nation": "wales", "patient": Sample.patient(number)])
     #expect(try await caller.send("POST", "Observation", pulse, id).json?.name == first)
+  }
+
+  @Test("A search that is not served stays in a member that does not say whose a resource is")
+  func keptSearch() async throws {
+    let pulse = Sample.observation(of: try await caller.create(Sample.patient(number)))
+    let focus: JSONValue = [["reference": "Observation?code=1234"]]
+    let name = try await caller.create(pulse.with("focus", focus))
+    let unmatched: JSONValue = [["reference": "Observation?identifier=none"]]
+    #expect(try await caller.send("PUT", name, caller.get(name).with("focus", unmatched)).json?["focus"] == unmatched)
+    for member in ["subject", "encounter"] {
+      #expect(
+        try await caller.send("POST", "Observation", pulse.with(member, ["reference": "Patient?name=x"])).status == 422)
+    }
   }
 
   @Test("Of rival conditional creates only one stores, and a deleted match does not block the next")

@@ -56,6 +56,8 @@ struct Presentation: Sendable {
     guard !response.body.isEmpty else { return }
     if isPlainJSON { response.headers.set("content-type", "application/json; charset=utf-8") }
     let isCut = (elements != nil || dropsNarrative) && response.status.code < 300
+    // Indentation can make a deeply nested answer fifty times as long.
+    let isPretty = isPretty && response.body.count <= Call.bodyLimits.bytesMax / 2
     guard isPretty || isCut, var json = try? JSONValue(parsing: response.body, limits: Self.answerLimits) else {
       return
     }

@@ -35,7 +35,7 @@ struct Submission: Sendable {
     self.condition = condition
   }
 
-  static func conditionNotServed(for type: String) -> Problem {
+  private static func conditionNotServed(for type: String) -> Problem {
     .notServed(
       type == R4.Patient.type
         ? "the only condition served for a Patient is 'identifier=SYSTEM|NUMBER', with a valid NHS, CHI or H&C number"

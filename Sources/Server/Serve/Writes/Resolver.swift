@@ -20,6 +20,8 @@ struct Resolver: Sendable {
   private var patient: ResourceID?
   /// The references to the patients who were found by a number.
   private var subjects: [PatientNumber: String] = [:]
+  /// What each conditional reference has found.
+  private var targets: [String: String] = [:]
   /// The patient's resources of the types that conditions ask for.
   private var records: [String: [Found]] = [:]
 
@@ -190,17 +192,20 @@ struct Resolver: Sendable {
       let isOwn = base == writer.call.base || isSubject && ResourceID(id)?.isMadeHere == true
       return isOwn ? String(text.dropFirst(base.count + 1)) : text
     case .conditional(let type, let query):
-      guard let condition = SaveResources.Condition(try Writer.condition(query), for: type) else {
-        throw Submission.conditionNotServed(for: type)
+      // The operation refuses such a reference as a subject or an encounter.
+      guard let condition = SaveResources.Condition((try? Writer.condition(query)) ?? [], for: type) else {
+        return text
       }
       if case .number(let number) = condition { return try await reference(toPatientWith: number, at: submission.type) }
       if let place = submissions.firstIndex(where: { $0.type == type && condition.isMet(by: $0.json) }) {
         return SaveResources.link(toEntry: place)
       }
+      if let known = targets[text] { return known }
       guard let id = try await match(type, condition) else {
         throw Problem.invalid(
           submission.type, "the patient has no \(type) with the identifier of a conditional reference")
       }
+      targets[text] = "\(type)/\(id)"
       return "\(type)/\(id)"
     case .contained, .urn, .elsewhere: return text
     }

@@ -27,7 +27,10 @@ struct Writer: Sendable {
     let performed = try await Self.refusingMissingReferences(besides: "\(type)/\(id)") {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
       var revision = ReviseFinding(located, to: json)
-      revision.resolved = try await Resolver(writer: self, [Submission(json)]).entries()[0].resolved
+      do { revision.resolved = try await Resolver(writer: self, [Submission(json)]).entries()[0].resolved } catch {
+        // Older versions stored conditional references without a match. The operation keeps the subject as it is.
+        guard Problem(error).status == .unprocessableContent else { throw error }
+      }
       return try await store.perform(revision, as: try writer.versioned(by: given))
     }
     return await answer(.ok, performed.result, of: performed)

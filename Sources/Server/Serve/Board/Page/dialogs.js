@@ -110,8 +110,9 @@ export function askToUpgrade(task) {
 
 export function askToReject(task) {
   const lead = leadOf(task);
+  const units = state.calls.get(task).units.map(({ callsign, status }) => `${callsign} (${words(status ?? "allocated")})`);
   question({
-    task, title: `${lead} cannot go`, effect: "The call returns to its place in the queue, and all its units are free.",
+    task, title: `${lead} cannot go`, effect: `The call returns to its place in the queue. This takes off: ${units.join(", ")}.`,
     fields: [reasonField()], confirm: "Reject", applies: () => leadOf(task) === lead,
     run: ({ reason }) => act(task, "rejectTask", { reason: text(reason), unit: unit(lead) },
       { what: `take ${lead} off ${describe(task)}`, done: `${lead} is free, and this waits again: ${describe(task)}.` }),

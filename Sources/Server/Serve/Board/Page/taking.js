@@ -9,7 +9,7 @@ import { clusterNow, reference, service, state } from "./state.js";
 const DAY_MS = 86400000;
 const form = byID("new-call");
 
-// `{ service, at, opening, encounter, isUnknown, id }`. What may have been stored is not changed any more.
+// `{ service, at, opening, takenAt, encounter, isUnknown, wasUnanswered, id }`. What may have been stored is not changed any more.
 let sent = null;
 let isSending = false;
 
@@ -101,7 +101,7 @@ function readForm() {
   const encounter = { resourceType: "Encounter", class: emergency, reasonCode: [{ text: typed("complaint") }] };
   const opening = { newPatient: { resource: patient() }, encounter: { resource: encounter } };
   const time = paperTime();
-  sent = { service: service(), opening, at: time && { at: { valueInstant: time } }, warnings: [] };
+  sent = { service: service(), opening, at: time && { at: { valueInstant: time } }, takenAt: new Date(clusterNow()).toISOString(), warnings: [] };
 }
 
 // Returns the outcome of the last request.
@@ -115,7 +115,9 @@ async function send(call) {
     call.id = undefined;
   }
   const location = { resource: { resourceType: "Location", description: typed("place") } };
-  return perform(`${call.encounter}/$requestAmbulance`, { ...common, priority: { valueCode: typed("priority") }, location }, call.id);
+  // A call that is sent again after an outage has waited since its first try.
+  const start = !call.at && { clockStart: { valueInstant: call.takenAt } };
+  return perform(`${call.encounter}/$requestAmbulance`, { ...common, ...start, priority: { valueCode: typed("priority") }, location }, call.id);
 }
 
 function problemText(outcome) {
@@ -148,6 +150,9 @@ async function submit(call) {
   tell("… The call is being sent.", "waiting");
   drawForm();
   const outcome = await send(call);
+  // The desk is told to go on with paper, so a unit may have gone by the time the call is sent again.
+  const wasOnPaper = call.at || call.wasUnanswered;
+  call.wasUnanswered ||= outcome.isUnknown;
   [isSending, call.isUnknown, call.id] = [false, outcome.isUnknown, outcome.id];
   drawForm();
   if (!outcome.results) {
@@ -159,8 +164,8 @@ async function submit(call) {
   clearForm();
   if (isStillHere) openCall(task);
   // A unit may have gone already, so no other desk must send one.
-  if (call.at && !(await claim(task))) return;
-  const advice = call.at ? " If a unit has gone already, send that one now." : "";
+  if (wasOnPaper && !(await claim(task))) return;
+  const advice = wasOnPaper ? " It is claimed for you. If a unit has gone already, send that one now. If your role sends no units, release it." : "";
   report({ ...outcome, warnings: [...call.warnings, ...outcome.warnings] }, "", `Call ${reference(task)} is in the queue.${advice}`);
 }
 
