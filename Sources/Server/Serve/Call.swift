@@ -97,7 +97,8 @@ struct Call: Sendable {
     var order = Request(
       id, by: try agent(), at: now, correlation: correlation, deadline: timeout,
       expecting: try EntityTags("if-match", of: request)?.single)
-    (order.isNew, order.ignoresMemberOrder) = (given == nil, true)
+    order.isNew = given == nil
+    order.ignoresMemberOrder = true
     let ledger = Ledger(pass, pins: nil)
     var response: HTTPResponse
     do {

@@ -63,7 +63,10 @@ extension Call {
     switch request.method {
     case .get, .head:
       var response = try await reading { try await $0.read(type, id) }
-      if isUnmodified(response) { (response.status, response.body) = (.notModified, []) }
+      if isUnmodified(response) {
+        response.status = .notModified
+        response.body = []
+      }
       return response
     case .put where isUpdated: return try await writing(needsID: false) { try await $0.update(type, id) }
     case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
@@ -122,7 +125,8 @@ extension Call {
       guard request.method == .post else {
         throw Problem.notAllowed("$match takes a patient in its body", allow: "POST")
       }
-      let (page, question) = (try page(at: "Patient/$match"), try MatchQuestion(try body("Parameters")))
+      let page = try page(at: "Patient/$match")
+      let question = try MatchQuestion(try body("Parameters"))
       return try await reading(page) { try await $0.match(question) }
     default:
       let served = Operation.all.filter { $0.type == type }

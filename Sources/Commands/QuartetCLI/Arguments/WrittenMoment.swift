@@ -98,7 +98,7 @@ enum WrittenMoment {
     return (hour < 10 ? "0" : "") + "\(hour):\(parts[1]):\(parts.count == 3 ? parts[2] : "00")"
   }
 
-  /// Of the hour that the clocks leave out, and of the one that they show twice, nobody can tell what is meant.
+  /// Returns the British zone of a time. It refuses the hour that clocks skip in March, and the one they repeat in October.
   private static func offset(_ day: WrittenDay, _ time: String) throws(ValueKind.Problem) -> String {
     guard !(1970..<1996).contains(day.year) else {
       throw Problem("names a time before 1996, when summer time had other dates: write GMT or BST behind it")

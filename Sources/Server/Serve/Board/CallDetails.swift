@@ -37,7 +37,8 @@ struct CallDetails: Sendable {
       for member in ["complaint", "patient", "allergies"] { json.setMember(member, to: Self.missing(error)) }
     }
     json.setMember("place", to: await place)
-    var (history, state) = (await versions, Self.state(of: current))
+    var history = await versions
+    var state = Self.state(of: current)
     if json["patient"] == Self.restricted {
       state = Self.withoutRemarks(state)
       history.setMember("versions", to: history["versions"]?.array.map { .array($0.map(Self.withoutRemarks)) })

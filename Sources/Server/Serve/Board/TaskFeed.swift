@@ -32,7 +32,9 @@ struct TaskFeed: Sendable {
     else {
       throw Problem.badRequest("$feed takes 'dispatch-queue=NATION/ODS' or 'callback-queue=NATION/ODS', and '_include'")
     }
-    (self.kind, self.service, self.call) = (kind, service, call)
+    self.kind = kind
+    self.service = service
+    self.call = call
     reads = try await queue(limit: 1, at: nil).reads
     let last = (call.request.headers["last-event-id"] ?? "").split(separator: "@")
     // If that revision is compacted, or is of another cluster's future, the caller gets the whole queue.
@@ -66,14 +68,16 @@ struct TaskFeed: Sendable {
     guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind() }
     // The caller may come from a server that had read the queue a moment later than this one.
     if let known, queues.revision < known.revision { return Array(": waiting\n\n".utf8) }
-    let (items, id) = (Array(all.prefix(BoardView.rowsMax)), "\(name)@\(queues.revision.rawValue)")
+    let items = Array(all.prefix(BoardView.rowsMax))
+    let id = "\(name)@\(queues.revision.rawValue)"
     let changes = Self.changes(from: known?.items ?? [], to: items)
     var event = Array("id: \(id)\n\n".utf8)
     if known == nil || isBehind || !changes.isEmpty {
       guard let bundle = try await bundle(of: changes, waiting: all.count, at: queues.revision) else { return behind() }
       event = Self.event(known == nil ? "queue" : "change", bundle, id: id)
     }
-    (known, isBehind) = ((items, queues.revision), false)
+    known = (items, queues.revision)
+    isBehind = false
     return event
   }
 
@@ -86,7 +90,8 @@ struct TaskFeed: Sendable {
   private typealias Change = (task: ResourceID, word: String)
 
   private static func changes(from old: [QueueItem], to new: [QueueItem]) -> [Change] {
-    let (before, tasks) = (Dictionary(old.map { ($0.task, $0) }) { first, _ in first }, Set(new.map(\.task)))
+    let before = Dictionary(old.map { ($0.task, $0) }) { first, _ in first }
+    let tasks = Set(new.map(\.task))
     return new.filter { before[$0.task] != $0 }.map { ($0.task, before[$0.task] == nil ? "entered" : "changed") }
       + old.filter { !tasks.contains($0.task) }.map { ($0.task, "left") }
   }
@@ -110,7 +115,8 @@ struct TaskFeed: Sendable {
 
   private func bundle(of changes: [Change], waiting: Int, by reader: Reader) async throws -> JSONValue {
     let words = Dictionary(changes.map { ($0.task, $0.word) }) { first, _ in first }
-    var (entries, included): ([JSONValue], [JSONValue]) = ([], [])
+    var entries: [JSONValue] = []
+    var included: [JSONValue] = []
     for start in stride(from: 0, to: changes.count, by: Page.countMax) {
       let names = changes[start...].prefix(Page.countMax).map { (R4.Task.type, $0.task) }
       let tasks = try await reader.store.current(names, timeout: reader.timeout)

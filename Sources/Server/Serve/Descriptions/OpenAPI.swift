@@ -41,7 +41,8 @@ enum OpenAPI {
 
   private static func paths(of type: String) -> [JSONMember] {
     let searches = Search.all(of: type)
-    var (seen, criteria): (Set<String>, [JSONValue]) = ([], [])
+    var seen: Set<String> = []
+    var criteria: [JSONValue] = []
     for one in searches.flatMap(\.parameters) where seen.insert(one.name).inserted {
       criteria.append(parameter(one.name, in: "query", one.form, schema: one.times.contains(2) ? list(of: text) : text))
     }

@@ -20,7 +20,10 @@ struct Includes: Sendable {
     if names.contains("encounter") || names.contains("subject") {
       for name in ["patient", "subject"] { targets["\(type):\(name)"] = .patient }
     }
-    if type == R4.Task.type { (targets["Task:focus"], targets["Task:location"]) = (.request, .place) }
+    if type == R4.Task.type {
+      targets["Task:focus"] = .request
+      targets["Task:location"] = .place
+    }
     if [R4.Task.type, R4.ServiceRequest.type].contains(type) { targets["ServiceRequest:location"] = .place }
     return targets
   }
@@ -71,7 +74,8 @@ struct Includes: Sendable {
   private func read(
     _ type: String, namedBy matches: [StoredVersion], _ reader: Reader, reference: (JSONValue) -> JSONValue?
   ) async throws -> [StoredVersion] {
-    var (seen, names): (Set<String>, [Reader.Name]) = ([], [])
+    var seen: Set<String> = []
+    var names: [Reader.Name] = []
     for match in matches {
       let home = match.name.id.home
       guard

@@ -7,7 +7,8 @@ import QuartetJSON
 extension EncounterStore {
   /// Returns the active record of the person who has this number, or nil if nobody has it.
   ///
-  /// A number is verified for one person alone. So that record counts, whoever else has the number or is silent.
+  /// Only one person can have a number as a verified one. With `prefersVerified`, that record is returned even if
+  /// unverified records have the number too, or a nation is silent.
   ///
   /// - Returns: also what the person's records say of the person together.
   func person(with number: PatientNumber, prefersVerified: Bool = true, timeout: Interval) async throws

@@ -26,11 +26,21 @@ struct SearchDate: Hashable, Sendable {
       end = Self.moment(CivilDate(daysSince1970: first.daysSince1970 + days), "00:00:00", nil)
     }
     switch prefix {
-    case nil, "eq": (from, before) = (start, end)
-    case "ge": (from, before) = (start, nil)
-    case "gt", "sa": (from, before) = (end ?? start, nil)
-    case "le": (from, before) = (nil, end)
-    case "lt", "eb": (from, before) = (nil, start)
+    case nil, "eq":
+      from = start
+      before = end
+    case "ge":
+      from = start
+      before = nil
+    case "gt", "sa":
+      from = end ?? start
+      before = nil
+    case "le":
+      from = nil
+      before = end
+    case "lt", "eb":
+      from = nil
+      before = start
     default: return nil
     }
   }

@@ -5,7 +5,8 @@ extension FHIRServer.Settings {
   /// Returns the address under which the caller knows this server. A page of another site must not reach it, neither
   /// directly nor by pointing its own name at this machine.
   func address(seenBy request: HTTPRequest) throws(Problem) -> String {
-    let (host, scheme) = (request.headers["host"]?.lowercased() ?? "", request.isEncrypted ? "https" : "http")
+    let host = request.headers["host"]?.lowercased() ?? ""
+    let scheme = request.isEncrypted ? "https" : "http"
     var hosts = ["\(address)"]
     if let local = request.local { hosts += ["\(local)"] + (local.isLoopback ? ["localhost:\(local.port)"] : []) }
     let asked = Self.origin(of: "\(scheme)://\(host)")

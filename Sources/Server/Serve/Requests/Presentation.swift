@@ -89,7 +89,8 @@ struct Presentation: Sendable {
         || elements.contains(member.name)
     }
     guard kept.count < members.count else { return resource }
-    var (cut, meta) = (JSONValue.object(kept), resource["meta"] ?? [:])
+    var cut = JSONValue.object(kept)
+    var meta = resource["meta"] ?? [:]
     meta.setMember("tag", to: .array(meta.elements("tag") + [Self.subsetted]))
     cut.setMember("meta", to: meta)
     return cut

@@ -6,7 +6,8 @@ import QuartetJSON
 
 extension Call {
   static let bodyLimits = JSONLimits(bytesMax: 1 << 20, depthMax: 64, valuesMax: 50_000)
-  private static let (referencesMax, identifiersMax): (Int, Int) = (128, 16)
+  private static let referencesMax: Int = 128
+  private static let identifiersMax: Int = 16
   private static let jsonTypes: [String] = [
     "application/fhir+json", "application/json", "application/json+fhir", "text/json",
   ]
@@ -23,7 +24,7 @@ extension Call {
     guard types.contains(String(parts.first ?? "")) else {
       throw refusal("send the body with 'Content-Type: \(types[0])'")
     }
-    guard parameter("fhirversion")?.hasPrefix("4.0") ?? true else { throw refusal("only FHIR 4.0 is served") }
+    if let version = parameter("fhirversion"), !version.hasPrefix("4.0") { throw refusal("only FHIR 4.0 is served") }
     guard request.headers.tokens(of: "content-encoding").allSatisfy(["gzip", "x-gzip", "identity"].contains) else {
       throw refusal("send the body uncompressed, or with 'Content-Encoding: gzip'")
     }

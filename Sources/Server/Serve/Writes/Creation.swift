@@ -9,7 +9,8 @@ struct Submission: Sendable {
   let json: JSONValue
   var doubts: [String] = []
   /// The other entries of a transaction may name it by these two.
-  var (fullURL, sourceID): (String?, String?) = (nil, nil)
+  var fullURL: String?
+  var sourceID: String?
   var condition: SaveResources.Condition?
 
   var type: String { json["resourceType"]?.string ?? "" }
@@ -122,7 +123,8 @@ extension Writer {
   }
 
   private func submission(_ entry: JSONValue, at place: Int) throws(Problem) -> Submission {
-    let (request, type) = (entry["request"] ?? [:], entry["resource"]?["resourceType"]?.string ?? "")
+    let request = entry["request"] ?? [:]
+    let type = entry["resource"]?["resourceType"]?.string ?? ""
     guard let json = entry["resource"], SaveResources.types.contains(type), request["method"] == "POST" else {
       throw .notServed(
         "entry \(place) is not served: a transaction has only POSTs of \(SaveResources.types.joined(separator: ", ")). "
@@ -235,7 +237,10 @@ extension Writer {
   private func perform(_ entries: [SaveResources.Entry]) async throws -> Performed<Written> {
     let saving = SaveResources(at: try await home(of: entries), entries)
     var request = request
-    if let start = saving.openingTime(now: request.at) { (request.at, request.isFromPaper) = (start, true) }
+    if let start = saving.openingTime(now: request.at) {
+      request.at = start
+      request.isFromPaper = true
+    }
     return try await store.perform(saving, as: request)
   }
 

@@ -54,10 +54,13 @@ struct Resolver: Sendable {
   }
 
   func entries() async throws -> [SaveResources.Entry] {
-    var (resolver, entries): (Resolver, [SaveResources.Entry]) = (self, [])
+    var resolver: Resolver = self
+    var entries: [SaveResources.Entry] = []
     for (submission, found) in zip(submissions, existing) {
       var entry = SaveResources.Entry(submission.json, placeholder: submission.fullURL)
-      (entry.condition, entry.existing, entry.doubts) = (submission.condition, found?.name, submission.doubts)
+      entry.condition = submission.condition
+      entry.existing = found?.name
+      entry.doubts = submission.doubts
       if found == nil {
         entry.resolved = try await resolver.resolving(submission.json, in: submission)
         try await resolver.findSubjectByNumber(of: &entry)
@@ -213,7 +216,8 @@ struct Resolver: Sendable {
 
   /// Finds a subject by its number, unless its reference leads to a patient.
   private mutating func findSubjectByNumber(of entry: inout SaveResources.Entry) async throws {
-    let (member, type) = (entry.json.patientMember, entry.json["resourceType"]?.string ?? "")
+    let member = entry.json.patientMember
+    let type = entry.json["resourceType"]?.string ?? ""
     guard var subject = entry.resolved[member], let number = subject.patientNumber else { return }
     if let text = subject["reference"]?.string {
       guard place(of: text) == nil, !text.hasPrefix("#"), try await stored(patient: text) == nil else { return }

@@ -22,7 +22,8 @@ struct Writer: Sendable {
   func update(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
     let given = try call.body(type)
     guard given["id"]?.string == id.text else { throw Problem.badRequest("the body's id must be the one in the path") }
-    let (json, located) = (try Call.validatedWithDoubts(given).resource, try await locate(type, id))
+    let json = try Call.validatedWithDoubts(given).resource
+    let located = try await locate(type, id)
     let writer = try await expecting(type, located, stating: given)
     let performed = try await Self.refusingMissingReferences(besides: "\(type)/\(id)") {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
@@ -44,7 +45,8 @@ struct Writer: Sendable {
     let unwanted = try EntityTags("if-none-match", of: call.request)
     guard unwanted != nil || wanted != nil && wanted?.single == nil else { return self }
     let version = try await store.newest(type, id, timeout: call.timeout).name.version
-    guard wanted?.match(version) ?? true, unwanted?.match(version) != true else {
+    let isRuledOut = wanted?.match(version) == false || unwanted?.match(version) == true
+    guard !isRuledOut else {
       throw Problem.wrongVersion(
         "the resource exists in version \(version), which 'If-Match' or 'If-None-Match' rules out")
     }
