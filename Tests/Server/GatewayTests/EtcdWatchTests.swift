@@ -67,6 +67,18 @@ struct EtcdWatchTests {
     }
   }
 
+  @Test("Marks arrive although every change is filtered out, and never name a revision that is not reached")
+  func marks() async throws {
+    let newest = try await put("a")
+    let early = create("a", from: newest + 50).replacing("}}", with: #","progress_notify":true}}"#)
+    #expect(try await first(2, of: early).map(revision) == [newest, newest])
+    let writer = Task { while (try? await Task.sleep(for: .milliseconds(50))) != nil { _ = try await put("a") } }
+    defer { writer.cancel() }
+    let filtered = create("a", from: 0).replacing("}}", with: #","progress_notify":true,"filters":["NOPUT"]}}"#)
+    let mark = try await first(2, of: filtered)[1]
+    #expect(mark["events"] == nil && revision(mark) ?? 0 > newest)
+  }
+
   @Test("A watch that is cancelled for lack of room has not passed its first change")
   func cancelledForRoom() async throws {
     _ = try await put("other")

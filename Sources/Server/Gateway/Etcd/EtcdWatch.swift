@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
+import QuartetNetwork
 import QuartetWire
 
 /// Serves one `create_request` of etcd's WatchRequest.
@@ -74,7 +75,7 @@ struct EtcdWatch: Sendable {
   }
 
   func created(_ start: WatchStart) -> JSONValue {
-    message(["created": true], from: start.origin, delivered: min(start.after, start.origin.revision))
+    message(["created": true], from: start.origin, delivered: start.after)
   }
 
   /// Sends all that follows `created`.
@@ -84,6 +85,7 @@ struct EtcdWatch: Sendable {
   ) async {
     var origin = start.origin
     var delivered = start.after
+    var sentAt = Clock.now()
     do {
       let options = WatchOptions(wantsPrevious: wantsPrevious)
       for try await update in source.watch(range, after: delivered, options: options) {
@@ -92,9 +94,12 @@ struct EtcdWatch: Sendable {
         defer { if isRevisionWhole { source.release() } }
         // This may throw, so it comes before the position moves.
         let events = try update.changes.filter { $0.isDeletion ? !skipsDeletions : !skipsPuts }.map(event)
-        origin = update.origin ?? origin
+        if let newer = update.origin, newer.revision >= origin.revision { origin = newer }
         delivered = update.through
-        guard !events.isEmpty || wantsMarks && update.changes.isEmpty else { continue }
+        // A stream of changes that are all filtered out must not silence the marks.
+        let isMarkDue = wantsMarks && (update.changes.isEmpty || Clock.now() - sentAt >= .seconds(1))
+        guard !events.isEmpty || isMarkDue else { continue }
+        sentAt = Clock.now()
         let age = update.isBehind ? Staleness(age: update.age ?? .zero, isLeast: update.age == nil) : nil
         let next = message(
           ["events": events.isEmpty ? nil : .array(events)], from: origin, delivered: delivered, age: age)
@@ -137,7 +142,8 @@ struct EtcdWatch: Sendable {
   ) -> JSONValue {
     var origin = origin
     // Zero would be left out, and means "now" to a client. Revision 1 founds the keyspace and changes no key.
-    origin.revision = max(delivered, Revision(1))
+    // A watch may start at a revision that the keyspace has not reached.
+    origin.revision = max(min(delivered, origin.revision), Revision(1))
     var result = JSONValue.object(present: [
       "header": EtcdAnswer.header(origin, age: age), "watch_id": id == 0 ? nil : .protobuf(id),
     ])
