@@ -248,7 +248,7 @@ let package = Package(
       "ClusterTests",
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
-        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating",
+        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating", "FHIR",
       ], exclude: ["Stored"]),
   ]
 )

@@ -13,16 +13,18 @@ extension Call {
     "CarePlan": [SetDisposition.name],
   ]
 
+  private static let entriesMax: Int = 64
+
   private var isGet: Bool { request.method == .get || request.method == .head }
 
   /// Answers a path below `/fhir/R4`.
   func answer(_ path: [String]) async throws -> HTTPResponse {
     guard let type = path.first else {
       guard request.method == .post else {
-        throw Problem.notAllowed("the base takes a transaction; see 'metadata'", allow: "POST")
+        throw Problem.notAllowed("the base takes a transaction or a batch; see 'metadata'", allow: "POST")
       }
       try requireNoQuery()
-      return try await writing(needsID: false) { try await $0.transaction() }
+      return try await answer(bundle: try body("Bundle"))
     }
     guard Capabilities.types.contains(type) else {
       throw Problem.notFound("the name \(Problem.naming(type)) is no type of R4, and nothing else is served here")
@@ -48,6 +50,21 @@ extension Call {
     }
     try requireNoQuery()
     return try await reading { try await $0.read(type, id, version: UInt64(path[3]) ?? 0) }
+  }
+
+  private func answer(bundle: JSONValue) async throws -> HTTPResponse {
+    guard let entries = (bundle["entry"] ?? []).array else {
+      throw Problem.invalid("Bundle.entry", "it must be a list")
+    }
+    guard entries.count <= Self.entriesMax else {
+      throw Problem.tooMuch("a bundle has \(Self.entriesMax) entries at most: divide it, or use 'quartet import'")
+    }
+    switch bundle["type"]?.string {
+    case "transaction": return try await writing(needsID: false) { try await $0.transaction(entries) }
+    case "batch": return try await Batch(call: self).answer(entries)
+    default:
+      throw Problem.notServed("only a Bundle of type transaction or batch is served. 'quartet import' takes the others")
+    }
   }
 
   private func answer(type: String) async throws -> HTTPResponse {

@@ -125,6 +125,7 @@ struct SentResourceTests {
     #expect(try await caller.find("\(patient)/Observation") == [finding])
     try await caller.does("\(names[6])/$moveEncounter", ["step": "arrive"])
     #expect(try await caller.get(names[6]).text().contains("2099") == false)
+    try await caller.does("\(names[4])/$cancelEncounter", ["reason": "nobody knows it"])
     let backwards = encounter(of: patient, "finished", "2021-03-02", "2021-03-01")
     #expect(try await caller.send("POST", "Encounter", backwards).status == 422)
     #expect(try await caller.send("POST", "Encounter", encounter(of: patient, "triaged", "2099")).status == 422)
@@ -141,6 +142,10 @@ struct SentResourceTests {
     }
     let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
     #expect(try await caller.does("Encounter/$openEncounter", opening).values("repeatCaller") == ["yes"])
+    for (status, start) in [("triaged", try hoursAgo(1)), ("in-progress", String(try hoursAgo(0).prefix(10)))] {
+      let stored = try await caller.get(caller.create(encounter(of: patient, status, start)))
+      #expect(R4.Encounter(json: stored)?.repeatCaller == .yes, "\(status)")
+    }
     try await expectSoundStore()
   }
 
@@ -197,6 +202,13 @@ struct SentResourceTests {
     let own = entry(try Sample.patient(number), unless: "identifier=\(number)")
     for first in [entry(Sample.observation(of: one)), own] {
       #expect(try await caller.transaction([first, foreign]).verdict == "422 invalid")
+    }
+    for (digits, status) in [(number, 200), ("9434765870", 422), ("9000000009", 422)] {
+      let subject: JSONValue = [
+        "reference": .string(one), "identifier": ["system": .string(Sample.nhs), "value": .string(digits)],
+      ]
+      let answer = try await caller.send("POST", "Observation?identifier=o1", pulse.with("subject", subject))
+      #expect(answer.status == status)
     }
   }
 
@@ -302,6 +314,12 @@ struct SentResourceTests {
       #expect(first.status == 201 && again.headers["x-repeat"] == "true" && again.json?.name == first.json?.name)
       let other = try await caller.send("POST", "Observation", pulse.with("status", "amended"), id)
       #expect(other.status == (id.hasSuffix("req-17") ? 201 : 409))
+    }
+    let name = try await caller.create(pulse)
+    let amended = try await caller.get(name).with("status", "amended")
+    for _ in 0..<2 {
+      let answer = try await caller.send("PUT", name, amended, #"if-match: W/"1", W/"7""#, "x-request-id: put-1")
+      #expect(answer.status == 200 && answer.headers["etag"] == #"W/"2""#)
     }
     let (id, opening) = (Identifier.random(), Sample.opening())
     #expect(try await caller.call("Encounter/$openEncounter", opening, as: id).status == 200)

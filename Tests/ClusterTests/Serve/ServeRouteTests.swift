@@ -170,7 +170,7 @@ extension ClusterScenarios {
           ("POST", "\(task)/$claimTask", holder, "x-request-id: \(Identifier.zero)", "400 bad-request"),
           ("POST", "\(task)/$claimTask", holder.replacing("valueString", with: "valueCode"), id, "400 bad-request"),
           ("POST", "\(task)/$releaseTask", holder, id, "400 bad-request"),
-          ("POST", "", #"{"resourceType":"Bundle","type":"batch"}"#, "", "400 not-served"),
+          ("POST", "", #"{"resourceType":"Bundle","type":"collection"}"#, "", "400 not-served"),
           ("POST", "Patient", #"{"resourceType":"Patient","id":"\#(number)"#, "", "400 bad-request"),
           ("POST", "Patient", #"{"resourceType":"Patient","birthDate":"\#(number)"}"#, "", "422 invalid"),
           ("POST", "Patient", #"{"resourceType":"Patient"}"#, "content-type: text/plain", "415 not-served"),

@@ -267,7 +267,9 @@ extension ClusterScenarios {
             #expect(try await (caller.send(method, path).status != 405) == claimed.contains(code), "\(code) \(type)")
           }
         }
-        #expect(searches == tour.searches)
+        let filters = Capabilities.types.flatMap { type in Refinement.Filter.all(of: type).map { "\(type) \($0.name)" }
+        }
+        #expect(searches == tour.searches.union(filters))
         #expect(operations == tour.operations.union(["everything", "match"]))
         for name in tour.operations {
           #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)

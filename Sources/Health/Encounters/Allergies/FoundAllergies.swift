@@ -46,7 +46,8 @@ extension EncounterStore {
       return found.warnings.append(.allergiesUnchecked("no patient's record was found"))
     }
     var patient = named
-    (found.patient, found.caller) = (patient, caller)
+    found.patient = patient
+    found.caller = caller
     found.silent = indexes.silent.map(\.nation)
     for (nation, error) in indexes.silent {
       let reason = error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer"

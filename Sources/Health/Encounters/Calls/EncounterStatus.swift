@@ -5,7 +5,7 @@ public enum EncounterStatus: String, Hashable, Sendable, CaseIterable, Encodable
   case onLeave = "onleave"
   case finished, cancelled
   case enteredInError = "entered-in-error"
-  /// On import only.
+  /// Only other systems give it.
   case unknown
 
   /// Whether nothing but entering in error can follow.
@@ -46,8 +46,8 @@ extension LifeCycles {
     (from: [.planned, .arrived, .triaged], event: .attend, to: .inProgress),
     (from: [.inProgress], event: .leave, to: .onLeave),
     (from: [.onLeave], event: .comeBack, to: .inProgress),
-    (from: [.inProgress, .triaged], event: .close, to: .finished),
-    (from: [.planned, .arrived, .inProgress, .triaged], event: .cancel, to: .cancelled),
+    (from: [.inProgress, .triaged, .unknown], event: .close, to: .finished),
+    (from: [.planned, .arrived, .inProgress, .triaged, .unknown], event: .cancel, to: .cancelled),
     (
       from: EncounterStatus.allCases.filter { $0 != .enteredInError }, event: .enterInError, to: .enteredInError
     ),

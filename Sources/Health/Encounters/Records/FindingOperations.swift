@@ -20,7 +20,8 @@ package struct ReviseFinding: EncounterOperation {
   package var home: Nation? { id.home }
 
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let (json, type) = (resolved, resolved.resourceType ?? "")
+    let json = resolved
+    let type = json.resourceType ?? ""
     try view.require(SaveResources.findingTypes.contains(type), type, "this type is changed by operations")
     guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
     if let expected = view.request.expectedVersion, expected != before.head.version {

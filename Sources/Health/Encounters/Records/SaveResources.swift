@@ -169,9 +169,9 @@ package struct SaveResources: EncounterOperation {
     guard let status = encounter.status, status != .enteredInError else {
       throw .refused(.invalid("Encounter.status", "an encounter that was entered in error is not stored: leave it out"))
     }
-    try view.require(
-      encounter.service.map(Service.isCode) ?? true, "Encounter.serviceProvider",
-      "an ODS code has 3 to 10 letters and digits")
+    if let code = encounter.service {
+      try view.require(Service.isCode(code), "Encounter.serviceProvider", "an ODS code has 3 to 10 letters and digits")
+    }
     if body["serviceProvider"] != nil, encounter.service == nil, !status.isTerminal {
       let text =
         "the encounter is in no service's list of open ones: give 'serviceProvider' an identifier of the system "
@@ -199,8 +199,9 @@ extension DecisionView {
   fileprivate mutating func store(
     asItStands encounter: R4.Encounter, _ id: ResourceID, of subject: ResourceID, _ patient: R4.Patient
   ) throws(DecisionStop) {
-    var body = encounter.json
-    if let start = encounter.toldStart.earliest, let end = PartialDateTime(body["period"]?["end"]?.string).latest {
+    if let start = encounter.toldStart.earliest,
+      let end = PartialDateTime(encounter.json["period"]?["end"]?.string).latest
+    {
       try require(start <= end, "Encounter.period", "the period ends before it starts")
     }
     if encounter.status != .planned, encounter.status?.isTerminal == false, let start = encounter.toldStart.earliest {
@@ -209,17 +210,37 @@ extension DecisionView {
         "the encounter starts later: give it the status planned")
     }
     let own = JSONValue.reference(R4.Patient.type, subject)
-    _ = try self.patient(stated: body["subject"], in: body, is: own, at: "Encounter.subject")
+    _ = try self.patient(stated: encounter.json["subject"], in: encounter.json, is: own, at: "Encounter.subject")
     warn(ofAlertsIn: patient, subject)
-    if let start = encounter.start, start <= now, start > now.adding(seconds: -RepeatCaller.windowSeconds) {
-      try countCall(marks(of: patient, subject), by: id, since: start)
-    }
+    var body = try counting(encounter, id, of: subject, patient).json
     guard try fresh(Keys.head(R4.Encounter.type, id)) == nil else {
       throw .refused(.damaged("a new resource is there before its request", ["\(R4.Encounter.type)/\(id)"]))
     }
     body.setMember("id", to: .string(id.text))
     stage(Staged(type: R4.Encounter.type, id: id, before: nil, body: body, isHidden: false, isImported: true))
     note(encounter: self.encounter ?? id, patient: subject)
+  }
+
+  /// Counts a recent encounter as a call. Returns it with the verdict on its caller, if it is still going on.
+  private mutating func counting(
+    _ encounter: R4.Encounter, _ id: ResourceID, of subject: ResourceID, _ patient: R4.Patient
+  ) throws(DecisionStop) -> R4.Encounter {
+    let windowStart = now.adding(seconds: -RepeatCaller.windowSeconds)
+    let isGoingOn =
+      [.arrived, .triaged, .inProgress, .onLeave].contains(encounter.status) && encounter.json["period"]?["end"] == nil
+    guard isGoingOn else {
+      if let start = encounter.start, start <= now, start > windowStart {
+        try countCall(marks(of: patient, subject), by: id, since: start)
+      }
+      return encounter
+    }
+    let start = min(encounter.toldStart.latest ?? now, now)
+    guard start > windowStart else { return encounter }
+    var judged = encounter
+    let verdict = try recordCall(of: patient, subject, by: id, since: start)
+    judged.setRepeatCaller(verdict.answer)
+    if verdict.answer == .yes { judged.raiseToCallback() }
+    return judged
   }
 }
 

@@ -51,7 +51,8 @@ enum Capabilities {
             [
               "code": "transaction",
               "documentation": .string("POSTs of \(SaveResources.types.joined(separator: ", ")), for one patient."),
-            ]
+            ],
+            ["code": "batch"],
           ],
         ]
       ],
@@ -71,6 +72,11 @@ enum Capabilities {
         ]
       }
     }
+    let filters = Refinement.Filter.all(of: type).filter { filter in
+      !parameters.contains { $0["name"]?.string == filter.name }
+    }.map { filter -> JSONValue in
+      ["name": .string(filter.name), "type": .string(filter.kind.rawValue), "documentation": "It narrows a search."]
+    }
     let reads = [R4.Patient.type: ["everything", "match"], R4.Encounter.type: ["everything"]][type] ?? []
     let operations =
       reads.map { ($0, "http://hl7.org/fhir/OperationDefinition/\(type)-\($0)") }
@@ -80,7 +86,8 @@ enum Capabilities {
       "versioning": Writer.updatedTypes.contains(type) ? "versioned-update" : "versioned", "readHistory": true,
       "updateCreate": false, "conditionalCreate": .bool(SaveResources.types.contains(type)),
       "conditionalRead": "not-match",
-      "searchInclude": .list(Includes.values(of: type).map { .string($0) }), "searchParam": .array(parameters),
+      "searchInclude": .list(Includes.values(of: type).map { .string($0) }),
+      "searchParam": .array(parameters + filters),
       "operation": .list(operations.map { ["name": .string($0), "definition": .string($1)] }),
     ])
   }

@@ -46,6 +46,12 @@ enum OpenAPI {
     for one in searches.flatMap(\.parameters) where seen.insert(one.name).inserted {
       criteria.append(parameter(one.name, in: "query", one.form, schema: one.times.contains(2) ? list(of: text) : text))
     }
+    let filters = Refinement.Filter.all(of: type)
+    for one in filters where seen.insert(one.name).inserted {
+      criteria.append(parameter(one.name, in: "query", "Narrows a search: \(one.kind.form)", schema: list(of: text)))
+    }
+    let orders = filters.filter { $0.kind == .date }.flatMap { [$0.name, "-\($0.name)"] }
+    if !orders.isEmpty { criteria.append(parameter("_sort", in: "query", "", schema: choice(orders))) }
     let includes = Includes.values(of: type)
     if !includes.isEmpty { criteria.append(parameter("_include", in: "query", "", schema: list(of: choice(includes)))) }
     let summary = "Searches in one of these ways: " + searches.map(\.text).joined(separator: "; ")
@@ -100,7 +106,8 @@ enum OpenAPI {
       ),
       (
         "/", "post",
-        route("transaction", "General", "Creates several resources of one patient.", [], takes: bundle, gives: bundle)
+        route(
+          "transaction", "General", "Runs a transaction for one patient, or a batch.", [], takes: bundle, gives: bundle)
       ),
       ("/metadata", "get", route("metadata", "General", "Says what is served.", [], gives: any)),
       ("/{type}/{id}", "get", route("read", "General", "Reads a resource of any type.", instance, gives: any)),

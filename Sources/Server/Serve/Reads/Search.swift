@@ -63,7 +63,10 @@ struct Search: Sendable {
       do {
         let patient = try await reference(to: R4.Patient.type)
         _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
-        let record = try await store.record(of: patient, only: type, timeout: timeout)
+        let record =
+          type == R4.AllergyIntolerance.type
+          ? try await store.allergyRecord(of: patient, timeout: timeout)
+          : try await store.record(of: patient, only: type, timeout: timeout)
         reader.ledger.facts.withLock { $0.doubtful = record.doubtful }
         return record.resources.filter { !$0.json.isEnteredInError }
       } catch let error as EncounterError where error.code == .notFound {
@@ -110,17 +113,18 @@ struct Search: Sendable {
 
   init(of type: String, answering page: inout Page, isLenient: Bool) throws(Problem) {
     let searches = Self.all(of: type)
-    let known = searches.flatMap(\.parameters).map(\.name)
+    let narrowing = Refinement.names(of: type)
+    let known = searches.flatMap(\.parameters).map(\.name) + narrowing
     page.criteria = page.criteria.map(Self.plain)
     if isLenient { page.ignore(Set(page.criteria.map(\.name)).subtracting(known)) }
     let criteria = page.criteria
     let fitting = searches.first { search in
-      let counts = search.parameters.map { parameter in criteria.count { $0.name == parameter.name } }
-      return counts.reduce(0, +) == criteria.count
-        && zip(search.parameters, counts).allSatisfy { $0.times.contains($1) }
+      search.others(among: criteria).allSatisfy { narrowing.contains($0.name) }
+        && search.parameters.allSatisfy { own in own.times.contains(criteria.count { $0.name == own.name }) }
     }
     guard let fitting else {
-      let served = "These searches of \(type) are: \(searches.map(\.text).joined(separator: "; "))"
+      var served = "These searches of \(type) are: \(searches.map(\.text).joined(separator: "; "))"
+      if !narrowing.isEmpty { served += ". Each of them also takes \(narrowing.joined(separator: ", "))" }
       guard let unknown = criteria.first(where: { !known.contains($0.name) }) else {
         throw .notServed("this search is not served. \(served)")
       }
@@ -131,15 +135,22 @@ struct Search: Sendable {
     self = fitting
   }
 
+  private func others(among criteria: [QueryItem]) -> [QueryItem] {
+    criteria.filter { item in !parameters.contains { $0.name == item.name } }
+  }
+
   func run(_ page: Page, including includes: Includes, by reader: Reader) async throws -> Reader.Answer {
+    let refinement = try Refinement(others(among: page.criteria), of: type, base: reader.base)
+    let limit = refinement.isEmpty ? page.rowsNeeded : Page.rowsMax + 1
     var ids: [ResourceID] = []
     do {
-      ids = try await find(Question(search: self, criteria: page.criteria, reader: reader, limit: page.rowsNeeded))
+      ids = try await find(Question(search: self, criteria: page.criteria, reader: reader, limit: limit))
     } catch let error as EncounterError where error.code == .notFound {
       // Nothing refers to a resource that is not there.
     }
-    var answer = try await reader.bundle(
-      of: ids.map { (type, $0) }, page, isWhole: ids.count < page.rowsNeeded, including: includes)
+    let isWhole = ids.count < limit
+    ids = try await refinement.apply(to: ids, of: type, by: reader)
+    var answer = try await reader.bundle(of: ids.map { (type, $0) }, page, isWhole: isWhole, including: includes)
     answer.tag(doubtful: reader.ledger.facts.withLock { $0.doubtful })
     return answer
   }

@@ -87,16 +87,7 @@ extension Search {
     ((typesWithSubject + ["AllergyIntolerance", "Appointment"]).map { ($0, "patient") }
     + typesWithSubject.map { ($0, "subject") }).map { type, name in
       Search(type, reference(name, to: "Patient")) { try await $0.ofPatient(type).map(\.id) }
-    } + [
-      Search(
-        "AllergyIntolerance", reference("patient", to: "Patient"),
-        Parameter(name: "clinical-status", kind: "token", form: "active")
-      ) { question in
-        _ = try question.value("clinical-status") { $0.split(separator: "|").last == "active" ? true : nil }
-        return try await question.ofPatient("AllergyIntolerance")
-          .filter { R4.AllergyIntolerance(json: $0.json)?.isActive == true }.map(\.id)
-      }
-    ]
+    }
 
   private static let tasks: [Search] = [
     Search(

@@ -65,7 +65,7 @@ struct Presentation: Sendable {
     response.body = json.serialized(isPretty ? .pretty : .compact)
   }
 
-  private static let answerLimits = JSONLimits(bytesMax: .max, depthMax: 128, valuesMax: .max)
+  static let answerLimits = JSONLimits(bytesMax: .max, depthMax: 128, valuesMax: .max)
 
   private func subset(of resource: JSONValue) -> JSONValue {
     var resource = resource

@@ -60,8 +60,6 @@ extension SaveResources.Condition {
 
 /// A POST of one resource is a transaction with one entry.
 extension Writer {
-  private static let entriesMax: Int = 64
-
   /// Reads a query that may stand behind its type and the server's address.
   static func condition(_ text: String) throws(Problem) -> [QueryItem] {
     let isAlone = text.prefix { $0 != "?" }.contains("=")
@@ -81,15 +79,7 @@ extension Writer {
     return response
   }
 
-  func transaction() async throws -> HTTPResponse {
-    let bundle = try call.body("Bundle")
-    guard bundle["type"] == "transaction" else {
-      throw Problem.notServed("only a Bundle of type transaction is served. 'quartet import' takes the others")
-    }
-    guard let given = (bundle["entry"] ?? []).array else { throw Problem.invalid("Bundle.entry", "it must be a list") }
-    guard given.count <= Self.entriesMax else {
-      throw Problem.tooMuch("a transaction has \(Self.entriesMax) entries at most: divide it, or use 'quartet import'")
-    }
+  func transaction(_ given: [JSONValue]) async throws -> HTTPResponse {
     let submissions = try given.enumerated().map { try submission($1, at: $0) }
     let placeholders = submissions.compactMap(\.fullURL)
     guard Set(placeholders).count == placeholders.count else {
@@ -129,7 +119,7 @@ extension Writer {
       throw .notServed(
         "entry \(place) is not served: a transaction has only POSTs of \(SaveResources.types.joined(separator: ", ")). "
           + "Name staff and organisations by an identifier instead, and use 'ifNoneExist' instead of PUT. "
-          + "'quartet import' takes any bundle")
+          + "A batch takes other requests, and 'quartet import' takes any bundle")
     }
     let url = request["url"]?.string ?? ""
     guard url.prefix(while: { $0 != "?" }).split(separator: "/").last == type[...] else {

@@ -49,8 +49,21 @@ struct Resolver: Sendable {
       }
       let isWithdrawn = submission.json.isEnteredInError
       guard let id = try await match(submission.type, condition, alsoWithdrawn: isWithdrawn) else { continue }
+      try await requireOwnNumber(in: submission)
       existing[place] = try await writer.store.newest(submission.type, id, timeout: timeout)
     }
+  }
+
+  /// The operation compares a subject's number with its reference, but it never sees an entry that has a match.
+  private func requireOwnNumber(in submission: Submission) async throws {
+    let member = submission.json.patientMember
+    guard let patient, let subject = submission.json[member], let number = subject.patientNumber else { return }
+    let own = PersonIdentity(patient: try await writer.store.newest(R4.Patient.type, patient, timeout: timeout).json)
+    guard !own.numbers.contains(number) else { return }
+    let holder = try await writer.store.person(with: number, timeout: timeout)?.record.name.id
+    if holder == patient || holder == nil && !own.numbers.contains(where: { $0.scheme == number.scheme }) { return }
+    let path = "\(submission.type).\(member)"
+    throw Problem.invalid(path, "'\(path)' has another patient's number: correct the one that is wrong")
   }
 
   func entries() async throws -> [SaveResources.Entry] {

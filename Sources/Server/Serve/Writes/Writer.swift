@@ -44,7 +44,13 @@ struct Writer: Sendable {
     let wanted = try EntityTags("if-match", of: call.request)
     let unwanted = try EntityTags("if-none-match", of: call.request)
     guard unwanted != nil || wanted != nil && wanted?.single == nil else { return self }
-    let version = try await store.newest(type, id, timeout: call.timeout).name.version
+    var version = try await store.newest(type, id, timeout: call.timeout).name.version
+    // A repeat is judged by the version that it has replaced.
+    if !request.isNew,
+      let made = try await store.history(type, id, timeout: call.timeout).first(where: { $0.request == request.id })
+    {
+      version = made.version - 1
+    }
     let isRuledOut = wanted?.match(version) == false || unwanted?.match(version) == true
     guard !isRuledOut else {
       throw Problem.wrongVersion(

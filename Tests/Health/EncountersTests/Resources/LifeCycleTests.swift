@@ -30,13 +30,13 @@ struct LifeCycleTests {
       ],
       .onLeave: [.comeBack: .inProgress, .enterInError: .enteredInError, .arrange: .onLeave],
       .finished: [.enterInError: .enteredInError], .cancelled: [.enterInError: .enteredInError],
-      .unknown: [.enterInError: .enteredInError], .enteredInError: [:],
+      .unknown: [.close: .finished, .cancel: .cancelled, .enterInError: .enteredInError], .enteredInError: [:],
     ]
     for state in EncounterStatus.allCases {
       for event in EncounterEvent.allCases {
         #expect(LifeCycles.encounter.next(state, event) == allowed[state]?[event], "\(state) by \(event)")
       }
-      #expect(state.isTerminal == (allowed[state].map { Set($0.keys).isSubset(of: [.enterInError]) } ?? true) || state == .unknown)
+      #expect(state.isTerminal == (allowed[state].map { Set($0.keys).isSubset(of: [.enterInError]) } ?? true))
     }
   }
 

@@ -35,9 +35,22 @@ extension EncounterStore {
     guard keyPart(type) != nil, ![R4.Patient.type, R4.Encounter.type, R4.Location.type].contains(type) else {
       throw .invalid("type", "it is a type of resource that names its patient or its encounter")
     }
+    return try await record(of: patient, only: type, lookalikes: nil, timeout: timeout)
+  }
+
+  /// Returns the allergies that a prescriber's check looks at. Unmerged records with the person's number count too.
+  package func allergyRecord(of patient: ResourceID, timeout: Interval) async throws(EncounterError) -> PatientRecord {
+    try await record(of: patient, only: R4.AllergyIntolerance.type, lookalikes: [], timeout: timeout)
+  }
+
+  private func record(of patient: ResourceID, only type: String, lookalikes: [ResourceID]?, timeout: Interval)
+    async throws(EncounterError) -> PatientRecord
+  {
     let scanning = try await nationsToRebuild(timeout: timeout)
     return try await unlessDamageIsUntold { (store) async throws(EncounterError) in
-      var search = try await RecordSearch(store, patient, only: type, scanning: scanning) { timeout }
+      var search = try await RecordSearch(store, patient, only: type, lookalikes: lookalikes, scanning: scanning) {
+        timeout
+      }
       return try await search.record()
     }
   }

@@ -1,0 +1,50 @@
+import QuartetEncounters
+import QuartetJSON
+
+// The names and members are those of R4's search parameters.
+extension Refinement.Filter {
+  static func all(of type: String) -> [Self] { table[type] ?? [] }
+
+  private init(_ name: String, _ kind: Kind = .token, members: String...) {
+    let members = members.isEmpty ? [name] : members
+    self.init(name: name, kind: kind) { resource in members.compactMap { resource[$0] }.flatMap { $0.array ?? [$0] } }
+  }
+
+  private static let identifier: Self = Self("identifier")
+  private static let status: Self = Self("status")
+  private static let verification: Self = Self("verification-status", members: "verificationStatus")
+  private static let ofFindings: [Self] = [identifier, Self("category"), Self("encounter", .reference)]
+
+  /// `active` finds the allergies of which a prescriber is warned, also those that state no status.
+  private static let allergyStatus: Self = Self(name: "clinical-status", kind: .token) { resource in
+    if R4.AllergyIntolerance(json: resource)?.isActive == true { return ["active"] }
+    return (resource["clinicalStatus"]?.elements("coding") ?? []).filter { $0["code"] != "active" }
+  }
+
+  private static let allergyCode: Self = Self(name: "code", kind: .token) { resource in
+    ([resource["code"]] + resource.elements("reaction").map { $0["substance"] }).compactMap(\.self)
+  }
+
+  private static let table: [String: [Self]] = [
+    "Observation": ofFindings + [
+      Self("code"), status, Self("date", .date, members: "effectiveDateTime", "effectiveInstant", "effectivePeriod"),
+    ],
+    "Condition": ofFindings + [
+      Self("code"), Self("clinical-status", members: "clinicalStatus"), verification,
+      Self("onset-date", .date, members: "onsetDateTime", "onsetPeriod"),
+      Self("recorded-date", .date, members: "recordedDate"),
+    ],
+    "Procedure": ofFindings + [
+      Self("code"), status, Self("date", .date, members: "performedDateTime", "performedPeriod"),
+    ],
+    "AllergyIntolerance": ofFindings + [
+      allergyCode, allergyStatus, verification, Self("criticality"), Self("date", .date, members: "recordedDate"),
+    ],
+    "MedicationRequest": ofFindings + [
+      Self("code", members: "medicationCodeableConcept"), status, Self("intent"),
+      Self("authoredon", .date, members: "authoredOn"),
+    ],
+    "Encounter": [identifier, status, Self("class"), Self("type"), Self("date", .date, members: "period")],
+    "Appointment": [identifier, status, Self("date", .date, members: "start")],
+  ]
+}
