@@ -43,6 +43,8 @@ public struct RunOptions: Hashable, Sendable {
   public var usesTLS = false
   /// Whether its clients are a service with roles, in place of an administrator without grants.
   public var usesRoles = false
+  /// Whether the encounters of a Quartet cluster of its own are encrypted.
+  public var encrypts = false
   public var nodes = 5
   public var workload = "put"
   public var clients = 64
@@ -99,6 +101,7 @@ public struct RunOptions: Hashable, Sendable {
     ),
     ("--tls", nil, "run and failover: Quartet with mutual TLS between nodes and to clients"),
     ("--roles", nil, "run: as --tls, and the clients are a service whose rights are checked"),
+    ("--encrypt", nil, "run: the encounters of calls and of --protocol fhir are encrypted"),
     ("--nodes", "3|5|7", "nodes of a cluster of its own (default 5; PostgreSQL always has a primary and two standbys)"),
     ("--workload", "NAME", (Workload.names + ["calls", "winter-weekend"]).joined(separator: ", ")),
     ("--clients", "N", "operations that may be under way at once (default 64)"),
@@ -153,6 +156,7 @@ public struct RunOptions: Hashable, Sendable {
         case "--syncs": countsSyncs = true
         case "--tls": usesTLS = true
         case "--roles": (usesTLS, usesRoles) = (true, true)
+        case "--encrypt": encrypts = true
         case "--hot": hasHotSpots = true
         default: keepsThresholds = true
         }
@@ -275,6 +279,9 @@ public struct RunOptions: Hashable, Sendable {
     }
     if cluster != nil, target != .quartet { throw UsageError("--cluster is a running Quartet's") }
     if workload == "winter-weekend", target != .quartet { throw UsageError("winter-weekend runs on Quartet alone") }
+    if encrypts, cluster != nil || workload != "calls" && transport != .fhir {
+      throw UsageError("--encrypt goes with --workload calls or --protocol fhir, and without --cluster")
+    }
     if usesRoles, cluster != nil { throw UsageError("--roles sets up a cluster of its own: no --cluster") }
     if usesTLS, target != .quartet || transport != .native {
       throw UsageError("--tls measures Quartet through the client library: no --target or --protocol http")

@@ -12,12 +12,14 @@ final class CallsDriver: QuartetLoad {
   let prefix = ""
   let service: Service
   private let desks: Int
+  private let encrypts: Bool
   private let waitSums = Mutex<[OperationKind: (waits: Int, operations: Int)]>([:])
 
   init(_ options: RunOptions, _ cluster: QuartetCluster) throws {
     guard let service = Service(.england, "RX6") else { throw Problem("RX6 is no service's code") }
     self.service = service
     desks = options.clients
+    encrypts = options.encrypts
     clients = try QuartetDriver.connect(options.connectionCount(of: .quartet), cluster, options)
   }
 
@@ -27,6 +29,7 @@ final class CallsDriver: QuartetLoad {
 
   /// Seals the keyspaces, as an installation does. One call shows early that the cluster takes them.
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
+    if encrypts { _ = try await EncounterStore(clients[0]).encrypt(timeout: .seconds(30)) }
     _ = try await EncounterStore(clients[0]).sealIndexKeys(timeout: .seconds(30))
     try await CallDesk(clients[0], of: service) { _ in }.workOnCall()
     return []

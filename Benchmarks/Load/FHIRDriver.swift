@@ -112,6 +112,7 @@ final class FHIRDriver: QuartetLoad {
   }
 
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
+    if options.encrypts { _ = try await EncounterStore(clients[0]).encrypt(timeout: .seconds(30)) }
     _ = try await EncounterStore(clients[0]).sealIndexKeys(timeout: .seconds(30))
     let workers = 16
     try await withThrowingTaskGroup(of: Void.self) { group in

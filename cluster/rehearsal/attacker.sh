@@ -53,6 +53,15 @@ flood() {
   done
 }
 
+# The rehearsal knows its patients from the rows that it has read with the keys.
+search_stolen_disks() {
+  grep '^r/Patient/' rows-before | grep -oE '"family":"[^"]{6,}"|"value":"[0-9]{10}"|"line":\["[^"]{6,}"' |
+    sed -E 's/.*"([^"]+)"$/\1/' | sort -u > patients-details
+  [ -s patients-details ] || give_up "no patient's details are known"
+  { grep -rahoFf patients-details "$@" || true; } | sort -u > stolen-details
+  say "$(wc -l < stolen-details) of $(wc -l < patients-details) names, numbers and addresses are found in $(du -cms "$@" | tail -n 1 | cut -f 1) MB."
+}
+
 expect_key_refused() {
   say "The attacker tries the stolen key again, and is told:"
   if with_stolen_key kv put r/Patient/again "$ransom_note" --timeout 2s &> output; then

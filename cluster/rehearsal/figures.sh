@@ -40,7 +40,7 @@ compare() {
   comm -23 <(grep '^r/' rows-before | sort) <(grep '^r/' rows-after | sort) | cut -f 1 > lost-records
   # An operation that was given up may have taken effect once, without an answer.
   comm -13 told stored | { grep -vFf never-done || true; } > done-twice
-  { grep -F "$ransom_note" rows-after || true; } | cut -f 1 > attackers-rows
+  { grep -F -e "$ransom_note" -e $'\t(encrypted)' rows-after || true; } | cut -f 1 > attackers-rows
 }
 
 # Prints the number of lines of a file, and the noun that fits it.
@@ -90,13 +90,14 @@ print_figures() {
   print_longest_pause
   print_refusals
   figure attack "$overwritten records overwritten, $flooded MiB of flood; $(counted attackers-rows row) of it left"
+  figure stolen "$(wc -l < stolen-details) of $(wc -l < patients-details) names, numbers and addresses on supplier B's disks"
   figure 'never done' "$(counted never-done operation)"
   figure lost "$(counted lost-operations operation), $(counted lost-records 'earlier record')"
   figure 'done twice' "$(counted done-twice operation)"
 
   verdict=0
   local harm
-  for harm in lost-operations lost-records done-twice never-done attackers-rows; do
+  for harm in lost-operations lost-records done-twice never-done attackers-rows stolen-details; do
     [ -s $harm ] || continue
     verdict=1
     printf '\n%s:\n' "${harm//-/ }"

@@ -54,11 +54,14 @@ end_group() {
 
 is_running() { kill -0 "$1" 2> /dev/null; }
 
+random_key() { od -An -v -tx1 -N32 /dev/urandom | tr -d ' \n'; }
+
 make_index_keys() {
   local name members=()
   for name in "${nations[@]}" demographics; do
-    members+=("\"$name\": \"$(od -An -v -tx1 -N32 /dev/urandom | tr -d ' \n')\"")
+    members+=("\"$name\": \"$(random_key)\"")
   done
+  members+=("\"data\": [\"$(random_key)\"]")
   (IFS=,; umask 077; echo "{${members[*]}}" > index-keys.json)
 }
 

@@ -47,6 +47,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let lockLost = Code("lockLost")
     /// A node answered something that does not belong to the question.
     public static let malformedAnswer = Code("malformedAnswer")
+    /// The encounters library's data keys do not open this keyspace.
+    package static let wrongDataKeys = Code("wrongDataKeys")
 
     /// The name of a node's own reason.
     public init(_ code: FailureCode) { name = "\(code)" }

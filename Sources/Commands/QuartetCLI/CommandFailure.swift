@@ -48,6 +48,10 @@ public struct CommandFailure: Error, Hashable, Sendable {
   }
 
   init(_ error: QuartetError) {
+    if error.code == .wrongDataKeys {
+      self.init(EncounterError(.wrongIndexKeys, error.message))
+      return
+    }
     let place = error.node.map { " (\($0))" } ?? ""
     let revision = error.revision.map { " It was applied at revision \($0)." } ?? ""
     self.init(

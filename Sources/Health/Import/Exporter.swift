@@ -1,5 +1,6 @@
 public import QuartetBase
 public import QuartetClient
+import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 
@@ -93,6 +94,9 @@ public struct Exporter<Store: KeyValueStore> {
 
   private func export(_ row: KeyValue, counting exported: inout Exported) throws {
     let reference = String(decoding: row.key.bytes.dropFirst(2), as: UTF8.self)
+    guard row.value?.isEncrypted != true else {
+      throw EncounterError(.wrongIndexKeys, "the values are encrypted: export from 'EncounterStore.store(of:)'")
+    }
     let bytes = row.value?.bytes ?? []
     guard let resource = try? JSONValue(parsing: bytes), let type = resource["resourceType"]?.string,
       let id = resource["id"]?.string, reference == "\(type)/\(id)"

@@ -27,6 +27,8 @@ struct RecordFinder<Store: KeyValueStore> {
   var sharing: [(node: Int, other: ResourceID)] = []
   /// Resources whose nation is unknown.
   private(set) var homeless: [Int] = []
+  /// Keys are not encrypted, so the ids in an encrypted store must give away no patient's number.
+  private var hidesNumbers = false
 
   private static var partSize: Int { 100 }
   private static var partsMax: Int { 64 }
@@ -46,6 +48,10 @@ struct RecordFinder<Store: KeyValueStore> {
 
   /// - Parameter order: all resources, targets of references first.
   mutating func find(in order: [Int]) async throws(ImportError) {
+    let (encounters, timeout) = (encounters, options.timeout)
+    hidesNumbers = try await ask([()]) { (_) async throws(EncounterError) in
+      [try await encounters.isEncrypted(timeout: timeout)]
+    }.contains(true)
     try await findNames()
     let patients = catalogue.nodes.indices.filter { catalogue.nodes[$0].type == R4.Patient.type }
     refuseCircles(among: patients)
@@ -157,7 +163,8 @@ struct RecordFinder<Store: KeyValueStore> {
     if name.id.hasPrefix("?") {
       // A conditional create derives the id from its condition.
       let id = BundleLinks.id(of: .object([]), type: name.type, condition: String(name.id.dropFirst()))
-      return ResourceID(id).map { EncounterStore<Store>.Sought(name.type, $0, names: []) }
+      let renamed = SourceID(source: "", type: name.type, id: id)
+      return ResourceID(id).map { EncounterStore<Store>.Sought(name.type, $0, names: [renamed]) }
     }
     let source = SourceID(source: catalogue.sources[name.source], type: name.type, id: name.id)
     return ResourceID(name.id).map { EncounterStore<Store>.Sought(name.type, $0, names: [source]) }
@@ -387,7 +394,9 @@ struct RecordFinder<Store: KeyValueStore> {
   /// Whether a record has the id that a new record for this resource would get.
   func isOwn(_ node: Int, _ record: ResourceID) -> Bool {
     let one = catalogue.nodes[node]
-    return record.text == one.id || record == record.home.map { ResourceID(home: $0, catalogue.sourceID(of: one)) }
+    guard record.text != one.id, let home = record.home else { return record.text == one.id }
+    let source = catalogue.sourceID(of: one)
+    return record == ResourceID(home: home, source) || record == encounters.secrets.recordID(for: source, home: home)
   }
 
   /// - Parameter isFree: whether the store has nothing under the resource's own id.
@@ -416,9 +425,13 @@ struct RecordFinder<Store: KeyValueStore> {
       catalogue.nodes[node].record = catalogue.nodes[first].record
       return hold(node)
     }
-    guard let id = own == nil ? ResourceID(home: home, catalogue.sourceID(of: one)) : ResourceID(one.id, at: home)
-    else {
+    let source = catalogue.sourceID(of: one)
+    guard var id = own == nil ? ResourceID(home: home, source) : ResourceID(one.id, at: home) else {
       preconditionFailure("an id that was judged is none")
+    }
+    // The id of a conditional entry is a hash of its condition, which may be the number.
+    if hidesNumbers, own == nil || one.isConditional || id.holdsPatientNumber {
+      id = encounters.secrets.recordID(for: source, home: home)
     }
     if let name { catalogue.setHolder(name, node, at: home) }
     catalogue.nodes[node].record = id

@@ -400,6 +400,7 @@ final class NodeLoop: ReactorHandler {
     guard let connection = clients.connection(token.connection) else { return }
     let version = clients.version(token.connection)
     var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : version < 4 ? reply.forProtocol3 : reply
+    if version < 4 { reply.withholdEncryptedValues() }
     // Thousands of watchers may share a connection. Their answers must not fill it until it is closed for everybody.
     if case .changes(let page, _) = reply.body, !page.rows.isEmpty, reactor.bufferedOutput(of: connection) > 16 << 20 {
       reply.body = .failed(Failure(code: .overloaded, outcome: .notApplied, message: "too many answers are unread"))

@@ -18,6 +18,7 @@ struct Call: Sendable {
   let base: String
   let cluster: GuardedStore
   var timeout: Interval
+  var oversight: Oversight?
 
   /// A nation that has not answered by then counts as silent, if the caller has asked for an answer without it.
   private static let patience: Interval = .seconds(1)
@@ -42,6 +43,9 @@ struct Call: Sendable {
     let silent =
       page.seeksSilent ? try await cluster.silentNations(within: min(timeout / 2, Self.patience)) : page.silent
     do { return try await reading(pins: page.pins, without: silent, read) } catch {
+      if (error as? EncounterError)?.code == .wrongIndexKeys, !page.pins.isEmpty {
+        throw Problem(.gone, "compacted", "the data key has changed since the first page: begin the search again")
+      }
       var problem = Problem(error)
       if problem.status == .notFound, let nation = silent.first {
         throw Problem.unavailable("it was not found, and '\(nation)' does not answer: ask again")
@@ -61,7 +65,10 @@ struct Call: Sendable {
       let ledger = Ledger(pass, pins: pins)
       let guarded = silent.isEmpty ? ledger.guarding(store) : ledger.guarding(store.without(silent))
       let reader = Reader(store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
-      return try await ledger.whole { try await read(reader) }
+      var answer = try await ledger.whole { try await read(reader) }
+      let disclosure = ledger.facts.withLock { $0.disclosure }
+      answer.json = try await disclosure.apply(to: answer.json, of: self, in: store.erased)
+      return answer
     }
     guard let header = request.headers["x-max-age-ms"] else {
       return try await answer(cluster, within: timeout).response
@@ -117,7 +124,7 @@ struct Call: Sendable {
     return response
   }
 
-  private func agent() throws(Problem) -> Agent {
+  func agent() throws(Problem) -> Agent {
     let named = ["x-actor", "x-actor-role", "x-organisation"].map { request.headers[$0] }
     guard named.allSatisfy({ $0?.utf8.count ?? 0 <= 255 }) else {
       throw .badRequest("'X-Actor', 'X-Actor-Role' and 'X-Organisation' take 255 bytes each at most")

@@ -21,6 +21,8 @@ package final class FHIRServer: Sendable {
     package var timeout: Interval = .seconds(5)
     /// The servers to which a board moves when this one fails. Their pages may call this server.
     package var otherServers: [OtherServer] = []
+    /// Whether a read of a restricted patient's resources needs a reason.
+    package var guardsRestricted: Bool = false
 
     package init(address: Address) { self.address = address }
   }
@@ -29,6 +31,7 @@ package final class FHIRServer: Sendable {
     let server: HTTPServer
     let refreshing: Task<Void, Never>?
     let watchingRoom: Task<Void, Never>
+    let recording: Task<Void, Never>
   }
 
   private static let requestsMax: Int = 512
@@ -40,6 +43,7 @@ package final class FHIRServer: Sendable {
   private let cluster: EncounterStore<Keyspace>
   private let callers: Callers?
   private let board: Board
+  private let oversight: Oversight
   private let troubles: StoreTroubles
   private let lackOfRoom: @Sendable () async -> [String: String]
   private let log: @Sendable (String) -> Void
@@ -61,6 +65,7 @@ package final class FHIRServer: Sendable {
     cluster = EncounterStore(client, secrets: settings.indexKeys)
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     self.lackOfRoom = lackOfRoom
+    oversight = Oversight(cluster.erased, guardsRestricted: settings.guardsRestricted)
     troubles = StoreTroubles(cluster: cluster.erased)
     board = Board(cluster: cluster, troubles: troubles, status: status) { [callers] in
       callers?.isolatedSuppliers ?? []
@@ -80,7 +85,12 @@ package final class FHIRServer: Sendable {
     let address = try server.start()
     let refreshing = callers.map { callers in Task { await keepRefreshing(callers) } }
     let watchingRoom = Task { await keepWatchingRoom() }
-    running.withLock { $0 = Running(server: server, refreshing: refreshing, watchingRoom: watchingRoom) }
+    let recording = Task {
+      await oversight.log.keepWriting { [log] in log("reads in \($0) cannot be recorded now: \($1.message)") }
+    }
+    running.withLock {
+      $0 = Running(server: server, refreshing: refreshing, watchingRoom: watchingRoom, recording: recording)
+    }
     return address
   }
 
@@ -90,6 +100,14 @@ package final class FHIRServer: Sendable {
     running.watchingRoom.cancel()
     board.close()
     running.server.stop()
+    running.recording.cancel()
+  }
+
+  /// Stores the reads that are not on record yet. Call it after ``stop()``.
+  package func finishRecording() async {
+    do { try await oversight.log.flush(timeout: .seconds(2)) } catch {
+      log("\(oversight.log.waitingCount) reads may not be on record: \(error.message)")
+    }
   }
 
   private func keepRefreshing(_ callers: Callers) async {
@@ -151,7 +169,7 @@ package final class FHIRServer: Sendable {
     func call() throws -> Call {
       Call(
         request: request, pass: try callers?.admit(request), base: base, cluster: cluster.erased,
-        timeout: settings.timeout)
+        timeout: settings.timeout, oversight: oversight)
     }
     let isGet = request.method == .get || request.method == .head
     if isGet, path.isEmpty { return HTTPResponse(HTTPStatus(302), headers: ["location": "board"]) }
@@ -218,6 +236,10 @@ package final class FHIRServer: Sendable {
     }
     text.single("serve_requests_under_way", .gauge, "Requests that wait for the cluster.", admission.load.requests)
     text.single("serve_boards_open", .gauge, "Boards that are being sent events.", board.viewerCount)
+    text.single("serve_accesses_waiting", .gauge, "Reads that are not on record yet.", oversight.log.waitingCount)
+    text.single(
+      "serve_accesses_dropped_total", .counter, "Reads that will never be on record.", oversight.log.droppedCount)
+    text.single("serve_break_glass_total", .counter, "Restricted records that were opened.", oversight.breakGlassCount)
     return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))
   }
 }

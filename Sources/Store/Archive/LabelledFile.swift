@@ -21,6 +21,8 @@ package struct LabelledFile {
   }
 
   private static let version: UInt16 = 1
+  /// The layout is the same. An older `restore` would overlook encrypted operations, so it must refuse the file.
+  private static let encryptableVersion: UInt16 = 2
   private static let ending = Array("QUARTETB".utf8)
   private static let checksumBytes = 8
   /// The tail is the last two lines of the table above.
@@ -49,9 +51,10 @@ package struct LabelledFile {
   /// is already there.
   /// - Parameter repository: it is never made, because its storage may have just been unmounted.
   package func write(
-    _ body: [UInt8] = [], in repository: String, label: (inout ByteWriter) -> Void
+    _ body: [UInt8] = [], in repository: String, mayHoldEncryptedValues: Bool = false, label: (inout ByteWriter) -> Void
   ) throws {
-    let bytes = body + Self.trailer(for: body, label: label)
+    let version = mayHoldEncryptedValues ? Self.encryptableVersion : Self.version
+    let bytes = body + Self.trailer(for: body, version: version, label: label)
 
     let directory = parentDirectory(of: path)
     if try !files.exists(directory) {
@@ -79,7 +82,7 @@ package struct LabelledFile {
   }
 
   /// Returns everything that follows the body.
-  private static func trailer(for body: [UInt8], label: (inout ByteWriter) -> Void) -> [UInt8] {
+  private static func trailer(for body: [UInt8], version: UInt16, label: (inout ByteWriter) -> Void) -> [UInt8] {
     var writer = ByteWriter()
     writer.u16(version)
     label(&writer)
@@ -149,7 +152,7 @@ package struct LabelledFile {
 
     var label = ByteReader(description)
     let version = try label.u16("label's version")
-    guard version == Self.version else {
+    guard [Self.version, Self.encryptableVersion].contains(version) else {
       throw ArchiveError(.damaged, "'\(path)' was written by a newer program: use that one")
     }
 

@@ -60,7 +60,8 @@ package struct RowFile {
     label.recipients = recipients.keyHashes
 
     let body = try recipients.encrypt(Gzip.compress(image))
-    try file.write(body, in: repository) { label.write(to: &$0) }
+    let isEncryptable = label.header.featureLevel >= Value.levelOfEncryption
+    try file.write(body, in: repository, mayHoldEncryptedValues: isEncryptable) { label.write(to: &$0) }
   }
 
   /// Returns the bytes of a SQLite database that holds `batch`.

@@ -115,8 +115,7 @@ extension Value {
     guard bytes.count <= Limits.valueBytesMax else {
       throw .valueTooLarge(bytes: bytes.count, limit: Limits.valueBytesMax)
     }
-    guard format == 1, codec == 0, keyID == 0 else { return }
-    guard digest == Digest(of: bytes) else { throw .valueDigestWrong }
+    guard hasHonestDigest else { throw .valueDigestWrong }
   }
 }
 

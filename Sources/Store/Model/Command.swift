@@ -131,10 +131,10 @@ public enum Operation: Hashable, Sendable {
   case range(RangeQuery)
 }
 
-/// A value as stored: what it is encoded and encrypted with stands beside it, and the digest is of the plain bytes,
-/// computed before it was proposed.
+/// A value as stored: what it is encoded and encrypted with stands beside it. The digest is of `bytes`, because that of
+/// an encrypted value's plain text would confirm guesses.
 public struct Value: Hashable, Sendable {
-  /// 1: plain bytes.
+  /// 1: plain bytes. 69: encrypted by the encounters library.
   public var format: UInt8
   /// 0: not compressed.
   public var codec: UInt8
@@ -152,6 +152,30 @@ public struct Value: Hashable, Sendable {
   /// Plain bytes with their digest.
   public init(_ bytes: [UInt8]) {
     self.init(format: 1, codec: 0, keyID: 0, digest: Digest(of: bytes), bytes: bytes)
+  }
+}
+
+extension Value {
+  /// Earlier versions left the three fields to applications, which may have taken the next small numbers.
+  package static let encryptedFormat: UInt8 = UInt8(ascii: "E")
+  /// From this feature level on, every node keeps encrypted values from older programs.
+  package static let levelOfEncryption: UInt16 = 3
+
+  package var isEncrypted: Bool { format == Self.encryptedFormat && keyID != 0 }
+
+  /// Whether the digest is that of the bytes. Nothing is known of the digest of an application's own form.
+  package var hasHonestDigest: Bool {
+    let isKnownForm = isEncrypted || format == 1 && codec == 0 && keyID == 0
+    return !isKnownForm || digest == Digest(of: bytes)
+  }
+}
+
+extension CommandBody {
+  package var putsEncryptedValue: Bool {
+    guard case .transaction(let transaction) = self else { return false }
+    return [transaction.success, transaction.failure].joined().contains {
+      if case .put(_, let value, _) = $0 { value.isEncrypted } else { false }
+    }
   }
 }
 

@@ -39,12 +39,7 @@ struct MachineDesks: Sendable {
 
   /// Those that the manual has made.
   private static func indexKeys(of machines: Machines) throws -> IndexKeys {
-    let file = try JSONValue(parsing: LabFiles.bytes(of: machines.directory + "/index-keys.json"))
-    func key(_ name: String) throws -> [UInt8] {
-      let digits = Array(try #require(file[name]?.string))
-      return stride(from: 0, to: digits.count, by: 2).compactMap { UInt8(String(digits[$0...$0 + 1]), radix: 16) }
-    }
-    return IndexKeys(nations: try Nation.allCases.map { try key("\($0)") }, demographics: try key("demographics"))
+    try IndexKeys(file: LabFiles.bytes(of: machines.directory + "/index-keys.json"))
   }
 
   func client(_ node: NodeDescription) throws -> QuartetClient { try #require(clients[node.id.name]) }

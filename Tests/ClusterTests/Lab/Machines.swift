@@ -51,7 +51,7 @@ struct Machines: Sendable {
     try await manual("Found the cluster")
     if isMoved { try await manual("Finish an upgrade") }
     try await manual("Grant roles")
-    try await manual("Make index keys")
+    try await manual("Make the keys")
     try await shell("quartet role set probe 'write:*:probe' && quartet grant a/service/calls probe")
   }
 

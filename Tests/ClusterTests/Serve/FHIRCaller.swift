@@ -21,11 +21,12 @@ struct FHIRCaller: Sendable {
   var handler: (@Sendable (HTTPRequest) async -> HTTPResponse)?
 
   /// Returns a caller that has one role alone, and calls a server's routes in this process.
-  static func with(role: String, on store: GuardedStore) throws -> FHIRCaller {
+  static func with(role: String, on store: GuardedStore, oversight: Oversight? = nil) throws -> FHIRCaller {
     let caller = Caller(try #require(Principal("a/service/desk")))
     let pass = Pass(caller: caller, rules: AccessRules(grants: ["a/service/desk": [role]]))
     return FHIRCaller(address: "") { request in
-      let call = Call(request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600))
+      let call = Call(
+        request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600), oversight: oversight)
       do { return try await call.answer(Array((request.pathSegments ?? []).dropFirst(2).filter { !$0.isEmpty })) } catch
       {
         return Problem(error).response(to: request)

@@ -269,7 +269,7 @@ extension ClusterScenarios {
         }
         let filters = Capabilities.types.flatMap { type in Refinement.Filter.all(of: type).map { "\(type) \($0.name)" }
         }
-        #expect(searches == tour.searches.union(filters))
+        #expect(searches == tour.searches.union(filters + ["AuditEvent patient"]))
         #expect(operations == tour.operations.union(["everything", "match"]))
         for name in tour.operations {
           #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)

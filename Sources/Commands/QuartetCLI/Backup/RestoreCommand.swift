@@ -1,6 +1,7 @@
 import Glibc
 import QuartetBase
 import QuartetClient
+import QuartetModel
 import QuartetNetwork
 import QuartetRestore
 import QuartetSystem
@@ -40,6 +41,9 @@ enum RestoreCommand {
     options: [
       OptionSpec("--into", "DIR", "A new or empty directory for the results. They hold patient data."),
       keyOption,
+      OptionSpec(
+        "--index-keys", "FILE", "For an encrypted store: the key file with all its data keys. Else $QUARTET_INDEX_KEYS."
+      ),
       fromNode,
       OptionSpec("--time", "TIME", "The point: 2026-01-10T09:30:00Z, '10/1/2026 09:30', or 2h ago. Default: the end."),
       OptionSpec("--at", "POINTS", "The point of some keyspaces, as england:412000, with commas between."),
@@ -68,12 +72,13 @@ enum RestoreCommand {
     }
     var restoring = try restoring(invocation)
     restoring.progress = RestoreProgress.reporter(on: invocation.console)
+    let keys = invocation.has("--index-keys") ? try IndexKeyFile(invocation) : try? IndexKeyFile(invocation)
 
     let report: RestoreReport
     if let target, !isPlan {
-      report = try restore(restoring, into: target)
+      report = try restore(restoring, into: target, keys)
     } else {
-      report = try plan(restoring, scratch: scratchDirectory(invocation))
+      report = try plan(restoring, scratch: scratchDirectory(invocation), keys)
     }
     invocation.console.clearProgress()
 
@@ -82,18 +87,24 @@ enum RestoreCommand {
     } else {
       invocation.console.write(report.text)
     }
-    return .ok
+    return report.undone.unreadable == 0 ? .ok : .partly
   }
 
-  private static func restore(_ restoring: Restoring, into target: String) throws -> RestoreReport {
+  private static func restore(_ restoring: Restoring, into target: String, _ keys: IndexKeyFile?) throws
+    -> RestoreReport
+  {
     let work = try WorkDirectory(for: target)
     try removeOnSignal(work.leftovers)
 
     let list = try UndoneList(in: work.path)
     let begun = Clock.now()
-    var report = try run(restoring, in: work.path, UndoneTally(list: list), target: target)
-    try list.finish(
-      progress: { restoring.progress(UndoneList.name, $0, $1) }, restored: try RestoredStates(in: work.path).value)
+    let undone = UndoneTally(list: list, keys: keys)
+    var report = try run(restoring, in: work.path, undone, target: target)
+    let states = try RestoredStates(in: work.path)
+    try list.finish(progress: { restoring.progress(UndoneList.name, $0, $1) }) { key, keyspace in
+      guard let value = try states.value(of: key, in: keyspace), let nation = Nation(keyspace) else { return nil }
+      return undone.opened(value, at: key, of: nation)
+    }
     report.took = Clock.now() - begun
 
     try LocalFiles.replace("\(work.path)/\(reportName)", with: Array(report.text.utf8))
@@ -101,7 +112,7 @@ enum RestoreCommand {
     return report
   }
 
-  private static func plan(_ restoring: Restoring, scratch: String) throws -> RestoreReport {
+  private static func plan(_ restoring: Restoring, scratch: String, _ keys: IndexKeyFile?) throws -> RestoreReport {
     var restoring = restoring
     restoring.isPlan = true
 
@@ -111,7 +122,7 @@ enum RestoreCommand {
       try removeOnSignal(scratch)
     }
     return try withExtendedLifetime(work) {
-      try run(restoring, in: work?.path ?? scratch, UndoneTally(list: nil), target: nil)
+      try run(restoring, in: work?.path ?? scratch, UndoneTally(list: nil, keys: keys), target: nil)
     }
   }
 

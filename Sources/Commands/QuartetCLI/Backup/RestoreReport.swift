@@ -67,6 +67,11 @@ struct RestoreReport {
     for report in keyspaces where points[report.keyspace] == nil {
       lines.append("\(report.keyspace) begins empty, and its requests would run again")
     }
+    if undone.unreadable > 0 {
+      lines.append(
+        "\(undone.unreadable) undone requests do not open with the key file, so their lines say 'unreadable' and may hide "
+          + "an ambulance. If a data key is missing, add it and restore again")
+    }
     if let time = requestedTime, sourcesEnd(before: time) {
       lines.append("the sources end before \(UTCText.time(time)), so all that they have is restored")
     }

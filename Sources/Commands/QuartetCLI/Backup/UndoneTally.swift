@@ -10,18 +10,49 @@ final class UndoneTally {
   /// How many of them have had each effect outside the store.
   private(set) var effects: [UndoneOperation.Effect: Int] = [:]
 
-  init(list: UndoneList?) { self.list = list }
+  /// How many of them have a record that does not open. Their lines say little.
+  private(set) var unreadable: Int = 0
+  private let keys: IndexKeys
+  private let hasKeyFile: Bool
+
+  init(list: UndoneList?, keys: IndexKeyFile? = nil) {
+    self.list = list
+    self.keys = keys?.keys ?? .development
+    hasKeyFile = keys?.path != nil
+  }
+
+  /// Returns the plain value. Rows from before a switch are in clear, whatever the key file lists today.
+  func opened(_ value: Value, at key: Key, of nation: Nation) -> Value {
+    value.isEncrypted ? RowCipher(keys, of: nation).opened(value, at: key) : value
+  }
 
   /// Takes the rows of one revision. Returns the row that keeps their operation from running again.
-  func add(_ keyspace: String, _ rows: [StateRow]) throws -> (key: Key, value: Value)? {
+  func add(_ keyspace: String, _ stored: [StateRow]) throws -> (key: Key, value: Value)? {
     guard let nation = Nation(keyspace) else { return nil }
+    var rows = stored
+    for (place, row) in stored.enumerated() {
+      rows[place].value = row.value.map { opened($0, at: row.key, of: nation) }
+    }
     try list?.keepDetails(rows, of: nation)
     guard let operation = UndoneOperation(rows, in: nation) else { return nil }
 
+    if operation.name == UndoneOperation.unreadableName {
+      guard hasKeyFile else {
+        throw CommandFailure.usage(
+          "the requests after the point are encrypted, and must be listed: give --index-keys with all data keys, also retired ones"
+        )
+      }
+      unreadable += 1
+    }
     requests += 1
     for effect in operation.effects { effects[effect, default: 0] += 1 }
     try list?.add(operation, in: nation, firstRow: rows[0])
-    return operation.marker
+    guard let (key, marker) = operation.marker else { return nil }
+    let record = stored.first { $0.key == key }?.value
+    return (
+      key,
+      record?.isEncrypted == true ? RowCipher(keys, of: nation).stored(marker.bytes, at: key, like: record) : marker
+    )
   }
 
   /// Takes a plain write that had a request id.

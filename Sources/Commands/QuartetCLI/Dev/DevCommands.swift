@@ -43,6 +43,8 @@ enum DevCommands {
       OptionSpec(
         "--etcd-keyspace", "NATION", "Serve this nation's keyspace at /v3 too, for etcd's clients such as Patroni.",
         .word(Nation.allCases.map(\.description))),
+      OptionSpec("--encrypt", nil, "Encrypt the encounters: with a key that everybody knows, or that of --index-keys."),
+      OptionSpec("--guard-restricted", nil, "Its servers show a restricted patient's record only for a reason."),
       IndexKeyFile.option,
       OptionSpec("--supplier", "NAME", "With kill and restart: all nodes of this supplier."),
       OptionSpec("--cluster", "FILE", "With kill, restart and stop: the cluster.json of the one that is meant."),

@@ -64,6 +64,8 @@ struct DevPlan: Sendable {
   var indexKeys: IndexKeys
   /// The path of their file from the root. Nil for the development keys.
   var indexKeysFile: String?
+  var encrypts: Bool
+  var guardsRestricted: Bool
 
   private static let five: [(name: String, nation: Nation, supplier: String)] = [
     ("england-1", .england, "A"), ("england-2", .england, "A"), ("scotland-1", .scotland, "B"),
@@ -84,6 +86,11 @@ struct DevPlan: Sendable {
     let keyFile = try IndexKeyFile(invocation)
     indexKeys = keyFile.keys
     indexKeysFile = try keyFile.path.map(LocalFiles.absolute)
+    encrypts = invocation.has("--encrypt")
+    guardsRestricted = invocation.has("--guard-restricted")
+    if encrypts, indexKeys.data.newestKeyID == nil {
+      throw CommandFailure.usage("--encrypt needs a key in the key file's 'data'; see 'quartet help index-keys'")
+    }
     let basePort = try invocation.integer("--base-port", in: 1...65_000 as ClosedRange<Int>)
     let nodes = try invocation.choice("--nodes", of: ["5", "7"], default: "5")
     if let notation = invocation.text("--data").flatMap(TypedText.shellNotation) {

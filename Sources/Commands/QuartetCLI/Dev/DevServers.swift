@@ -39,6 +39,7 @@ struct DevServers {
         if let address = other.serve { words += ["--other-server", "\(other.supplier)=http://\(address)"] }
       }
       if let path = plan.indexKeysFile { words += ["--index-keys", path] }
+      if plan.guardsRestricted { words.append("--guard-restricted") }
       if let files = plan.certificates?.server { words += ["--tls-certificate", files.certificate] }
       processes[node.name] = try ChildProcess.spawn(
         executable, words, log: plan.layout.serveLog(node.name), isDetached: false)

@@ -48,6 +48,10 @@ struct DevStartup: Sendable {
     defer { client.close() }
     try await found(client)
     let keyspaces = try await waitForLeaders(client)
+    if plan.encrypts {
+      _ = try await EncounterStore(client, secrets: plan.indexKeys).encrypt(timeout: .seconds(30))
+      console.progress("the encounters are encrypted", isMilestone: true)
+    }
     async let calls: Void = DevCalls(console: console).run(
       perMinute: plan.callsPerMinute, in: EncounterStore(client, secrets: plan.indexKeys))
     try await load(client) { count in

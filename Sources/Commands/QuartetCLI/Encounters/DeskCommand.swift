@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 import QuartetClient
+import QuartetOperating
 
 /// One command about encounters: its page, and what it does at the desk.
 struct DeskCommand: Sendable {
@@ -18,8 +19,15 @@ struct DeskCommand: Sendable {
       name, summary, discussion: discussion, arguments: arguments, options: options, examples: examples)
     self.work = { [page] desk in
       do {
-        guard let maxAge = try desk.invocation.interval("--max-age") else { return try await work(desk) }
-        return try await desk.lastKnown(maxAge: maxAge, work)
+        let maxAge = try desk.invocation.interval("--max-age")
+        let isRecorded = page.options.contains { $0.name == DeskWords.purpose.name }
+        if isRecorded { _ = try desk.agent() }
+        let exit = if let maxAge { try await desk.lastKnown(maxAge: maxAge, work) } else { try await work(desk) }
+        if isRecorded, exit != .no {
+          try desk.noteList()
+          await desk.invocation.store(desk.accesses)
+        }
+        return exit
       } catch {
         throw try await desk.explained(CommandFailure(error)).advising(on: page, desk.invocation)
       }
@@ -52,7 +60,9 @@ struct DeskCommand: Sendable {
     spec.action = .asynchronous { invocation in
       do {
         return try await invocation.withClient { client, cluster in
-          try await work(try EncounterDesk(invocation, cluster: cluster) { client.keyspace($0.description) })
+          var desk = try EncounterDesk(invocation, cluster: cluster) { client.keyspace($0.description) }
+          desk.featureLevel = { try await ClusterRecord(client, cluster).level }
+          return try await work(desk)
         }
       } catch let failure as CommandFailure where failure.exit == .unreachable {
         throw failure.advising(on: page, invocation)
@@ -121,8 +131,8 @@ enum DeskWords {
   static let reading = [IndexKeyFile.option, CommandTree.timeoutOption, CommandTree.clusterOption]
   static let maxAge = OptionSpec(
     "--max-age", "TIME", "Answer from one node's own state if that is at most so old, also without a majority.", .duration)
-  /// The options of commands that only read.
-  static let asking = [maxAge] + reading
+  /// The options of commands that only read. Their reads are recorded.
+  static let asking = [maxAge, purpose, reader] + reading
   static let at = OptionSpec(
     "--at", "TIME",
     "When it happened, of what is entered later, as from paper: 10/1/2026 09:30 (UK time) or 2026-01-10T09:30:00Z. Default "

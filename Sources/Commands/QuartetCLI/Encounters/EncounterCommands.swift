@@ -26,9 +26,9 @@ enum EncounterCommands {
     ])
 
   static let storeGroup = DeskGroup(
-    "encounters", "Verify what is recorded of all encounters, and mend indexes",
+    "encounters", "Verify what is recorded of all encounters, mend indexes, and encrypt",
     examples: [.init("quartet encounters check", "Every rule, over all four nations.")],
-    commands: [check, rebuild, SealCommand.command])
+    commands: [check, rebuild, SealCommand.command, EncryptCommand.command])
 
   private static let steps: KeyValuePairs<String, MoveEncounter.Step> = [
     "arrive": .arrive, "attend": .attend, "leave": .leave, "come-back": .comeBack,

@@ -14,6 +14,8 @@ extension EncounterDesk {
       throw CommandFailure.usage("--follow shows the whole queue as it is now: leave \(option) out")
     }
     let limit = try limit()
+    try noteList()
+    async let _ = invocation.store(accesses)
     var lag = LagNotice(console)
     var places: [ResourceID: String] = [:]
     var shown: (free: [Bool], isBehind: Bool)?

@@ -16,6 +16,9 @@ struct EncounterDesk: Sendable {
   let indexKeys: IndexKeyFile
   /// Named here when the command line does not, so that a command whose outcome is unknown can say how to repeat it.
   let requestID: Identifier
+  let accesses: AccessLog<AnyKeyspace>
+  /// Asks the cluster. Keyspaces in memory have no level.
+  var featureLevel: (@Sendable () async throws -> UInt16)?
 
   var console: Console { invocation.console }
 
@@ -26,6 +29,7 @@ struct EncounterDesk: Sendable {
     let warning = SealWarning(indexKeys, cluster: cluster, invocation)
     store = EncounterStore(secrets: indexKeys.keys) { AnyKeyspace(keyspace($0), warning: warning) }
       .reportingDamage(to: invocation.damageWarning())
+    accesses = AccessLog(store)
     self.invocation = invocation
     requestID = try invocation.text("--request-id").map { (text) throws(CommandFailure) in
       try invocation.requestID(text)
@@ -93,16 +97,7 @@ struct EncounterDesk: Sendable {
     }
   }
 
-  func agent() throws(CommandFailure) -> Agent {
-    let user = getenv("USER").map { String(cString: $0) } ?? "uid \(getuid())"
-    let agent = Agent(
-      user: invocation.text("--user") ?? user, role: invocation.text("--role") ?? "",
-      organisation: invocation.text("--organisation") ?? "", software: "quartet \(Versions.program)")
-    for text in [agent.user, agent.role, agent.organisation] where text.utf8.count > 255 {
-      throw .usage("--user, --role and --organisation take at most 255 bytes each")
-    }
-    return agent
-  }
+  func agent() throws(CommandFailure) -> Agent { try invocation.agent() }
 
   /// Who claims: whom the command line names, who may claim again. Otherwise this request alone, as many shells share
   /// one account; sent again it is the same.
@@ -300,4 +295,17 @@ struct EncounterDesk: Sendable {
 extension VersionedID {
   /// As commands print it.
   var json: JSONValue { ["reference": .string(reference), "version": .integer(version)] }
+}
+
+extension Invocation {
+  func agent() throws(CommandFailure) -> Agent {
+    let user = getenv("USER").map { String(cString: $0) } ?? "uid \(getuid())"
+    let agent = Agent(
+      user: text("--user") ?? user, role: text("--role") ?? "",
+      organisation: text("--organisation") ?? "", software: "quartet \(Versions.program)")
+    for text in [agent.user, agent.role, agent.organisation] where text.utf8.count > 255 {
+      throw .usage("--user, --role and --organisation take at most 255 bytes each")
+    }
+    return agent
+  }
 }

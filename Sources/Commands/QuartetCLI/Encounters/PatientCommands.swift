@@ -15,7 +15,7 @@ enum PatientCommands {
       .init("quartet patient find 9434765919", "In whichever nation the record is."),
       .init("quartet patient link ID --encounter ENCOUNTER", "The unknown caller is this patient."),
     ],
-    commands: [find, match, list, register, amend, correctNumber, link, merge, release])
+    commands: [find, match, list, accesses, register, amend, correctNumber, link, merge, release])
 
   static let patient = ArgumentSpec("PATIENT", "Its id, or Patient/ID.")
 
@@ -27,7 +27,7 @@ enum PatientCommands {
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(0), called: "NUMBER")
       let timeout = try desk.invocation.timeout()
-      return desk.print(
+      return try desk.print(
         try await desk.reading { () async throws(EncounterError) in
           try await desk.store.findPatients(number, timeout: timeout)
         })
@@ -124,7 +124,8 @@ extension EncounterDesk {
     }
   }
 
-  fileprivate func print(_ found: PatientsFound) -> ExitCode {
+  fileprivate func print(_ found: PatientsFound) throws(CommandFailure) -> ExitCode {
+    for match in found.patients { try noteAccess(to: match.patient) }
     if invocation.isJSON {
       console.json([
         "patients": .array(
@@ -178,7 +179,7 @@ extension EncounterDesk {
       try await store.matchPatients(demographics, timeout: timeout)
     }
     await warnIfNotRebuilt("people may be missing who have these details as former ones")
-    return print(found)
+    return try print(found)
   }
 
   fileprivate func merge() async throws -> ExitCode {

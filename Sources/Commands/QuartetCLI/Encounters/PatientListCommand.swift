@@ -37,6 +37,7 @@ extension EncounterDesk {
       _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
       return try await store.record(of: patient, only: type, timeout: timeout)
     }
+    try noteAccess(to: patient)
     let resources = found.value.resources.filter { !$0.json.isEnteredInError }
     if invocation.isJSON {
       console.json([

@@ -123,6 +123,7 @@ extension EncounterDesk {
     let items = try await reading { () async throws(EncounterError) in
       try await store.prescription(number, form, timeout: timeout)
     }
+    for item in items { try noteAccess(to: PatientReference(in: item.resource.json)?.record, near: item.nation) }
     // Some were imported that break the rule. A slip has none, and must not look like a number that nobody used.
     if items.isEmpty, form == .electronic {
       do {

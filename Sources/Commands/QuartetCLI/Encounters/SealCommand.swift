@@ -30,11 +30,25 @@ enum SealCommand {
     }
     if ["--replace", "--nation", "--force"].contains(where: desk.invocation.has) { return try await replace(desk) }
 
+    let data = desk.indexKeys.keys.data
+    // A role that may seal need not be one that may see the level. A leader of this version refuses by itself.
+    if !data.acceptsClear { try EncryptCommand.requireLevel(try? await desk.featureLevel?()) }
     let sealed = try await desk.store.sealIndexKeys(timeout: try desk.invocation.timeout())
     if desk.invocation.isJSON {
       desk.console.json(["newly_sealed": .array(sealed.map { .string("\($0)") })])
     } else {
       desk.console.line("All four nations \(sealed.isEmpty ? "were already" : "are now") bound to these index keys.")
+    }
+    if !sealed.isEmpty, data.acceptsClear {
+      let cause = data.newestKeyID == nil ? "has no key in 'data'" : "lists \"clear\" in 'data'"
+      let message =
+        "the key file \(cause), so every node's supplier can read what is stored. Encrypt the store before its first "
+        + "patient: see 'quartet encounters encrypt --help'"
+      if desk.invocation.isJSON {
+        desk.console.say(json: ["warning": "not-encrypted", "message": .string(message)])
+      } else {
+        desk.console.say("warning: \(message)")
+      }
     }
     return .ok
   }

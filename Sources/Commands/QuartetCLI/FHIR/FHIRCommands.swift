@@ -89,7 +89,8 @@ enum FHIRCommands {
       OptionSpec("--revision", "REV", "As it was at this revision; with --nation, as each keyspace has its own.", .wholeNumber),
       OptionSpec("--max-age", "TIME", "Take one node's own state if it is no older. Works without a majority.", .duration),
       OptionSpec("--node", "NAME", "With --max-age: ask this node only."),
-      OptionSpec("--out", "FILE", "Where to write. Default standard output."), IndexKeyFile.option,
+      OptionSpec("--out", "FILE", "Where to write. Default standard output."), DeskWords.purpose, DeskWords.reader,
+      IndexKeyFile.option,
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [

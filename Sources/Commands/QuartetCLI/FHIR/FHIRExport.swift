@@ -25,6 +25,8 @@ struct FHIRExport {
   private struct Gaps {
     var doubtful: [String] = []
     var silent: [Nation] = []
+    /// Whose data it is. It is empty for an export of everybody's.
+    var subjects: [Access.Subject] = []
   }
 
   private let invocation: Invocation
@@ -50,7 +52,9 @@ struct FHIRExport {
     let keys = try IndexKeyFile(invocation).keys
     let (parts, gaps): ([Part], Gaps)
     do {
-      (parts, gaps) = try await invocation.withClient { client, _ in try await export(from: client, keys, to: file) }
+      (parts, gaps) = try await invocation.withClient { client, _ in
+        try await export(from: client, keys, to: file)
+      }
     } catch {
       var failure = CommandFailure(error)
       if maxAge == nil, failure.exit == .unavailable {
@@ -69,8 +73,10 @@ struct FHIRExport {
     var parts: [Part] = []
     guard let maxAge else {
       let (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
+      try await record(gaps.subjects, of: nations, client, keys)
       for nation in nations {
-        parts.append(try await write(client.keyspace("\(nation)"), asOf: revision, selection, to: file, after: parts))
+        let keyspace = client.keyspace("\(nation)")
+        parts.append(try await write(keyspace, of: nation, keys, asOf: revision, selection, to: file, after: parts))
       }
       return (parts, gaps)
     }
@@ -82,15 +88,27 @@ struct FHIRExport {
     var states: [StaleReply<ReadResult.Value>] = []
     for nation in nations { states.append(try await state(of: keyspace(nation), maxAge: maxAge)) }
     let (selection, gaps) = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
+    try await record(gaps.subjects, of: nations, client, keys)
     for (nation, state) in zip(nations, states) {
       // These reads have no bound on their age, or a long export would fail halfway.
       let pinned = LastKnownKeyspace(client.keyspace("\(nation)"), maxAge: Bounds.intervalMax, node: state.node)
       let asOf = revision == .zero ? state.revision : revision
-      var part = try await write(pinned, asOf: asOf, selection, to: file, after: parts)
+      var part = try await write(pinned, of: nation, keys, asOf: asOf, selection, to: file, after: parts)
       part.stale = state
       parts.append(part)
     }
     return (parts, gaps)
+  }
+
+  /// It comes before the export, which may be broken off half way.
+  private func record(_ subjects: [Access.Subject], of nations: [Nation], _ client: QuartetClient, _ keys: IndexKeys)
+    async throws
+  {
+    let accesses = AccessLog(EncounterStore(client, secrets: keys))
+    for subject in subjects.isEmpty ? nations.map({ .everybody($0) }) : subjects {
+      accesses.note(try invocation.access(to: subject))
+    }
+    await invocation.store(accesses)
   }
 
   /// Finds a node whose state is young enough. The reply names that node, its revision and its age.
@@ -109,18 +127,19 @@ struct FHIRExport {
   }
 
   private func write<Store>(
-    _ store: Store, asOf revision: Revision, _ selection: Exporter<Store>.Selection, to file: OutputFile,
-    after parts: [Part]
+    _ keyspace: Store, of nation: Nation, _ keys: IndexKeys, asOf revision: Revision,
+    _ selection: Exporter<EncryptedKeyspace<Store>>.Selection, to file: OutputFile, after parts: [Part]
   ) async throws -> Part {
     let before = parts.reduce(0) { $0 + $1.count }
-    var exporter = Exporter<Store>(
+    var exporter = Exporter<EncryptedKeyspace<Store>>(
       selection: selection, timeout: timeout, write: { try file.write($0) },
       onProgress: { invocation.console.progress("\(before + $0) resources", isMilestone: false) })
     let warn = invocation.damageWarning()
+    let store = EncounterStore(secrets: keys) { _ in keyspace }.reportingDamage(to: warn).store(of: nation)
     var isWhole = true
     exporter.onDamage = { key in
       isWhole = false
-      if let nation = Nation(store.name) { warn(DamagedRow(key, of: nation)) }
+      warn(DamagedRow(key, of: nation))
     }
     let exported = try await exporter.export(store, asOf: revision)
     return Part(keyspace: exported.keyspace, revision: exported.revision, count: exported.count, isWhole: isWhole)
@@ -128,11 +147,15 @@ struct FHIRExport {
 
   private func selection<Store>(
     in store: EncounterStore<Store>
-  ) async throws -> (Exporter<Store>.Selection, Gaps) {
-    var selection = Exporter<Store>.Selection()
+  ) async throws -> (Exporter<EncryptedKeyspace<Store>>.Selection, Gaps) {
+    var selection = Exporter<EncryptedKeyspace<Store>>.Selection()
     selection.types = types
-    selection.encounter = try await id(R4.Encounter.type, "--encounter", in: store).map { "\(R4.Encounter.type)/\($0)" }
-    guard let patient = try await id(R4.Patient.type, "--patient", in: store) else { return (selection, Gaps()) }
+    let encounter = try await id(R4.Encounter.type, "--encounter", in: store)
+    selection.encounter = encounter.map { "\(R4.Encounter.type)/\($0)" }
+    let subjects: [Access.Subject] = encounter.map { [.encounter($0, near: .england)] } ?? []
+    guard let patient = try await id(R4.Patient.type, "--patient", in: store) else {
+      return (selection, Gaps(subjects: subjects))
+    }
     // Every resource is read, because an older program may have written one without its index rows.
     let found = try await store.despiteSilence(timeout: timeout) {
       try await $0.record(of: patient, scanning: Nation.allCases, timeout: timeout)
@@ -140,7 +163,8 @@ struct FHIRExport {
     selection.record = Dictionary(grouping: found.value.resources, by: \.nation.description).mapValues {
       Set($0.map { "\($0.type)/\($0.id)" })
     }
-    return (selection, Gaps(doubtful: found.value.doubtful, silent: found.silent))
+    let all = subjects + [.patient(patient, near: .england)]
+    return (selection, Gaps(doubtful: found.value.doubtful, silent: found.silent, subjects: all))
   }
 
   /// The record that an option names.

@@ -99,7 +99,8 @@ enum HelpCommand {
     A row:
       {"key", "value", "create_revision", "mod_revision", "version", "bytes", "digest"}
     Bytes that are no UTF-8 stand in Base64 under "key_base64" or "value_base64" instead. --base64 and --hex
-    do so with every value ("value_base64", "value_hex").
+    do so with every value ("value_base64", "value_hex"). An encrypted row has "key_id". It has its plain value with
+    --index-keys, its stored bytes with --hex or --base64 alone, and otherwise no value.
 
       kv get        {"header", "found", "row"}
       kv put        {"header", "previous"}
@@ -193,18 +194,22 @@ enum HelpCommand {
     """
 
   private static let indexKeys = """
-    Index keys. People are found by their numbers and names through rows whose keys are keyed hashes (HMAC-SHA-256): whoever
-    sees keys of the store, in a backup or a trace, learns nobody's number. The secret keys stand in a file, which
-    --index-keys FILE or $QUARTET_INDEX_KEYS names; all services of one store use the same, for ever:
+    Keys of the encounters. They stand in a file, which --index-keys FILE or $QUARTET_INDEX_KEYS names. All services of one
+    store use the same file, and no node's machine may have it:
 
-      {"england": "…", "scotland": "…", "wales": "…", "northern-ireland": "…", "demographics": "…"}
+      {"england": "…", "scotland": "…", "wales": "…", "northern-ireland": "…", "demographics": "…", "data": ["…"]}
 
-    Each is 64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints, and none is another's. Keep the file as you keep
-    passwords, and a copy apart: without it nobody is found by number any more. Without a file keys for development are used,
-    which everybody knows.
+    Each key is 64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints, and none is another's. Keep the file as you keep
+    passwords, and a copy apart. Without a file keys for development are used, which everybody knows.
 
-    'quartet encounters seal' binds each keyspace to the keys. Without it, the first operation in a keyspace does. Other
-    keys are then refused with code wrong-index-keys. To change the keys, export all and import it into a new cluster.
+    The first five are the index keys. People are found by their numbers and names through rows whose keys are keyed hashes
+    (HMAC-SHA-256), so the keys of the store give away nobody's number. 'quartet encounters seal' binds each keyspace to them.
+    Without it, the first operation in a keyspace does. Other keys are then refused with code wrong-index-keys. To change
+    them, export all and import it into a new cluster.
+
+    "data" lists the keys that encrypt every value, the oldest first. A lost data key loses the data and its backups. If the
+    list begins with "clear", values that are not encrypted count too, and a new store stays in clear. A file without "data"
+    means ["clear"]. 'quartet encounters encrypt' moves a store to the last key.
 
     """
 }

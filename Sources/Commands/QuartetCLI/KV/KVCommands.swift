@@ -40,7 +40,10 @@ enum KVCommands {
   static let forms = [
     OptionSpec("--hex", nil, "Print values in hexadecimal."),
     OptionSpec("--base64", nil, "Print values in Base64."),
+    openingKeys,
   ]
+  static let openingKeys = OptionSpec(
+    "--index-keys", "FILE", "Show encrypted values in clear with these keys. Else $QUARTET_INDEX_KEYS.")
   private static let revision = OptionSpec("--revision", "N", "As of this revision instead of now.", .wholeNumber)
   private static let keyArgument = ArgumentSpec("KEY", "The key, as text; write '--' before one that begins with '-'.")
 

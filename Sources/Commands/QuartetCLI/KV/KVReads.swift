@@ -88,8 +88,12 @@ struct KVReads {
     if invocation.isJSON {
       console.json(
         .object(answer.members + [JSONMember("found", .bool(row != nil)), JSONMember("row", output.json(row))]))
-    } else if let value = row?.value {
-      console.write(output.bytes(value))
+    } else if let row {
+      guard let content = output.content(of: row) else {
+        let advice = output.cipher == nil ? "give --index-keys, or --hex for its stored bytes" : "these keys do not open it"
+        throw CommandFailure(.badData, "encrypted", "the value is encrypted: \(advice)")
+      }
+      console.write(output.bytes(content))
     } else {
       console.say("no such key in \(answer.origin.keyspace) at revision \(answer.origin.revision)")
     }
@@ -199,7 +203,7 @@ struct KVReads {
         table.add([
           "\(item.item.modRevision)", "\(item.item.version)", "\(item.item.createRevision)",
           value.map { "\($0.bytes.count)" } ?? "", item.stamp?.timeText ?? "-", item.stamp?.writerText ?? "-",
-          item.isDeletion ? "(deleted)" : Self.glimpse(value, output),
+          item.isDeletion ? "(deleted)" : Self.glimpse(item.item, output),
         ])
       }
       console.write(table.text)
@@ -209,9 +213,9 @@ struct KVReads {
   }
 
   /// What of a value fits in a table.
-  private static func glimpse(_ value: Value?, _ output: RowOutput) -> String {
-    guard let value else { return "" }
-    let text = output.form == .automatic ? ByteText.oneLine(Array(value.bytes.prefix(256))) : ByteText.hex(value.bytes)
+  private static func glimpse(_ row: KeyValue, _ output: RowOutput) -> String {
+    guard let bytes = output.content(of: row) else { return row.value == nil ? "" : RowOutput.encrypted }
+    let text = output.form == .automatic ? ByteText.oneLine(Array(bytes.prefix(256))) : ByteText.hex(bytes)
     return text.count > 60 ? text.prefix(59) + "…" : text
   }
 

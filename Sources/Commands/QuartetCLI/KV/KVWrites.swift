@@ -53,9 +53,10 @@ struct KVWrites {
     if invocation.isJSON {
       console.json(.object([header(reply.origin), JSONMember("previous", output.json(reply.value.previous))]))
     } else {
-      if let previous = reply.value.previous?.value {
+      if let row = reply.value.previous {
+        let previous = output.content(of: row) ?? Array(RowOutput.encrypted.utf8)
         if console.outputIsTerminal, output.form == .automatic {
-          console.line(ByteText.oneLine(previous.bytes))
+          console.line(ByteText.oneLine(previous))
         } else {
           console.write(output.bytes(previous))
         }

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetClient
@@ -7,11 +8,25 @@ import QuartetWire
 /// Rows and where they come from, as JSON and as text.
 struct RowOutput {
   var form: ByteForm
+  /// It is nil unless a key file was given.
+  var cipher: RowCipher?
+
+  static let encrypted = "(encrypted)"
+
+  /// Returns the bytes that stand for a row's value. It is nil for an encrypted one that cannot be shown.
+  func content(of row: KeyValue) -> [UInt8]? {
+    guard let value = row.value, value.isEncrypted else { return row.value?.bytes }
+    if let plain = try? cipher?.open(value, at: row.key) { return plain.bytes }
+    return form == .automatic || cipher != nil ? nil : value.bytes
+  }
 
   func json(_ row: KeyValue) -> JSONValue {
     // Keys are read by people in logs of scripts; only bytes that are no text are encoded.
     var members = [ByteForm.automatic.member("key", row.key.bytes)]
-    if let value = row.value { members.append(form.member("value", value.bytes)) }
+    if let bytes = content(of: row) { members.append(form.member("value", bytes)) }
+    if let value = row.value, value.isEncrypted {
+      members.append(JSONMember("key_id", .string(DataKeys.text(ofKeyID: value.keyID))))
+    }
     members += [
       JSONMember("create_revision", .integer(row.createRevision.rawValue)),
       JSONMember("mod_revision", .integer(row.modRevision.rawValue)),
@@ -57,22 +72,23 @@ struct RowOutput {
   }
 
   /// A value as the bytes that are printed.
-  func bytes(_ value: Value) -> [UInt8] {
+  func bytes(_ content: [UInt8]) -> [UInt8] {
     switch form {
-    case .automatic: value.bytes
-    case .base64: Array((Base64.encode(value.bytes) + "\n").utf8)
-    case .hex: Array((ByteText.hex(value.bytes) + "\n").utf8)
+    case .automatic: content
+    case .base64: Array((Base64.encode(content) + "\n").utf8)
+    case .hex: Array((ByteText.hex(content) + "\n").utf8)
     }
   }
 
   /// One line of a range.
   func line(_ row: KeyValue) -> String {
     let key = ByteText.oneLine(row.key.bytes)
-    guard let value = row.value else { return key }
+    guard row.value != nil else { return key }
+    guard let content = content(of: row) else { return "\(key)\t\(Self.encrypted)" }
     switch form {
-    case .automatic: return "\(key)\t\(ByteText.oneLine(value.bytes))"
-    case .base64: return "\(key)\t\(Base64.encode(value.bytes))"
-    case .hex: return "\(key)\t\(ByteText.hex(value.bytes))"
+    case .automatic: return "\(key)\t\(ByteText.oneLine(content))"
+    case .base64: return "\(key)\t\(Base64.encode(content))"
+    case .hex: return "\(key)\t\(ByteText.hex(content))"
     }
   }
 }
@@ -80,7 +96,14 @@ struct RowOutput {
 extension Invocation {
   func rowOutput() throws(CommandFailure) -> RowOutput {
     if has("--hex"), has("--base64") { throw .usage("--hex and --base64 exclude each other") }
-    return RowOutput(form: has("--hex") ? .hex : has("--base64") ? .base64 : .automatic)
+    return RowOutput(form: has("--hex") ? .hex : has("--base64") ? .base64 : .automatic, cipher: try cipher(of: keyspaceName))
+  }
+
+  /// Returns nil unless a key file is named. Scripts about plain keys must not fail for a file that the environment names.
+  func cipher(of keyspace: String) throws(CommandFailure) -> RowCipher? {
+    let file = has("--index-keys") ? try IndexKeyFile(self) : try? IndexKeyFile(self)
+    guard let file, file.path != nil, let nation = Nation(keyspace) else { return nil }
+    return RowCipher(file.keys, of: nation)
   }
 
   var keyspaceName: String { text("--keyspace") ?? Nation.england.description }

@@ -26,6 +26,7 @@ enum ServeCommand {
         "Serve HTTPS with this certificate of any authority. It is read again when it changes."),
       OptionSpec("--http-key", "FILE", "Its key."),
       otherServer,
+      OptionSpec("--guard-restricted", nil, "Show a restricted patient's record only for a reason in X-Break-Glass."),
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
       OptionSpec("--with-parent", "PID", "Stop when this process, its parent, has ended.", .wholeNumber),
@@ -105,6 +106,12 @@ enum ServeCommand {
     }
     _ = signals.wait()
     server.stop()
+    Task {
+      await server.finishRecording()
+      kill(getpid(), SIGTERM)
+    }
+    // The task ends this wait, and so does a second Ctrl-C.
+    _ = signals.wait()
     return .ok
   }
 
@@ -115,6 +122,7 @@ enum ServeCommand {
     var settings = FHIRServer.Settings(address: address)
     let (keys, hasHTTPS) = (try IndexKeyFile(invocation), invocation.has("--http-certificate"))
     settings.indexKeys = keys.keys
+    settings.guardsRestricted = invocation.has("--guard-restricted")
     settings.timeout = try invocation.interval("--timeout") ?? settings.timeout
     guard hasHTTPS == invocation.has("--http-key") else {
       throw .usage("--http-certificate and --http-key go together")

@@ -31,6 +31,7 @@ enum RevertCommand {
       OptionSpec("--key-by-key", nil, "Put back the other keys of a transaction of which some have changed since."),
       OptionSpec("--plan", nil, "Show what would change, and change nothing."),
       OptionSpec("--yes", nil, "Do not ask."),
+      OptionSpec("--index-keys", "FILE", "With these keys the plan says what encrypted operations did."),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
@@ -58,7 +59,7 @@ enum RevertCommand {
 
       var report = RevertReport(invocation: invocation)
       for revert in reverts {
-        report.accounts[revert.keyspace] = try await accounts(of: revert, invocation.console)
+        report.accounts[revert.keyspace] = try await accounts(of: revert, invocation)
       }
       report.showPlan(reverts)
       if invocation.has("--plan") { return report.finish(reverts, isDone: false) }
@@ -84,7 +85,9 @@ enum RevertCommand {
   }
 
   /// Reads what the operations of a plan did.
-  private static func accounts(of revert: Revert, _ console: Console) async throws -> [Revision: OperationAccount] {
+  private static func accounts(of revert: Revert, _ invocation: Invocation) async throws -> [Revision: OperationAccount]
+  {
+    let (console, cipher) = (invocation.console, try invocation.cipher(of: revert.keyspace))
     let plan = revert.plan
     let units = plan.operations + plan.undone + plan.conflicts.map(\.unit)
     let operations = units.filter { OperationAccount.mayApply(to: $0.keys) }
@@ -96,7 +99,7 @@ enum RevertCommand {
       let rows = try await revert.rows(of: batch)
       let earlier = try await revert.earlierValues(of: batch, where: OperationAccount.needsEarlierValue(of:))
       for (place, unit) in batch.enumerated() {
-        accounts[unit.revision] = OperationAccount(rows[place], earlier: earlier[place])
+        accounts[unit.revision] = OperationAccount(rows[place], earlier: earlier[place], cipher: cipher)
       }
     }
     console.clearProgress()

@@ -87,7 +87,7 @@ extension EncounterStore {
 
   /// Returns the encounter's patient. If a link has replaced the record that was made with the call, it returns that
   /// record too: between nations such a record may stay unmerged.
-  private func patients(of encounter: ResourceID, at home: Nation, _ clock: Deadline) async throws
+  func patients(of encounter: ResourceID, at home: Nation, _ clock: Deadline) async throws(QuartetError)
     -> (patient: ResourceID, caller: ResourceID?)?
   {
     let type = R4.Encounter.type

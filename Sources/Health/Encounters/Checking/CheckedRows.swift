@@ -20,9 +20,9 @@ struct CheckedRows {
   struct Head {
     /// Nil when it cannot be read.
     var head: ResourceHead?
-    /// When the resource's first version was written.
+    /// When the resource's first version was written. Of an earlier version: when the next took its place.
     var created: Revision
-    /// Of a current version: when it was written. Of an earlier one: when the next took its place.
+    /// When the row was last written. A change of the data key writes it again.
     var changed: Revision
   }
 
@@ -58,6 +58,8 @@ struct CheckedRows {
     /// Its value was not read.
     case there
     case row(KeyValue)
+    /// It is a resource's or a request's own row, and its value does not open.
+    case unopened
     case body(Body?)
     case oldBody(Facts?)
     case head(Head)
@@ -84,6 +86,8 @@ struct CheckedRows {
   private(set) var lackingRanges: Set<RowAddress> = []
   /// Whether everything was there that was asked for since this was set.
   var isComplete = true
+  /// Whether a row was asked for, since this was cleared, that does not open. What it holds may be right.
+  var hasMetUnopened = false
 
   init(_ secrets: IndexKeys, keptMax: Int = CheckLimits().kept, all: [RowAddress: KeyValue]? = nil) {
     self.keptMax = keptMax
@@ -217,6 +221,7 @@ struct CheckedRows {
   // MARK: What is known
 
   private mutating func find(_ address: RowAddress, needsValue: Bool = true) -> Seen? {
+    if case .unopened? = recent[address] ?? earlier[address] { hasMetUnopened = true }
     if let seen = recent[address] {
       if case .there = seen, needsValue { return lack(address) }
       return seen
@@ -247,6 +252,9 @@ struct CheckedRows {
   mutating func learn(_ address: RowAddress, _ row: KeyValue?) {
     lacking.remove(address)
     guard let row else { return keep(.absent, at: address) }
+    if RowCipher.Fault(standIn: row.value?.bytes) != nil, ["r", "v", "rq", "rc"].contains(address.key.parts[0]) {
+      return keep(.unopened, at: address)
+    }
     // These may be long.
     keep(Keys.type(ofEntriesIn: address.key) == nil ? .row(row) : .shared(Shared(row)), at: address)
   }

@@ -22,7 +22,7 @@ struct ClusterTimeline: Sendable {
         let record = RequestRecord(row.value?.bytes ?? [], request: request, home: nation),
         let time = record.clusterTime
       else { continue }
-      marks.append((row.modRevision, time))
+      marks.append((row.createRevision, time))
     }
     marks.sort { $0.revision < $1.revision }
   }

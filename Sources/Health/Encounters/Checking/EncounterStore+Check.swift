@@ -66,7 +66,7 @@ struct CheckRun<Store: KeyValueStore> {
   private mutating func begin() async throws(EncounterError) {
     let timeout = pages.reader.timeout
     guard !mark.tally.report.revisions.isEmpty else { return }
-    let answers = try await store.everywhere { (store: Store) async throws(QuartetError) in
+    let answers = try await store.everywhere { (store) async throws(QuartetError) in
       try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout)).origin
     }
     for (nation, origin) in try answers.all() {

@@ -9,7 +9,7 @@ extension EncounterStore {
     public var mended = 0
     /// Rows that somebody changed meanwhile: nothing was done to them.
     public var passedOver = 0
-    /// Rows that two resources claim: a human has to decide.
+    /// Rows that two resources claim, or that the keys do not open: a human has to decide.
     public var left = 0
   }
 
@@ -85,9 +85,14 @@ struct IndexRebuild<Store: KeyValueStore> {
     }
     for (key, row) in zip(keys, reply.value) {
       let found = try await store.reading { () async throws(QuartetError) in
-        try await reader.answer(of: nation, asOf: reply.revision) { content(&$0, key, row) }
+        try await reader.answer(of: nation, asOf: reply.revision) { check -> Mend? in
+          let mend = content(&check, key, row)
+          return check.rows.hasMetUnopened ? nil : mend
+        }
       }
-      guard let mend = found else {
+      // A row in a form that the key file lacks may be right.
+      let fault = RowCipher.Fault(standIn: row?.value?.bytes)
+      guard let mend = found, fault == nil || fault == .notGenuine else {
         done.left += 1
         continue
       }

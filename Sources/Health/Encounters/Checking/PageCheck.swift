@@ -37,6 +37,7 @@ struct PageCheck<Store: KeyValueStore> {
     try await store.reading { () async throws(QuartetError) in try await reader.learnTimes(of: nation) }
     self.reader = reader
     check.timeline = reader.timeline
+    check.isEncrypted = store.store(of: nation).cipher.currentKeyID != 0
   }
 
   mutating func next(_ range: KeyRange, of nation: Nation) async throws(EncounterError) -> Page {

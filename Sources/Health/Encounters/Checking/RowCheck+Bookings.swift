@@ -57,9 +57,9 @@ extension RowCheck {
 
   private mutating func hold(_ name: ResourceName, from version: UInt64, _ slot: ResourceID) -> Hold {
     let row = rows.head(name, of: nation)
-    let begin = version == 1 ? row?.created : rows.oldHead(name, version - 1, of: nation)?.changed
+    let begin = version == 1 ? row?.created : rows.oldHead(name, version - 1, of: nation)?.created
     var last = version
-    while let end = rows.oldHead(name, last, of: nation)?.changed, last < row?.head?.version ?? 0 {
+    while let end = rows.oldHead(name, last, of: nation)?.created, last < row?.head?.version ?? 0 {
       last += 1
       guard versionFacts(name, last).flatMap({ Self.slot($0) }) == slot else {
         return Hold(name: name, from: begin ?? .zero, until: end)

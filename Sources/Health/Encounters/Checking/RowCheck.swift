@@ -11,6 +11,7 @@ struct RowCheck {
   /// Of the keyspace that is being checked.
   var timeline = ClusterTimeline()
   var found = Findings()
+  var isEncrypted = false
 
   init(_ rows: CheckedRows, now: Instant, of nation: Nation = .england) {
     self.nation = nation
@@ -19,7 +20,7 @@ struct RowCheck {
   }
 
   /// What begins the keys of operations' rows. Others belong to somebody else.
-  private static let words: Set<String> = ["r", "v", "h", "hv", "rq", "rc", "un", "meta", "ix", "q", "u", "ob"]
+  static let words: Set<String> = ["r", "v", "h", "hv", "rq", "rc", "un", "meta", "ix", "q", "u", "ob"]
 
   /// Whether an operation may have written it.
   static func isOfOperations(_ key: Key) -> Bool {
@@ -32,20 +33,33 @@ struct RowCheck {
     self.nation = nation
     found = Findings()
     rows.isComplete = true
+    rows.hasMetUnopened = false
+    if let fault = RowCipher.Fault(standIn: row.value?.bytes), RowCipher.covers(row.key) {
+      report(15, "the row \(DamagedRow(row.key, of: nation)) \(fault.text)", [])
+    }
     guard Self.isOfOperations(row.key) else { return found }
     let parts = row.key.parts
     let bytes = row.value?.bytes ?? []
     switch parts[0] {
-    case "r" where parts.count == 3: name(parts).map { checkResource($0) }
+    case "r" where parts.count == 3:
+      if isEncrypted, parts[1] == R4.Patient.type, ResourceID(parts[2])?.holdsPatientNumber == true {
+        report(15, "an imported patient's id is a patient's number, and keys are not encrypted", [], isNote: true)
+      }
+      name(parts).map { checkResource($0) }
     case "v" where parts.count == 3: name(parts).map { checkHead($0, bytes) }
     case "h" where parts.count == 4: version(parts).map { checkOldBody($0, $1, bytes) }
     case "hv" where parts.count == 4: version(parts).map { checkOldHead($0, $1, bytes) }
-    case "rq" where parts.count == 2: checkRequest(parts[1], row.modRevision)
+    case "rq" where parts.count == 2: checkRequest(parts[1], row.createRevision)
     case "rc" where parts.count == 2: checkCall(parts[1], bytes)
     case "un" where parts.count > 2: checkUnique(parts[1], row)
     case "meta" where row.key == Keys.indexKeys: break
     case "ix", "q", "u", "ob", "quartet": checkIndexRow(row)
     default: report(15, "a row that no operation writes", [])
+    }
+    // Nobody knows which index rows such a resource has, and a rebuild would take its task out of the queue.
+    if rows.hasMetUnopened {
+      found.rows.removeAll()
+      found.plainRows.removeAll()
     }
     return rows.isComplete ? found : nil
   }

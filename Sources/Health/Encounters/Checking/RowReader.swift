@@ -21,6 +21,8 @@ struct RowReader<Store: KeyValueStore>: Sendable {
   private(set) var timeline = ClusterTimeline()
 
   init(store: EncounterStore<Store>, timeout: Interval, limits: CheckLimits) {
+    var store = store
+    store.keepsBadRows = true
     self.store = store
     self.timeout = timeout
     self.limits = limits
@@ -99,6 +101,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     let rows = reply.value.compactMap { $0 }
     var check = RowCheck(CheckedRows(store.secrets), now: await now(of: nation))
     check.timeline = timeline
+    check.isEncrypted = store.store(of: nation).cipher.currentKeyID != 0
     var found: [Key: Findings] = [:]
     var place = 0
     while place < rows.count {

@@ -11,7 +11,10 @@ public import QuartetClient
 /// A value: as many copies as there are tasks may use it at once.
 public struct EncounterStore<Store: KeyValueStore>: Sendable {
   let stores: [Store]
-  let secrets: IndexKeys
+  package let secrets: IndexKeys
+  private var ciphers: [KeyspaceCipher]
+  /// See ``EncryptedKeyspace/keepsBadRows``.
+  var keepsBadRows = false
   let clock: @Sendable () -> Instant
   private(set) var sealed = SealedKeyspaces()
   private(set) var times = ClusterTimes()
@@ -30,12 +33,13 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   ) {
     stores = Nation.allCases.map(keyspace)
     self.secrets = secrets
+    ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
     self.clock = clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch }
   }
 
   /// The same store over other keyspaces, which `wrap` makes of these.
   package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
-    var other = EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, store(of: $0)) }
+    var other = EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, rawStore(of: $0)) }
     other.longRows = longRows
     other.damageReport = damageReport
     return other
@@ -48,10 +52,18 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var other = over(wrap)
     (other.sealed, other.times, other.knownQueues) = (sealed, times, knownQueues)
     other.recent = recent.of(caller)
+    other.ciphers = ciphers
     return other
   }
 
-  func store(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }
+  /// Returns a nation's keyspace with its values opened, as an export needs it. All operations go through this too.
+  public func store(of nation: Nation) -> EncryptedKeyspace<Store> {
+    EncryptedKeyspace(
+      store: rawStore(of: nation), nation: nation, cipher: ciphers[Int(nation.rawValue) - 1], report: damageReport,
+      keepsBadRows: keepsBadRows)
+  }
+
+  func rawStore(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }
 
   /// Carries out an operation once.
   ///
@@ -64,7 +76,9 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     let clock = Deadline(request.deadline)
     do throws(EncounterError) {
       try await (operation as? any CheckedFirst)?.check(in: self, request, clock)
-      let performed = try await carryOut(operation, as: request, within: clock)
+      let performed = try await namingBadRows { (store) async throws(EncounterError) in
+        try await store.carryOut(operation, as: request, within: clock)
+      }
       guard let followed = operation as? any FollowedUp else { return performed }
       return await followed.followingUp(performed, in: self, request, clock)
     } catch {
@@ -110,6 +124,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
           demand = performance.received(try await answers(to: questions, asOf: revision, within: left))
         } catch {
           if error.code == .unauthorised { throw performance.unauthorised(error.message) }
+          if error.code == .wrongDataKeys { throw performance.wrongKeys(error.message) }
           demand = performance.readFailed(error.message, isDeadline: error.code == .deadlineExceeded)
         }
       case .commit(let nation, let transaction):
@@ -119,6 +134,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
           demand = performance.committed(reply.value, at: reply.revision)
         } catch {
           if error.code == .unauthorised, error.outcome == .notApplied { throw performance.unauthorised(error.message) }
+          if error.code == .wrongDataKeys { throw performance.wrongKeys(error.message) }
           demand =
             error.code == .overloaded && error.outcome == .notApplied
             ? performance.commitTurnedAway(error.message)

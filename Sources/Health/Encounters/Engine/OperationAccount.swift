@@ -18,6 +18,7 @@ package struct OperationAccount: Sendable {
   private static let bodyPrefix: String = "r/"
   private static let unitPrefix: String = "u/"
   private static let unreadable: String = "unreadable"
+  private static let encrypted: String = "encrypted"
 
   package let name: String
   package let effects: [Effect]
@@ -33,10 +34,16 @@ package struct OperationAccount: Sendable {
   /// Returns nil unless the rows of this one revision hold a request's new record.
   ///
   /// - Parameter earlier: what the keys held just before that revision.
-  package init?(_ rows: [StateRow], earlier: [Key: Value]) {
+  /// - Parameter cipher: without it, the account of an encrypted operation has only what the keys tell.
+  package init?(_ stored: [StateRow], earlier storedEarlier: [Key: Value], cipher: RowCipher? = nil) {
+    let rows = cipher?.opened(stored) ?? stored
+    var earlier = storedEarlier
+    for (key, value) in storedEarlier { earlier[key] = cipher?.opened(value, at: key) ?? value }
     guard case .request(let text)? = OperationTrace(rows), let id = Identifier(text) else { return nil }
-    let record = Self.json(rows.first { $0.key == Keys.request(id) }?.value)
-    name = Self.code(record?["operation"]?.string) ?? Self.unreadable
+    let record = rows.first { $0.key == Keys.request(id) }?.value
+    name =
+      Self.code(Self.json(record)?["operation"]?.string)
+      ?? (record?.isEncrypted == true ? Self.encrypted : Self.unreadable)
     deletionCount = rows.count { $0.value == nil }
     putCount = rows.count - deletionCount
 
@@ -51,6 +58,13 @@ package struct OperationAccount: Sendable {
       return Effect(key: row.key, text: "\(reference) deleted", remedy: remedy(before: oldBody, after: nil))
     }
 
+    guard row.value?.isEncrypted != true else {
+      let text = earlier == nil ? "new \(reference)" : "\(reference) changed"
+      let mayHaveEnded = earlier != nil && reference.hasPrefix("\(R4.Task.type)/")
+      return Effect(
+        key: row.key, text: text,
+        remedy: mayHaveEnded ? "With --index-keys the plan says whether this has ended a task." : nil)
+    }
     let body = json(row.value)
     let after = state(of: body)
     if earlier == nil {

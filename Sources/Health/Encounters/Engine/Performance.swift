@@ -176,6 +176,10 @@ struct Performance<Work: EncounterOperation>: Sendable {
     EncounterError(.unauthorised, message, outcome: mayBeApplied ? .unknown : .notApplied)
   }
 
+  func wrongKeys(_ message: String) -> EncounterError {
+    EncounterError(.wrongIndexKeys, message, outcome: mayBeApplied ? .unknown : .notApplied)
+  }
+
   // MARK: Deciding
 
   private mutating func decide() -> Demand {

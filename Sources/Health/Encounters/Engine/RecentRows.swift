@@ -39,13 +39,18 @@ package struct RecentRows: Sendable {
     return own
   }
 
+  static func keeps(_ key: Key) -> Bool {
+    let first = key.bytes.first
+    return prefixes.contains { $0[0] == first && key.bytes.starts(with: $0) }
+  }
+
   func row(_ address: RowAddress) -> PinnedRow? {
     let place = Place(caller: caller, address: address)
     return memory.generations.withLock { $0.young[place] ?? $0.old[place] }
   }
 
   func remember(_ row: PinnedRow, at address: RowAddress) {
-    guard Self.prefixes.contains(where: address.key.bytes.starts(with:)) else { return }
+    guard Self.keeps(address.key) else { return }
     memory.generations.withLock { rows in
       rows.young[Place(caller: caller, address: address)] = row
       rows.youngBytes += Self.entryBytes + address.key.bytes.count + (row.bytes?.count ?? 0)

@@ -25,6 +25,8 @@ package struct UndoneOperation {
     case completion
   }
 
+  /// The name of an operation whose record does not open.
+  package static let unreadableName = "unreadable"
   private static let unitPrefix = "u/"
   private static let slotClaimPrefix = "un/slot/"
   private static let messagePrefix = "r/\(R4.Communication.type)/"
@@ -49,10 +51,16 @@ package struct UndoneOperation {
   package let marker: (key: Key, value: Value)?
 
   /// Returns nil unless the rows of this one revision hold a request's new record.
+  ///
+  /// - Parameter rows: their values are opened, or stand in for those that do not open.
   package init?(_ rows: [StateRow], in nation: Nation) {
     guard case .request(let text)? = OperationTrace(rows), let id = Identifier(text) else { return nil }
     guard let row = rows.first(where: { $0.key == Keys.request(id) }) else { return nil }
-    guard let record = RequestRecord(row.value?.bytes ?? [], request: id, home: nation) else { return nil }
+    let isUnreadable = RowCipher.Fault(standIn: row.value?.bytes) != nil
+    let stored = RequestRecord(row.value?.bytes ?? [], request: id, home: nation)
+    guard let record = isUnreadable ? Self.unreadable(id, row) : stored, record.operation != Access.operation else {
+      return nil
+    }
 
     request = id
     name = record.operation
@@ -78,6 +86,15 @@ package struct UndoneOperation {
       effects = Effect.allCases.filter(found.contains)
       marker = (row.key, Value(Self.marked(record, id: id, undoneAt: row.revision).bytes))
     }
+  }
+
+  /// The keys of its rows still tell of units, bookings and messages.
+  private static func unreadable(_ id: Identifier, _ row: StateRow) -> RequestRecord {
+    RequestRecord(
+      request: id, operation: unreadableName, arguments: .zero, result: .null, writes: [],
+      agent: Agent(user: "", role: "", organisation: "", software: ""), correlation: .zero,
+      at: row.stamp.flatMap { Instant(milliseconds: $0.time.milliseconds) } ?? SharedRow.epoch, patient: nil,
+      encounter: nil)
   }
 
   /// Returns the effects that the changes of resources do not show.

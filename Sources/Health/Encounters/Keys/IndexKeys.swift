@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import QuartetIdentifiers
 
 /// The keys under which identifiers of patients are made index keys: whoever sees keys of the store, in a file or a
@@ -9,11 +9,19 @@ public struct IndexKeys: Sendable {
   /// Tells these keys from others, and nothing about them. Each keyspace holds that of the keys with which its rows were
   /// made, so that rows of two keys never stand beside each other and a question by other keys is not answered "nobody".
   let seal: [UInt8]
+  /// The forms in which values are stored. They are no part of the seal, because they change.
+  package let data: DataKeys
 
   /// - Parameters:
   ///   - nations: one secret for the numbers of each nation's registry, in the order of ``QuartetBase/Nation/allCases``.
   ///   - demographics: for names, dates and postcodes, which no nation owns.
   public init(nations: [[UInt8]], demographics: [UInt8]) {
+    self.init(nations: nations, demographics: demographics, data: .clear)
+  }
+
+  /// The same with the keys that encrypt values.
+  public init(nations: [[UInt8]], demographics: [UInt8], data: DataKeys) {
+    self.data = data
     precondition(nations.count == Nation.allCases.count, "\(nations.count) keys for four nations")
     self.nations = nations.map { HMAC(key: $0) }
     self.demographics = HMAC(key: demographics)
@@ -29,10 +37,18 @@ public struct IndexKeys: Sendable {
     return seal.count == 26 && seal.allSatisfy { letters.contains($0) || digits.contains($0) }
   }
 
-  /// Fixed keys, for development and tests.
-  public static let development = IndexKeys(
-    nations: Nation.allCases.map { Array("quartet development index key of \($0)".utf8) },
-    demographics: Array("quartet development index key of demographics".utf8))
+  /// Fixed keys, for development and tests. They leave a new store in clear, and also work with one that was switched.
+  public static let development: IndexKeys = development(
+    with: (try? DataKeys([DataKeys.developmentKey], acceptsClear: true)) ?? .clear)
+
+  /// The same, but every value is encrypted from the first on.
+  package static let encryptedDevelopment: IndexKeys = development(with: (try? DataKeys([DataKeys.developmentKey])) ?? .clear)
+
+  package static func development(with data: DataKeys) -> IndexKeys {
+    IndexKeys(
+      nations: Nation.allCases.map { Array("quartet development index key of \($0)".utf8) },
+      demographics: Array("quartet development index key of demographics".utf8), data: data)
+  }
 
   /// 26 characters that stand for the number in keys of every keyspace.
   func code(of number: PatientNumber) -> String {
@@ -50,6 +66,14 @@ public struct IndexKeys: Sendable {
   /// 26 characters that stand for an id that a source gave, whichever source.
   func code(ofID id: String, type: String) -> String { code(demographics, "id of a source", [type, id]) }
   func code(ofSource source: String) -> String { code(demographics, "source", [source]) }
+
+  /// Returns the id of a new record in an encrypted store. A hash without a key would give away a source's NHS numbers.
+  package func recordID(for id: SourceID, home: Nation) -> ResourceID {
+    ResourceID(home: home, digest: Digest(of: Array(code(demographics, "record", [id.source, id.type, id.id]).utf8)))
+  }
+
+  /// Returns a digest that may stand in a key. Without the index keys it confirms no guess of the bytes.
+  package func digest(of bytes: [UInt8]) -> Digest { demographics.code(of: Array("digest\n".utf8) + bytes) }
 
   func key(of id: SourceID) -> Key {
     Keys.record(of: code(ofID: id.id, type: id.type), code(ofSource: id.source))

@@ -29,6 +29,12 @@ extension EncounterStore {
           + "the wrong one. If all those seals are false, add --force")
     }
 
+    // A false seal says nothing of the form, and one in clear must not end the encryption.
+    let cipher = store(of: nation).cipher
+    for other in Nation.allCases where other != nation && cipher.hasKeys {
+      _ = try? await sealRow(of: other, Deadline(clock.rest / 4))
+      cipher.advance(to: secrets.data.place(ofKeyID: store(of: other).cipher.currentKeyID) ?? 0)
+    }
     let replacement = Transaction(
       compares: [Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))],
       success: [.put(key: Keys.indexKeys, value: Value(secrets.seal), wantsPrevious: false)])

@@ -17,7 +17,7 @@ extension EncounterStore {
   ///
   /// - Throws: if no nation answers.
   package func surveySeals(timeout: Interval) async throws(EncounterError) -> SealSurvey {
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
+    let answers = try await everywhere { (store) async throws(QuartetError) in
       try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout))
     }
     var survey = SealSurvey(silent: answers.silent.map(\.nation))
@@ -49,6 +49,20 @@ extension EncounterStore {
 extension EncounterError {
   /// The seal's bytes stay out of the message, because anybody's text may stand there.
   static func otherSeal(_ seal: [UInt8], in nation: Nation) -> EncounterError {
+    switch RowCipher.Fault(standIn: seal) {
+    case .unknownKey:
+      return EncounterError(
+        .wrongIndexKeys,
+        "'\(nation)' is encrypted under a data key that these keys lack. Give the present key file with --index-keys, "
+          + "and restart a service that has read an older one")
+    case .clearNotAccepted:
+      return EncounterError(
+        .wrongIndexKeys,
+        "the seal of '\(nation)' is not encrypted, and the key file does not list \"clear\". To switch a store, put "
+          + "\"clear\" first in 'data' and run 'quartet encounters encrypt'. If it was encrypted before, the seal is false: "
+          + "run 'quartet encounters seal --replace --nation \(nation)'")
+    case .notGenuine, nil: break
+    }
     let cause =
       IndexKeys.canMake(seal: seal)
       ? "the seal of '\(nation)' does not match these index keys. If other desks can work there, use their index keys. "

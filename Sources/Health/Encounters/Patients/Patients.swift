@@ -45,7 +45,7 @@ extension EncounterStore {
     let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
     let code = secrets.code(of: number)
     let patience = Self.patience(of: clock)
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
+    let answers = try await everywhere { (store) async throws(QuartetError) in
       let rows = try await store.range(
         RangeQuery(range: Keys.patients(ofNumber: code), limit: 100), options: ReadOptions(timeout: patience))
       let keys = rows.value.items.map(\.key)
@@ -102,7 +102,7 @@ extension EncounterStore {
   }
 
   private static func patients(
-    _ ids: [String], in store: Store, _ clock: Deadline
+    _ ids: [String], in store: EncryptedKeyspace<Store>, _ clock: Deadline
   ) async throws(QuartetError) -> [String: R4.Patient] {
     let ids = ids.compactMap { ResourceID($0) }
     guard !ids.isEmpty else { return [:] }
@@ -130,7 +130,7 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
     let patience = Deadline(Self.patience(of: clock))
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
+    let answers = try await everywhere { (store) async throws(QuartetError) in
       let (agreements, revision) = try await search.run(in: store, within: patience)
       return (agreements: agreements, revision: revision, records: try await Self.patients(Array(agreements.keys), in: store, patience))
     }

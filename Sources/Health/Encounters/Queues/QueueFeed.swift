@@ -49,13 +49,13 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
   public struct AsyncIterator: AsyncIteratorProtocol, Sendable {
     private let feed: QueueFeed
     /// It is nil when the queue must be read anew.
-    private var watch: Watch<Store>.AsyncIterator?
+    private var watch: Watch<EncryptedKeyspace<Store>>.AsyncIterator?
     private var rows: [Key: KeyValue] = [:]
     private var last: QueueUpdate?
 
     fileprivate init(_ feed: QueueFeed) { self.feed = feed }
 
-    private var keyspace: Store { feed.store.store(of: feed.nation) }
+    private var keyspace: EncryptedKeyspace<Store> { feed.store.store(of: feed.nation) }
 
     public mutating func next() async throws(EncounterError) -> QueueUpdate? { try await next(isolation: #isolation) }
 

@@ -7,6 +7,15 @@ import Synchronization
 public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
   public var nation: Nation
   public var key: Key
+  /// The node that has sent a value which does not open. It is nil for other damage.
+  public private(set) var node: String?
+  private(set) var fault: RowCipher.Fault?
+
+  init(_ key: Key, of nation: Nation, fault: RowCipher.Fault, from node: String) {
+    self.init(key, of: nation)
+    self.fault = fault
+    self.node = node
+  }
 
   package init(_ key: Key, of nation: Nation) {
     self.nation = nation
@@ -23,7 +32,10 @@ public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// Says what is wrong and what to do.
-  package var warning: String { "the row \(self) is damaged: run 'quartet encounters check'" }
+  package var warning: String {
+    guard let fault, let node else { return "the row \(self) is damaged: run 'quartet encounters check'" }
+    return "the row \(self), as node \(node) has sent it, \(fault.text): run 'quartet encounters check'"
+  }
 }
 
 /// Collects the first damaged rows that one command or answer meets, each once.
@@ -39,7 +51,9 @@ package final class DamageLog: Sendable {
   @discardableResult
   package func note(_ row: DamagedRow) -> Bool {
     noted.withLock { rows in
-      guard rows.count < Self.rowsMax, !rows.contains(row) else { return false }
+      guard rows.count < Self.rowsMax, !rows.contains(where: { $0.key == row.key && $0.nation == row.nation }) else {
+        return false
+      }
       rows.append(row)
       return true
     }
@@ -67,6 +81,23 @@ extension EncounterStore {
     let value = try await read(reportingDamage { log.note($0) })
     if let row = log.rows.first { throw EncounterError(.damaged, row.warning) }
     return value
+  }
+
+  /// Adds to an error about damage which node has sent a value that does not open.
+  func namingBadRows<Value>(
+    _ work: (EncounterStore) async throws(EncounterError) -> Value
+  ) async throws(EncounterError) -> Value {
+    let log = DamageLog()
+    let watched = reportingDamage { [damageReport] row in
+      if row.node != nil { log.note(row) }
+      damageReport?(row)
+    }
+    do { return try await work(watched) } catch {
+      guard error.code == .damaged, let row = log.rows.first else { throw error }
+      var named = error
+      named.message = row.warning
+      throw named
+    }
   }
 
   /// Returns the resource in a row. If the row holds none of this type, it is reported.

@@ -19,7 +19,7 @@ extension EncounterStore {
     let own = ResourceID(id, at: nation)
     if source == nil, let own, own.home != nil { return own }
     let range = Keys.records(of: secrets.code(ofID: id, type: type))
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
+    let answers = try await everywhere { (store) async throws(QuartetError) in
       try await store.range(RangeQuery(range: range, limit: 1_000), options: clock.reading).value.items
     }
     var found: [(record: ResourceID, source: String)] = []
@@ -91,7 +91,7 @@ extension EncounterStore {
       keys += one.names.map { secrets.key(of: $0) }
     }
     let asked = keys
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
+    let answers = try await everywhere { (store) async throws(QuartetError) in
       try await Self.lastKnown(asked, in: store, timeout)
     }
     var sightings = sought.map { Sighting(linked: [ResourceID?](repeating: nil, count: $0.names.count)) }
@@ -113,7 +113,7 @@ extension EncounterStore {
   }
 
   private static func lastKnown(
-    _ keys: [Key], in store: Store, _ timeout: Interval
+    _ keys: [Key], in store: EncryptedKeyspace<Store>, _ timeout: Interval
   ) async throws(QuartetError) -> [KeyValue?] {
     do {
       return try await store.get(keys, options: ReadOptions(timeout: timeout)).value

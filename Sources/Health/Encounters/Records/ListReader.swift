@@ -75,7 +75,7 @@ struct ListReader<Keyspace: KeyValueStore>: Sendable {
 }
 
 extension EncounterStore {
-  func listReader(of nation: Nation, _ clock: Deadline) -> ListReader<Store> {
+  func listReader(of nation: Nation, _ clock: Deadline) -> ListReader<EncryptedKeyspace<Store>> {
     ListReader(keyspace: store(of: nation), nation: nation, longRows: longRows, clock: clock)
   }
 }

@@ -31,7 +31,7 @@ extension EncounterStore {
 
   /// - Throws: `unavailable` if no nation answers.
   package func silentNations(within patience: Interval) async throws(EncounterError) -> [Nation] {
-    try await everywhere { (store: Store) async throws(QuartetError) in
+    try await everywhere { (store) async throws(QuartetError) in
       try await store.get(Keys.indexKeys, options: ReadOptions(timeout: patience)).revision
     }.silent.map(\.nation)
   }

@@ -35,6 +35,14 @@ extension EncounterStore {
   public func read<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool = false, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> Found<Resource> {
+    try await namingBadRows { (store) async throws(EncounterError) in
+      try await store.readCurrent(type, id, includingHidden: includingHidden, timeout: timeout)
+    }
+  }
+
+  private func readCurrent<Resource: R4Resource>(
+    _ type: Resource.Type, _ id: ResourceID, includingHidden: Bool, timeout: Interval
+  ) async throws(EncounterError) -> Found<Resource> {
     let clock = Deadline(timeout)
     let id = try await locate(Resource.type, id, timeout: clock.rest)
     guard let nation = id.home else { throw .notFound(Resource.type, id) }
@@ -121,7 +129,7 @@ extension EncounterStore {
   func homes(
     of type: String, _ id: ResourceID, timeout: Interval
   ) async throws(EncounterError) -> (homes: [Nation], silent: [Answers<Bool>.Silence]) {
-    let answers = try await everywhere { (store: Store) async throws(QuartetError) in
+    let answers = try await everywhere { (store) async throws(QuartetError) in
       try await store.get(Keys.head(type, id), options: ReadOptions(timeout: timeout)).value != nil
     }
     return (answers.heard.filter(\.value).map(\.nation), answers.silent)
@@ -145,7 +153,7 @@ extension EncounterStore {
   ///
   /// - Throws: when none answers.
   func everywhere<Value: Sendable>(
-    _ question: @escaping @Sendable (Store) async throws(QuartetError) -> Value
+    _ question: @escaping @Sendable (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
   ) async throws(EncounterError) -> Answers<Value> {
     try await inEachNation { (nation) async throws(QuartetError) in try await question(store(of: nation)) }
   }
@@ -168,6 +176,7 @@ extension EncounterStore {
       case .success(let value): answers.heard.append((result.nation, value))
       case .failure(let error):
         var silence = EncounterError(reading: error)
+        if silence.code == .wrongIndexKeys { throw silence }
         if silence.code != .unauthorised { silence.message = "'\(result.nation)' does not answer: \(silence.message)" }
         answers.silent.append((result.nation, silence))
       }
@@ -219,8 +228,10 @@ extension EncounterStore {
 
 extension EncounterError {
   init(reading error: QuartetError) {
-    let code: Code = error.code == .unauthorised ? .unauthorised : error.code == .deadlineExceeded ? .deadline : .unavailable
-    self.init(code, error.message)
+    let codes: [QuartetError.Code: Code] = [
+      .unauthorised: .unauthorised, .deadlineExceeded: .deadline, .wrongDataKeys: .wrongIndexKeys,
+    ]
+    self.init(codes[error.code] ?? .unavailable, error.message)
   }
 }
 

@@ -149,7 +149,7 @@ package struct SaveResources: EncounterOperation {
       guard recorded == nil, let patient = holder ?? named else { return nil }
       text = "\(patient)\n\(system ?? "")\n\(value)"
     }
-    let id = ResourceID(home: nation, digest: Digest(of: Array("conditional \(type)\n\(text)".utf8)))
+    let id = ResourceID(home: nation, digest: view.secrets.digest(of: Array("conditional \(type)\n\(text)".utf8)))
     guard let stored = try view.stored(type, id) else { return id }
     guard condition.isMet(by: stored.body), !stored.head.isHidden, stored.body["active"] != false else { return nil }
     throw .refused(EncounterError(.duplicate, "another request has created it", about: ["\(type)/\(id)"]))

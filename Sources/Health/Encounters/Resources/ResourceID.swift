@@ -1,5 +1,6 @@
 public import QuartetBase
 import QuartetClient
+import QuartetIdentifiers
 
 /// The logical id of a resource.
 ///
@@ -58,6 +59,13 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
 
   /// Whether it was made here, so that it tells its home.
   public var isMadeHere: Bool { Self.home(told: text) != nil }
+
+  /// Whether its digits are a valid NHS, CHI or H&C number, as in `9434765919` or `nhs-943-476-5919`.
+  package var holdsPatientNumber: Bool {
+    guard !isMadeHere else { return false }
+    let runs = text.split { !$0.isNumber }
+    return (runs + [runs.joined()[...]]).contains { $0.count == 10 && (try? PatientNumber(String($0))) != nil }
+  }
 
   public static func == (left: Self, right: Self) -> Bool { left.text == right.text }
   public func hash(into hasher: inout Hasher) { hasher.combine(text) }

@@ -65,7 +65,10 @@ final class Board: Sendable {
       else {
         throw Problem.badRequest("'service' takes NATION/ODS, as england/RX6")
       }
-      return try events(of: service, for: call.pass?.caller.principal, admit)
+      let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
+      let response = try events(of: service, for: call.pass?.caller.principal, admit)
+      await call.oversight?.record([access])
+      return response
     default: throw Problem.notFound("the board is at /board")
     }
   }

@@ -25,6 +25,8 @@ struct BoardView: Sendable {
   /// It is nil while the cluster does not answer.
   var liveQueues: Queues? { json["problem"] == nil ? queues : nil }
 
+  var problem: String? { json["problem"]?.string }
+
   static let rowsMax: Int = 2_000
   private static let patience: Interval = .milliseconds(1_200)
   private static let ageMax: Interval = .seconds(7 * 86_400)

@@ -28,6 +28,9 @@ struct CallDetails: Sendable {
     async let place = part { try await self.place(of: task, near: home, in: $0) }
     async let versions = part { try await self.history(upTo: current, in: $0) }
     var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
+    let subjects = Access.Subject.all(of: current)
+    var access = try call.access(
+      to: subjects.last ?? .everybody(home ?? .england), shown: "the call \(current.name.reference)")
     do {
       guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
@@ -45,6 +48,8 @@ struct CallDetails: Sendable {
     }
     json.setMember("history", to: history)
     json.setMember("task", to: state)
+    if json["is_glass_broken"] == true { access.breakGlass = call.breakGlass }
+    await call.oversight?.record([access])
     return json
   }
 
@@ -114,7 +119,12 @@ struct CallDetails: Sendable {
       "other_alerts": .array(Set(others.map(\.message)).sorted().map { .string($0) }),
       "patient": Self.restricted, "allergies": Self.restricted,
     ]
-    guard !alerts.contains(.restricted), !others.contains(where: { $0.code == .restricted }) else { return json }
+    if alerts.contains(.restricted) || others.contains(where: { $0.code == .restricted }) {
+      if call.oversight?.guardsRestricted == true {
+        json.setMember("is_glass_broken", to: .bool(call.breakGlass != nil))
+      }
+      guard call.breakGlass != nil else { return json }
+    }
     var caller: JSONValue?
     if let id = found.caller { caller = await part { try await stored(R4.Patient.type, id, near: nil, in: $0).json } }
     json.setMember("patient", to: Self.describe(records, caller: caller))

@@ -43,7 +43,7 @@ extension [OtherServer] {
       .noContent,
       headers: [
         "access-control-allow-methods": "GET, POST", "access-control-max-age": "600",
-        "access-control-allow-headers": "authorization, content-type, x-request-id",
+        "access-control-allow-headers": "authorization, content-type, x-request-id, x-break-glass",
       ])
   }
 

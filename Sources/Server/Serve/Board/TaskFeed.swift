@@ -65,7 +65,7 @@ struct TaskFeed: Sendable {
   mutating func event(for view: BoardView, as pass: Pass?) async throws -> [UInt8] {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     call.pass = pass
-    guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind() }
+    guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind(view.problem) }
     // The caller may come from a server that had read the queue a moment later than this one.
     if let known, queues.revision < known.revision { return Array(": waiting\n\n".utf8) }
     let items = Array(all.prefix(BoardView.rowsMax))
@@ -81,9 +81,9 @@ struct TaskFeed: Sendable {
     return event
   }
 
-  private mutating func behind() -> [UInt8] {
+  private mutating func behind(_ cause: String? = nil) -> [UInt8] {
     isBehind = true
-    let problem = Problem.unavailable("'\(service.nation)' does not answer here, so changes may be missing")
+    let problem = Problem.unavailable("changes may be missing: \(cause ?? "'\(service.nation)' does not answer here")")
     return Self.event("behind", problem.response.body)
   }
 
@@ -114,6 +114,7 @@ struct TaskFeed: Sendable {
   }
 
   private func bundle(of changes: [Change], waiting: Int, by reader: Reader) async throws -> JSONValue {
+    reader.ledger.facts.withLock { $0.disclosure.list = ("the feed \(name)", service.nation) }
     let words = Dictionary(changes.map { ($0.task, $0.word) }) { first, _ in first }
     var entries: [JSONValue] = []
     var included: [JSONValue] = []

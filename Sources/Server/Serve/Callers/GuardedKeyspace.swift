@@ -21,6 +21,7 @@ final class Ledger: Sendable {
     var doubtful: [String] = []
     /// Whether a search by patient has named nobody. Its empty answer must not read as "no allergies".
     var isPatientUnknown = false
+    var disclosure = Disclosure()
     var reads: [(keyspace: String, query: ReadRequest.Query)] = []
   }
 
@@ -46,6 +47,11 @@ final class Ledger: Sendable {
     let result: Result<Value, any Error>
     do { result = .success(try await read()) } catch { result = .failure(error) }
     if let problem = facts.withLock({ $0.refusal ?? $0.failure }) { throw problem }
+    if case .failure(let error as EncounterError) = result, error.code == .damaged,
+      let row = damage.rows.first(where: { $0.node != nil })
+    {
+      throw EncounterError(.damaged, row.warning, about: error.about)
+    }
     return try result.get()
   }
 }

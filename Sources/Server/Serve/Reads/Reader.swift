@@ -35,14 +35,14 @@ struct Reader: Sendable {
     guard !found.isHidden else {
       throw Problem(.gone, "entered-in-error", "it was entered in error; its '_history' stays")
     }
-    return Answer(json: found.served, headers: found.headers)
+    return Answer(json: show(found), headers: found.headers)
   }
 
   func read(_ type: String, _ id: ResourceID, version: UInt64) async throws -> Answer {
     guard let found = try await store.version(version, type, id, timeout: timeout) else {
       throw Problem.notFound("the resource has no such version")
     }
-    return Answer(json: found.served, headers: found.headers)
+    return Answer(json: show(found), headers: found.headers)
   }
 
   func history(_ type: String, _ id: ResourceID, _ page: Page) async throws -> Answer {
@@ -52,7 +52,7 @@ struct Reader: Sendable {
     let entries = versions.map { version -> JSONValue in
       let isFirst = version.name.version == 1
       return [
-        "fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served,
+        "fullUrl": .string("\(base)/\(version.name.reference)"), "resource": show(version),
         "request": ["method": isFirst ? "POST" : "PUT", "url": .string(isFirst ? type : version.name.reference)],
         "response": ["status": isFirst ? "201" : "200", "etag": .string(version.name.entityTag)],
       ]
@@ -66,7 +66,7 @@ struct Reader: Sendable {
   }
 
   func everything(ofEncounter id: ResourceID, _ page: Page) async throws -> Answer {
-    _ = try await read(R4.Encounter.type, id)
+    try await require(R4.Encounter.type, id)
     let withheld = try await store.withheldTypes(of: id, timeout: timeout)
     // The refusals up to here were asked for. The answer names their types.
     if !withheld.isEmpty { ledger.facts.withLock { $0.refusal = nil } }
@@ -81,7 +81,7 @@ struct Reader: Sendable {
   }
 
   func everything(ofPatient id: ResourceID, _ page: Page) async throws -> Answer {
-    _ = try await read(R4.Patient.type, id)
+    try await require(R4.Patient.type, id)
     let record = try await store.record(of: id, timeout: timeout)
     var answer = try await bundle(of: names(record.resources), page)
     answer.tag(doubtful: record.doubtful)
@@ -137,8 +137,30 @@ struct Reader: Sendable {
     resources.map { ($0.type, ResourceID($0.id.text, at: $0.nation) ?? $0.id) }
   }
 
+  /// Every resource of an answer passes through this, so that the read is recorded.
+  private func show(_ version: StoredVersion) -> JSONValue {
+    ledger.facts.withLock { $0.disclosure.shown.append(version) }
+    return version.served
+  }
+
+  /// Notes whom a search is about, and returns the id with its home.
+  func ask(about type: String, _ id: ResourceID) async throws -> ResourceID {
+    let located = try await store.locate(type, id, timeout: timeout)
+    let subjects: [String: Access.Subject] = [
+      R4.Patient.type: .patient(located, near: .england), R4.Encounter.type: .encounter(located, near: .england),
+    ]
+    ledger.facts.withLock { $0.disclosure.asked = subjects[type] }
+    return located
+  }
+
+  /// The encounter or patient of `$everything` must be there, but it may not be on this page.
+  private func require(_ type: String, _ id: ResourceID) async throws {
+    _ = try await read(type, try await ask(about: type, id))
+    ledger.facts.withLock { $0.disclosure.shown = [] }
+  }
+
   func entry(_ version: StoredVersion, mode: JSONValue = "match") -> JSONValue {
-    ["fullUrl": .string("\(base)/\(version.name.reference)"), "resource": version.served, "search": ["mode": mode]]
+    ["fullUrl": .string("\(base)/\(version.name.reference)"), "resource": show(version), "search": ["mode": mode]]
   }
 }
 

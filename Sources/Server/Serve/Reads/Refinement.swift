@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
+import Synchronization
 
 /// Narrows and sorts what an index has found, by the resources' own members.
 struct Refinement: Sendable {
@@ -61,9 +62,9 @@ struct Refinement: Sendable {
     var kept: [(id: ResourceID, place: Int64)] = []
     for start in stride(from: 0, to: ids.count, by: Page.countMax) {
       let names = ids[start...].prefix(Page.countMax).map { (type, $0) }
-      for found in try await reader.store.current(names, timeout: reader.timeout) where admits(found.json) {
-        kept.append((found.name.id, place(of: found.json)))
-      }
+      let found = try await reader.store.current(names, timeout: reader.timeout)
+      reader.ledger.facts.withLock { $0.disclosure.narrowed.formUnion(found.flatMap(Access.Subject.all)) }
+      kept += found.filter { admits($0.json) }.map { ($0.name.id, place(of: $0.json)) }
     }
     return kept.sorted { $0.place < $1.place }.map(\.id)
   }

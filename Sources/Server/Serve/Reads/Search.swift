@@ -81,10 +81,9 @@ struct Search: Sendable {
         guard let holder = try await store.person(with: number, prefersVerified: false, timeout: timeout) else {
           throw EncounterError(.notFound, "no patient has this number")
         }
-        return holder.record.name.id
+        return try await reader.ask(about: type, holder.record.name.id)
       }
-      return try await store.locate(
-        type, try value { Notation.reference($0, to: type, base: reader.base) }, timeout: timeout)
+      return try await reader.ask(about: type, try value { Notation.reference($0, to: type, base: reader.base) })
     }
   }
 
@@ -92,6 +91,13 @@ struct Search: Sendable {
   let parameters: [Parameter]
   /// Returns the ids in their order: all, or at least `limit`.
   let find: @Sendable (Question) async throws -> [ResourceID]
+  /// Takes the place of `find` for resources that are made for the answer, and returns their entries.
+  var make: (@Sendable (Question) async throws -> [JSONValue])?
+
+  /// These parameters ask for a service's list, which is about many people.
+  private static let listParameters: Set<String> = [
+    "open-at", "dispatch-queue", "callback-queue", "unit", "pharmacy", "outbox",
+  ]
 
   init(_ type: String, _ parameters: Parameter..., find: @escaping @Sendable (Question) async throws -> [ResourceID]) {
     self.type = type
@@ -142,9 +148,21 @@ struct Search: Sendable {
   func run(_ page: Page, including includes: Includes, by reader: Reader) async throws -> Reader.Answer {
     let refinement = try Refinement(others(among: page.criteria), of: type, base: reader.base)
     let limit = refinement.isEmpty ? page.rowsNeeded : Page.rowsMax + 1
+    let question = Question(search: self, criteria: page.criteria, reader: reader, limit: limit)
+    if let make {
+      let all = try await make(question)
+      guard all.count <= Page.rowsMax else { throw Problem.tooMuch("the list has more than \(Page.rowsMax) entries") }
+      let entries = page.cut(all) + reader.outcomeEntries()
+      return page.bundle("searchset", Array(entries), found: all.count, isWhole: all.count < limit, by: reader)
+    }
+    // A list that is narrowed may be about one person.
+    if refinement.isEmpty, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
+      let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england
+      reader.ledger.facts.withLock { $0.disclosure.list = ("\(type)?\(item.name)=\(item.value)", nation) }
+    }
     var ids: [ResourceID] = []
     do {
-      ids = try await find(Question(search: self, criteria: page.criteria, reader: reader, limit: limit))
+      ids = try await find(question)
     } catch let error as EncounterError where error.code == .notFound {
       // Nothing refers to a resource that is not there.
     }

@@ -10,7 +10,8 @@ struct Batch: Sendable {
   /// Once the answers are as long as this, or have taken twice a request's time, further entries are not begun.
   private static let answerBytesMax: Int = 8 << 20
   private static let inheritedHeaders: [String] = [
-    "prefer", "x-actor", "x-actor-role", "x-organisation", "x-correlation-id", "x-max-age-ms",
+    "prefer", "x-actor", "x-actor-role", "x-organisation", "x-correlation-id", "x-max-age-ms", "x-purpose",
+    "x-break-glass",
   ]
   private static let conditions: [(member: String, header: String)] = [
     ("ifMatch", "if-match"), ("ifNoneMatch", "if-none-match"), ("ifNoneExist", "if-none-exist"),
@@ -63,7 +64,9 @@ struct Batch: Sendable {
         throw Problem.badRequest("'request.url' takes a path below the base, such as Patient/ID")
       }
       let presentation = try Presentation(request)
-      let own = Call(request: request, pass: call.pass, base: call.base, cluster: call.cluster, timeout: call.timeout)
+      let own = Call(
+        request: request, pass: call.pass, base: call.base, cluster: call.cluster, timeout: call.timeout,
+        oversight: call.oversight)
       var response = try await own.answer(path)
       presentation.apply(to: &response)
       return response

@@ -23,7 +23,7 @@ extension Call {
       text, pass?.caller.principal.description ?? "", "\(request.method)", request.path,
       request.headers["if-match"] ?? "", "",
     ]
-    let digest = Digest(of: Array(parts.joined(separator: "\n").utf8) + (body ?? unpacked))
+    let digest = cluster.secrets.digest(of: Array(parts.joined(separator: "\n").utf8) + (body ?? unpacked))
     return Identifier(high: digest.word0 | 1, low: digest.word1)
   }
 }

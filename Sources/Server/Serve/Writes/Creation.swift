@@ -75,6 +75,7 @@ extension Writer {
     if let performed = saved.performed { return await answer(.created, performed.result.resources[0], of: performed) }
     guard let found = saved.existing[0] else { preconditionFailure("an entry was neither found nor created") }
     var response = answer(.ok, found.name, found, warnings: saved.warnings)
+    if response.body == found.served.serialized() { response.body = await call.disclosing(found).serialized() }
     response.add(saved.warnings)
     return response
   }
@@ -147,13 +148,15 @@ extension Writer {
     let wish = call.request.preference("return")
     let stored =
       wish == "representation" ? try? await store.version(name.version, name.type, name.id, timeout: call.timeout) : nil
+    var resource = stored?.served
+    if let stored, !isNew { resource = await call.disclosing(stored) }
     let hasOutcome = !warnings.isEmpty || wish == "operationoutcome"
     let response = JSONValue.object(present: [
       "status": isNew ? "201 Created" : "200 OK", "location": .string(name.location), "etag": .string(name.entityTag),
       "outcome": hasOutcome ? .success("It is stored.", warnings: warnings) : Optional.none,
     ])
     return .object(present: [
-      "fullUrl": stored.map { .string("\(call.base)/\($0.name.reference)") }, "resource": stored?.served,
+      "fullUrl": stored.map { .string("\(call.base)/\($0.name.reference)") }, "resource": resource,
       "response": response,
     ])
   }

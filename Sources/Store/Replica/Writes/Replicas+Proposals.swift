@@ -89,6 +89,10 @@ extension Replicas {
     }
     decoded = command
     if let refusal = refusalOfLeases(slot, command.body) { return refusal }
+    if groups[slot].raft.featureLevel < Value.levelOfEncryption, command.body.putsEncryptedValue {
+      let message = "encryption needs feature level 3: upgrade every node, then run 'quartet cluster upgrade --finish'"
+      return Failure(code: .unsupported, outcome: .notApplied, message: message)
+    }
     caller = caller?.acting(for: command.envelope.actor)
     if let refusal = refusal(of: .write(command.body), in: groups[slot].keyspace, by: caller, into: &effects) {
       return refusal

@@ -33,6 +33,7 @@ enum IndexConversion {
   /// sqlite.org/lang_altertable.html gives the steps by which a schema is edited.
   private static func adoptOldIndex(_ connection: Connection) throws(SQLiteError) {
     try connection.execute("CREATE TABLE links(id INTEGER PRIMARY KEY, previous INTEGER NOT NULL)")
+    let version = try StateFile.convertedVersion(connection)
     let schemaVersion = try connection.pragma("schema_version")
     try connection.execute(
       """
@@ -40,7 +41,7 @@ enum IndexConversion {
       UPDATE sqlite_schema SET type = 'table', name = 'past', tbl_name = 'past',
         sql = 'CREATE TABLE past(key BLOB, id INTEGER, PRIMARY KEY(key, id)) WITHOUT ROWID' WHERE name = 'rows_by_key';
       PRAGMA schema_version = \(schemaVersion + 1);
-      PRAGMA user_version = \(StateFile.liveIndexVersion);
+      PRAGMA user_version = \(version);
       PRAGMA writable_schema = RESET;
       """)
   }

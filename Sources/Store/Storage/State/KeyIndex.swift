@@ -88,7 +88,7 @@ final class KeyIndex {
   private let history: (links: Changes, past: Changes)?
 
   init(_ connection: Connection, isWritable: Bool) throws(SQLiteError) {
-    let isLive = try connection.pragma("user_version") == StateFile.liveIndexVersion
+    let isLive = try StateFile.hasLiveIndex(connection)
     let isFilling = try MetaTable(connection).get(StateFile.Meta.indexed.rawValue) != nil
     form = isLive ? .live : isFilling ? .filling : .allVersions
     let past = isLive ? "past" : "rows INDEXED BY rows_by_key"

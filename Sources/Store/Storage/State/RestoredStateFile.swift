@@ -56,6 +56,7 @@ package final class RestoredStateFile {
     guard row.id > last else { throw .corrupt(what: "the order of restored rows") }
     last = row.id
     content.update(row)
+    if row.value?.isEncrypted == true { header.featureLevel = Value.levelOfEncryption }
     let replaced = try writing { (_, rows, _) throws(SQLiteError) in
       let replaced = row.version == 1 ? nil : try rows.head(row.key)
       try rows.insert(row, try row.stamp.map(rows.stamps.pack), replacing: replaced)
@@ -96,6 +97,7 @@ package final class RestoredStateFile {
       header.chainHead = Digest(of: header.bytes)
       try MetaTable(connection).set(.header, header.bytes)
       try MetaTable(connection).setSwept(RowID(firstOf: floor))
+      try StateFile.setVersion(for: header, connection)
       try connection.commit()
       try connection.execute("PRAGMA journal_mode = WAL")
       return connection

@@ -47,7 +47,7 @@ final class RowTable {
 
   /// A reader calls it in each transaction, because the writer may have converted the file.
   func followConversion() throws(SQLiteError) {
-    guard index.form != .live, try connection.pragma("user_version") == StateFile.liveIndexVersion else { return }
+    guard index.form != .live, try StateFile.hasLiveIndex(connection) else { return }
     index = try KeyIndex(connection, isWritable: false)
   }
 

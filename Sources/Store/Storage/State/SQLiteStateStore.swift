@@ -212,9 +212,7 @@ public final class SQLiteStateStore: StateStore {
     try guarded("committing a batch") { (tables) throws(SQLiteError) in
       try tables.sessions.flush()
       try tables.meta.set(.header, header.bytes)
-      if StateFile.formatVersion(of: header) != StateFile.formatVersion(of: self.header) {
-        try tables.connection.execute("PRAGMA user_version = \(StateFile.formatVersion(of: header))")
-      }
+      if header.featureLevel != self.header.featureLevel { try StateFile.setVersion(for: header, tables.connection) }
       try tables.connection.commit()
     }
     tables.sessions.begin()

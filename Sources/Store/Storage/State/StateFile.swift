@@ -22,10 +22,32 @@ public enum StateFile {
   /// The same schema at feature level 2. An older program would take stamps for damage, so it must refuse the file.
   static let stampedVersion: Int64 = 4
   /// The file has the index of live keys. Every file begins in an older version, and ``IndexConversion`` converts it.
-  static let liveIndexVersion: Int64 = 5
+  private static let liveIndexVersion: Int64 = 5
+  /// These are the last two versions at feature level 3. An older `restore` would overlook encrypted operations.
+  private static let encryptableVersion: Int64 = 6
+  private static let encryptableLiveIndexVersion: Int64 = 7
   static let pageBytes: Int64 = 4_096
 
-  static func formatVersion(of header: StateHeader) -> Int64 { header.featureLevel < 2 ? formatVersion : stampedVersion }
+  static func formatVersion(of header: StateHeader, hasLiveIndex: Bool = false) -> Int64 {
+    if header.featureLevel >= Value.levelOfEncryption { return hasLiveIndex ? encryptableLiveIndexVersion : encryptableVersion }
+    if hasLiveIndex { return liveIndexVersion }
+    return header.featureLevel < 2 ? formatVersion : stampedVersion
+  }
+
+  static func hasLiveIndex(_ connection: Connection) throws(SQLiteError) -> Bool {
+    [liveIndexVersion, encryptableLiveIndexVersion].contains(try connection.pragma("user_version"))
+  }
+
+  /// Returns the version that the file has once its index is converted.
+  static func convertedVersion(_ connection: Connection) throws(SQLiteError) -> Int64 {
+    try connection.pragma("user_version") == encryptableVersion ? encryptableLiveIndexVersion : liveIndexVersion
+  }
+
+  /// Gives the file the version that this header needs.
+  static func setVersion(for header: StateHeader, _ connection: Connection) throws(SQLiteError) {
+    let version = formatVersion(of: header, hasLiveIndex: try hasLiveIndex(connection))
+    try connection.execute("PRAGMA user_version = \(version)")
+  }
 
   enum Meta: Int64 {
     case header = 1
@@ -136,7 +158,7 @@ public enum StateFile {
     }
     guard application == applicationID else { throw .corrupt(what: "a state file's application id") }
     guard version >= 1 else { throw .corrupt(what: "a state file's version") }
-    guard (formatVersion...liveIndexVersion).contains(version) else {
+    guard (formatVersion...encryptableLiveIndexVersion).contains(version) else {
       throw .unknownFormat(version: UInt32(clamping: version))
     }
     guard page == pageBytes else { throw .corrupt(what: "a state file's page size") }

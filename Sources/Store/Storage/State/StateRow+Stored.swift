@@ -25,10 +25,7 @@ extension StateRow {
   }
 
   /// Whether the value's digest is that of its bytes, as far as this node can read them.
-  var hasHonestDigest: Bool {
-    guard let value, value.format == 1, value.codec == 0, value.keyID == 0 else { return true }
-    return value.digest == Digest(of: value.bytes)
-  }
+  var hasHonestDigest: Bool { value?.hasHonestDigest != false }
 }
 
 extension Value {

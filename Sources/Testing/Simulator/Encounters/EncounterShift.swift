@@ -58,6 +58,8 @@ struct EncounterShift {
   private var outcomes: [Outcome] = []
   private var random: SplitMix64
   private let defect: PlantedDefect?
+  /// Three worlds of four are encrypted.
+  private let ciphers: [Nation: KeyspaceCipher]
   /// At the end: those that are sent once more, the last first.
   private var unsettled: [Int]?
   private(set) var violation: String?
@@ -72,6 +74,8 @@ struct EncounterShift {
 
   init(seed: UInt64, defect: PlantedDefect?) {
     self.defect = defect
+    let keys: IndexKeys = seed % 4 == 0 ? .development : .encryptedDevelopment
+    ciphers = Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, KeyspaceCipher(keys, of: $0)) })
     random = SplitMix64(seed: seed, stream: 1 << 41)
     wishes = EncounterWishes(seed: random.next())
   }
@@ -106,7 +110,8 @@ struct EncounterShift {
         jobs[client]?.reading = reading
         guard let next = reading.next else { preconditionFailure("a request waits for rows that it has") }
         return (next.nation, .read(ReadRequest(consistency: .linearizable, query: next.query)))
-      case .commit(let nation, let transaction): return (nation, .transaction(weakened(transaction)))
+      case .commit(let nation, let transaction):
+        return (nation, .transaction(weakened(ciphers[nation]?.encrypting(transaction) ?? transaction)))
       case .pause: jobs[client]?.request.paused()
       case .done(let result):
         jobs[client] = nil
@@ -119,15 +124,35 @@ struct EncounterShift {
   mutating func learn(_ client: Int, _ answer: ClientCall.Answer) {
     guard var job = jobs[client] else { return }
     switch (job.request.demand, answer) {
-    case (.read, .read(.range(let page), let revision)): proceed(&job, (page, revision))
+    case (.read, .read(.range(var page), let revision)):
+      page.items = opened(page.items, of: job.reading?.next?.nation)
+      proceed(&job, (page, revision))
     case (.read, _): proceed(&job, nil)
-    case (.commit, .applied(.transaction(let result), let revision)): job.request.committed(result, at: revision)
+    case (.commit(let nation, _), .applied(.transaction(var result), let revision)):
+      if case .range(var found)? = result.responses.first {
+        found.items = opened(found.items, of: nation)
+        result.responses[0] = .range(found)
+      }
+      job.request.committed(result, at: revision)
     case (.commit, .notApplied): job.request.commitFailed(.notApplied)
     case (.commit, .applied), (.commit, .appliedUnseen): job.request.commitFailed(.applied)
     case (.commit, _): job.request.commitFailed(.unknown)
     case (.pause, _), (.done, _): return
     }
     jobs[client] = job
+  }
+
+  private func opened(_ rows: [KeyValue], of nation: Nation?) -> [KeyValue] {
+    guard let cipher = nation.flatMap({ ciphers[$0] }) else { return rows }
+    return rows.map { stored in
+      var row = stored
+      do throws(RowCipher.Fault) {
+        if let value = stored.value { row.value = try cipher.open(value, at: stored.key) }
+      } catch {
+        row.value = error.standIn
+      }
+      return row
+    }
   }
 
   private func proceed(_ job: inout Job, _ found: (RangeResult, Revision)?) {
@@ -196,7 +221,8 @@ struct EncounterShift {
     var store = SettledStore()
     for nation in Nation.allCases {
       // Beside the encounters stand the keys of the world's own last writes.
-      for row in rows(nation) where !row.key.bytes.starts(with: Array("key-".utf8)) { store.take(row, of: nation) }
+      let own = rows(nation).filter { !$0.key.bytes.starts(with: Array("key-".utf8)) }
+      for row in opened(own, of: nation) { store.take(row, of: nation) }
     }
     if let fault = store.faults().first ?? wishes.alertViolation(in: store) { return fault }
     for (wish, outcome) in outcomes.enumerated() where outcome.result != nil {

@@ -38,6 +38,7 @@ extension EncounterDesk {
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "whose encounters"), called: "--patient")
       let found = try await despiteSilence { try await $0.encounters(of: patient, limit: limit, timeout: timeout) }
+      try noteAccess(to: patient)
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")
       return listEncounters(found.value, silent: found.silent)
     case "--slots":

@@ -26,6 +26,7 @@ extension EncounterDesk {
     let word = invocation.required(0)
     do {
       let id = try await resource(R4.Encounter.type, word, called: "ENCOUNTER")
+      accesses.note(try invocation.access(to: .encounter(id, near: .england)))
       if invocation.has("--history") { return try await history(id, timeout) }
       if let version = try invocation.integer("--version", in: 1...UInt64.max) {
         let found = try await reading { () async throws(EncounterError) in

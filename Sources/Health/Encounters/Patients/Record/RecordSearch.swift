@@ -13,7 +13,7 @@ struct RecordSearch<Store: KeyValueStore> {
   /// The rows of the ranges that were read.
   private var rowsRead: [Nation: [KeyRange: [KeyValue]]] = [:]
   /// The ids of the person's records.
-  private var ids: [ResourceID] = []
+  private(set) var ids: [ResourceID] = []
   private var records: [RecordReader<Store>.Record] = []
   /// Records that seem to be the person's too, but were never merged. Their resources count as the person's.
   private(set) var lookalikes: [RecordReader<Store>.Record] = []
@@ -292,7 +292,9 @@ struct RecordSearch<Store: KeyValueStore> {
     }
   }
 
-  private static func read(_ ranges: ArraySlice<KeyRange>, from keyspace: Store, _ options: ReadOptions)
+  private static func read(
+    _ ranges: ArraySlice<KeyRange>, from keyspace: EncryptedKeyspace<Store>, _ options: ReadOptions
+  )
     async throws(QuartetError) -> [KeyRange: [KeyValue]]
   {
     let results = await withTaskGroup(of: RangeRows.self) { group in

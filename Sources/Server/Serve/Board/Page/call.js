@@ -34,7 +34,7 @@ const ACTIONS = {
   ],
 };
 
-// `{ task, actions, details, readAt, problem }`
+// `{ task, actions, details, readAt, problem, breakGlass }`
 let opened = null;
 
 export const openedTask = () => (byID("call").hidden ? undefined : opened?.task);
@@ -57,7 +57,8 @@ export function closeCall() {
 async function read(own) {
   own.isReading = true;
   try {
-    const answer = await ask(`board/call?task=${encodeURIComponent(own.task)}&nation=${service().split("/")[0]}`);
+    const headers = own.breakGlass ? { "x-break-glass": encodeURIComponent(own.breakGlass) } : {};
+    const answer = await ask(`board/call?task=${encodeURIComponent(own.task)}&nation=${service().split("/")[0]}`, { headers });
     if (answer.ok) Object.assign(own, { details: await answer.json(), readAt: performance.now(), problem: "" });
     else if (answer.status === 403) Object.assign(own, { details: WITHHELD, problem: "" });
     else own.problem = await reason(answer);
@@ -75,6 +76,16 @@ const doubt = (text) => line(`⚠ ${text}`, "doubt");
 function part(found, lines) {
   if (!found) return [doubt(opened.problem ? MISSING.unchecked : "This is being read.")];
   return found.missing ? [doubt(MISSING[found.missing])] : lines(found);
+}
+
+// The reason counts until the panel is closed.
+function glassLines() {
+  if (opened.details?.is_glass_broken !== false) return [];
+  const open = ({ reason }) => {
+    if (opened) Object.assign(opened, { breakGlass: reason, triedAt: undefined });
+    drawCall();
+  };
+  return [button("Give a reason to see it", () => dialogs.askToBreakGlass(open))];
 }
 
 function age(born) {
@@ -156,7 +167,7 @@ function facts(call, details = {}) {
     ["Now", [line(standing(call, details.task))]],
     ["Place", isPlaceListed ? listed(call.place) : part(details.place, places)],
     ["Complaint", isComplaintListed ? listed(complaintOf(opened.task)) : part(details.complaint, ({ text }) => [line(text || "No complaint is recorded.", "large")])],
-    ["Patient", part(details.patient, patientLines)],
+    ["Patient", [...part(details.patient, patientLines), ...glassLines()]],
     ["Alerts", details.alerts ? alertLines(details) : part(details.patient)],
     ["Allergies", part(details.allergies, allergyLines)],
     ["Ring", part(details.patient, phoneLines)],

@@ -155,6 +155,13 @@ export function askForMutualAid(task) {
   });
 }
 
+export function askToBreakGlass(run) {
+  question({
+    title: "Open a restricted record", effect: "Your name and your reason go on the patient's record of reads.",
+    fields: [reasonField()], confirm: "Open", run,
+  });
+}
+
 export function askToComplete(task) {
   question({
     task, title: "Complete the callback", effect: "It leaves the queue. This cannot be taken back.", fields: [input("outcome", "Outcome")], confirm: "Complete",

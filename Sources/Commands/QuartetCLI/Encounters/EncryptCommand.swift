@@ -1,0 +1,91 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+
+/// `quartet encounters encrypt`
+enum EncryptCommand {
+  static let command: DeskCommand = DeskCommand(
+    "encrypt", "Encrypt a running store, or change its data key",
+    discussion: """
+      It makes every desk write under the last key in the key file's 'data', and then rewrites each live row of another \
+      form. Services go on meanwhile. If it is interrupted, run it again. It needs an administrator and feature level 3.
+
+      First add the new key to the key file of every service, and restart them: one that lacks it stops working. \
+      Afterwards remove "clear" or the old key from the files. Earlier values stay in the history and on the disks. \
+      cluster/ENCRYPTION.md has all the steps. Exit code 75 when rows do not open, and were left as they are.
+      """,
+    options: DeskWords.reading,
+    examples: [.init("quartet encounters encrypt --index-keys index-keys.json", "Once every service has this file.")],
+    work: { try await run($0) })
+
+  /// A leader of an older version would store encrypted values, and its nodes would show them as empty queues.
+  static func requireLevel(_ level: UInt16?) throws(CommandFailure) {
+    guard let level, level < Value.levelOfEncryption else { return }
+    throw CommandFailure(
+      .notApplied, "unsupported",
+      "encryption needs feature level 3, and the cluster has \(level): upgrade every node, then run 'quartet cluster "
+        + "upgrade --finish'")
+  }
+
+  private static func run(_ desk: EncounterDesk) async throws -> ExitCode {
+    guard desk.indexKeys.path != nil, let keyID = desk.indexKeys.keys.data.newestKeyID else {
+      throw CommandFailure.usage("--index-keys FILE is needed, with a key in its 'data'; see 'quartet help index-keys'")
+    }
+    do { try requireLevel(try await desk.featureLevel?()) } catch {
+      var failure = CommandFailure(error)
+      if failure.code == QuartetError.Code.unauthorised.name {
+        failure.message = "only an administrator may encrypt the store"
+      }
+      throw failure
+    }
+    let nations: [EncryptionProgress]
+    let timeout = try desk.invocation.timeout()
+    do throws(EncounterError) {
+      nations = try await desk.store.encrypt(timeout: timeout) {
+        desk.console.progress(
+          "\($0.nation): \($0.rowsSeen) rows read, \($0.rowsRewritten) rewritten", isMilestone: false)
+      }
+    } catch {
+      var failure = CommandFailure(error)
+      if failure.exit == .unavailable { failure.message += "; run the command again, and it goes on" }
+      throw failure
+    }
+    desk.console.clearProgress()
+    nations.flatMap(\.badRows).forEach(desk.invocation.damageWarning())
+    let left = nations.reduce(0) { $0 + $1.badRowCount }
+    let json: JSONValue = [
+      "key_id": .string(DataKeys.text(ofKeyID: keyID)),
+      "keyspaces": .array(
+        nations.map {
+          [
+            "name": .string("\($0.nation)"), "rows": .integer($0.rowsSeen), "rewritten": .integer($0.rowsRewritten),
+            "unreadable": .integer($0.badRowCount),
+          ]
+        }),
+    ]
+    _ = desk.invocation.report(
+      json,
+      nations.map { "\($0.nation): \($0.rowsRewritten) of \($0.rowsSeen) rows rewritten" }
+        + summary(keyID, left: left, desk))
+    return left == 0 ? .ok : .partly
+  }
+
+  private static func summary(_ keyID: UInt32, left: Int, _ desk: EncounterDesk) -> [String] {
+    let key = "the data key \(DataKeys.text(ofKeyID: keyID))"
+    guard left == 0 else {
+      return [
+        "New values are encrypted under \(key), but \(left) rows do not open with this file, and stay as they are.",
+        "Add the key that they need, or mend them. Then run the command again.",
+      ]
+    }
+    var lines = ["Every live row of the encounters is encrypted under \(key)."]
+    if desk.indexKeys.keys.data.count > 1 {
+      lines.append(
+        "Now remove the earlier entries of 'data' from every key file. Keep retired keys with the backups' key.")
+      lines.append("Earlier values stay in the history, on the disks and in backups: see cluster/ENCRYPTION.md.")
+    }
+    return lines
+  }
+}

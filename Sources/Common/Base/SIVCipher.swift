@@ -1,0 +1,79 @@
+import CQuartetOpenSSL
+
+/// OpenSSL's AES-256-SIV (RFC 5297). It needs no random numbers, so equal inputs give equal bytes.
+package struct SIVCipher: Sendable {
+  package static let keyBytes: Int = 64
+  private static let tagBytes: Int = 16
+  /// OpenSSL lets threads share a fetched cipher. It is nil if the library's configuration lacks it.
+  nonisolated(unsafe) private static let algorithm: OpaquePointer? = EVP_CIPHER_fetch(nil, "AES-256-SIV", nil)
+
+  private let key: [UInt8]
+
+  /// Returns nil if this machine's OpenSSL does not offer the cipher, as in FIPS mode.
+  package init?(key: [UInt8]) {
+    precondition(key.count == Self.keyBytes, "a key of \(key.count) bytes")
+    guard Self.algorithm != nil else { return nil }
+    self.key = key
+  }
+
+  /// Returns the tag, and behind it the encrypted text.
+  ///
+  /// OpenSSL 3.0 fails on an empty text, and has ignored empty associated data (CVE-2023-2975). So neither may be empty.
+  package func encrypt(_ text: [UInt8], associated: [UInt8]) -> [UInt8] {
+    precondition(!text.isEmpty && !associated.isEmpty, "an empty input")
+    let context = EVP_CIPHER_CTX_new()
+    defer { EVP_CIPHER_CTX_free(context) }
+    var sealed = [UInt8](repeating: 0, count: Self.tagBytes + text.count)
+    var count: Int32 = 0
+    let isDone = sealed.withUnsafeMutableBufferPointer { buffer in
+      guard let tag = buffer.baseAddress else { return false }
+      return EVP_EncryptInit_ex2(context, Self.algorithm, key, nil, nil) == 1
+        && EVP_EncryptUpdate(context, nil, &count, associated, Int32(associated.count)) == 1
+        && EVP_EncryptUpdate(context, tag + Self.tagBytes, &count, text, Int32(text.count)) == 1
+        && EVP_EncryptFinal_ex(context, tag + buffer.count, &count) == 1
+        && EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, Int32(Self.tagBytes), tag) == 1
+    }
+    precondition(isDone, "OpenSSL could not encrypt")
+    return sealed
+  }
+
+  /// Returns nil unless this key has made these bytes with this associated data.
+  package func decrypt(_ sealed: [UInt8], associated: [UInt8]) -> [UInt8]? {
+    precondition(!associated.isEmpty, "an empty input")
+    guard sealed.count > Self.tagBytes else { return nil }
+    let context = EVP_CIPHER_CTX_new()
+    defer { EVP_CIPHER_CTX_free(context) }
+    var tag = Array(sealed.prefix(Self.tagBytes))
+    var text = [UInt8](repeating: 0, count: sealed.count - Self.tagBytes)
+    var count: Int32 = 0
+    let isGenuine = sealed.withUnsafeBufferPointer { input in
+      text.withUnsafeMutableBufferPointer { output in
+        guard let source = input.baseAddress, let target = output.baseAddress else { return false }
+        return EVP_DecryptInit_ex2(context, Self.algorithm, key, nil, nil) == 1
+          && EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, Int32(Self.tagBytes), &tag) == 1
+          && EVP_DecryptUpdate(context, nil, &count, associated, Int32(associated.count)) == 1
+          && EVP_DecryptUpdate(context, target, &count, source + Self.tagBytes, Int32(output.count)) == 1
+          && EVP_DecryptFinal_ex(context, target + output.count, &count) == 1
+      }
+    }
+    // TLS on this thread must not find an error that is none of its own.
+    if !isGenuine { ERR_clear_error() }
+    return isGenuine ? text : nil
+  }
+
+  /// Derives bytes from a secret by OpenSSL's HKDF-SHA-256 (RFC 5869), without a salt.
+  package static func derive(_ count: Int, from secret: [UInt8], label: String) -> [UInt8] {
+    let context = EVP_PKEY_CTX_new_id(EVP_PKEY_HKDF, nil)
+    defer { EVP_PKEY_CTX_free(context) }
+    let info = Array(label.utf8)
+    var bytes = [UInt8](repeating: 0, count: count)
+    var length = count
+    let isDone =
+      EVP_PKEY_derive_init(context) == 1 && EVP_PKEY_CTX_set_hkdf_md(context, EVP_sha256()) == 1
+      && EVP_PKEY_CTX_set1_hkdf_key(context, secret, Int32(secret.count)) == 1
+      && EVP_PKEY_CTX_add1_hkdf_info(context, info, Int32(info.count)) == 1
+      && EVP_PKEY_derive(context, &bytes, &length) == 1
+    precondition(isDone && length == count, "OpenSSL could not derive a key")
+    return bytes
+  }
+}

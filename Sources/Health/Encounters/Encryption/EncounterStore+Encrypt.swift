@@ -1,0 +1,155 @@
+package import QuartetBase
+import QuartetClient
+import QuartetModel
+
+/// How far the rows of one nation are under the newest key.
+package struct EncryptionProgress: Sendable {
+  package let nation: Nation
+  /// The rows of other applications count too.
+  package var rowsSeen: Int = 0
+  package var rowsRewritten: Int = 0
+  /// These rows do not open, and stay as they are. Only the first are named.
+  package var badRows: [DamagedRow] = []
+  package var badRowCount: Int = 0
+}
+
+extension EncounterStore {
+  private static var rewrittenRowsMax: Int { 100 }
+  private static var rewrittenBytesMax: Int { 1 << 20 }
+  private static var namedBadRowsMax: Int { 20 }
+
+  /// Makes every desk write under the newest key, and then rewrites the live rows of other forms. A repeat goes on.
+  package func encrypt(timeout: Interval, onProgress: (EncryptionProgress) -> Void = { _ in })
+    async throws(EncounterError) -> [EncryptionProgress]
+  {
+    guard secrets.data.newestKeyID != nil, let form = secrets.data.forms.last else {
+      throw .invalid("data", "the key file has no data key: add one as 'quartet help index-keys' shows")
+    }
+    try await requireOwnKeys(timeout: timeout)
+    for nation in Nation.allCases { try await requireNotRetired(form, in: nation, timeout) }
+    for nation in Nation.allCases { try await switchSeal(of: nation, to: form, timeout) }
+    var done: [EncryptionProgress] = []
+    for nation in Nation.allCases {
+      var progress = EncryptionProgress(nation: nation)
+      var walk = RangeWalk(.all)
+      while true {
+        let (keyspace, query) = (rawStore(of: nation), RangeQuery(range: walk.range, limit: 1_000))
+        let page = try await reading { () async throws(QuartetError) in
+          try await keyspace.range(query, options: ReadOptions(timeout: timeout))
+        }
+        try await rewrite(page.value.items, from: page.node, to: form, &progress, timeout)
+        progress.rowsSeen += page.value.items.count
+        onProgress(progress)
+        if !walk.advance(past: page.value) { break }
+      }
+      done.append(progress)
+    }
+    return done
+  }
+
+  /// Whether a nation that answers encrypts its new values.
+  package func isEncrypted(timeout: Interval) async throws(EncounterError) -> Bool {
+    guard secrets.data.acceptsClear, secrets.data.newestKeyID != nil else { return !secrets.data.acceptsClear }
+    return try await everywhere { (store) async throws(QuartetError) in
+      try await store.readSeal(ReadOptions(timeout: timeout))
+      return store.cipher.currentKeyID != 0
+    }.heard.contains(where: \.value)
+  }
+
+  /// A list in the wrong order would move the store back to a key that may be stolen.
+  private func requireNotRetired(_ form: DataKeys.Form, in nation: Nation, _ timeout: Interval)
+    async throws(EncounterError)
+  {
+    let seals: [Value]
+    do {
+      let history = try await rawStore(of: nation).history(Keys.indexKeys, options: ReadOptions(timeout: timeout))
+      seals = history.value.items.compactMap(\.item.value)
+    } catch {
+      // A keyspace in memory has no history.
+      guard error.code == .unsupported else { throw EncounterError(reading: error) }
+      return
+    }
+    let ids = seals.filter(\.isEncrypted).map(\.keyID)
+    guard ids.first != form.keyID, ids.contains(form.keyID) else { return }
+    throw .invalid(
+      "data", "'\(nation)' has already left the last key of the list: the oldest key comes first, and a new one last")
+  }
+
+  private func switchSeal(of nation: Nation, to form: DataKeys.Form, _ timeout: Interval) async throws(EncounterError) {
+    let cipher = RowCipher(secrets, of: nation)
+    let seal = cipher.stored(Value(secrets.seal), at: Keys.indexKeys, in: form)
+    let keyspace = rawStore(of: nation)
+    while true {
+      let row = try await reading { () async throws(QuartetError) in
+        try await keyspace.get([Keys.indexKeys], options: ReadOptions(timeout: timeout)).value[0]
+      }
+      if row?.value == seal { return }
+      var puts: [Operation] = [.put(key: Keys.indexKeys, value: seal, wantsPrevious: false)]
+      if let stored = row?.value {
+        let plain = cipher.opened(stored, at: Keys.indexKeys).bytes
+        guard plain == secrets.seal else { throw .otherSeal(plain, in: nation) }
+      } else {
+        let mark = cipher.stored(Value([]), at: Keys.fullyIndexed, in: form)
+        puts.append(.put(key: Keys.fullyIndexed, value: mark, wantsPrevious: false))
+      }
+      let unchanged = Compare(key: Keys.indexKeys, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))
+      if try await commit(Transaction(compares: [unchanged], success: puts), in: nation, timeout) { return }
+    }
+  }
+
+  private func rewrite(
+    _ rows: [KeyValue], from node: String, to form: DataKeys.Form, _ progress: inout EncryptionProgress,
+    _ timeout: Interval
+  ) async throws(EncounterError) {
+    let nation = progress.nation
+    let cipher = RowCipher(secrets, of: nation)
+    var rest = rows.filter {
+      RowCipher.covers($0.key) && ($0.value?.isEncrypted != true || $0.value?.keyID != form.keyID)
+    }[...]
+    while !rest.isEmpty {
+      var transaction = Transaction(success: [])
+      var bytes = 0
+      while transaction.success.count < Self.rewrittenRowsMax, bytes < Self.rewrittenBytesMax, let row = rest.popFirst()
+      {
+        do throws(RowCipher.Fault) {
+          guard let old = row.value else { throw .notGenuine }
+          let new = cipher.stored(try cipher.open(old, at: row.key), at: row.key, in: form)
+          guard new.bytes.count <= Limits.valueBytesMax else { throw .notGenuine }
+          // The digest shows that the node has told the truth of this revision, and not an older value.
+          transaction.compares.append(Compare(key: row.key, relation: .equal, target: .value(old.digest)))
+          transaction.success.append(.put(key: row.key, value: new, wantsPrevious: false))
+          bytes += new.bytes.count
+        } catch {
+          progress.badRowCount += 1
+          guard progress.badRows.count < Self.namedBadRowsMax else { continue }
+          progress.badRows.append(DamagedRow(row.key, of: nation, fault: error, from: node))
+        }
+      }
+      guard !transaction.success.isEmpty else { continue }
+      if try await commit(transaction, in: nation, timeout) {
+        progress.rowsRewritten += transaction.success.count
+        continue
+      }
+      // A desk has changed one of them, and that one is in the new form now.
+      let (keyspace, keys) = (rawStore(of: nation), transaction.compares.map(\.key))
+      let again = try await reading { () async throws(QuartetError) in
+        try await keyspace.get(keys, options: ReadOptions(timeout: timeout))
+      }
+      let fresh = again.value.compactMap(\.self)
+      guard !fresh.elementsEqual(transaction.compares, by: { $1.target == .value($0.value?.digest ?? .zero) }) else {
+        throw .damaged(
+          "node \(again.node) shows rows of '\(nation)' that its leader does not have: run 'quartet cluster verify'")
+      }
+      try await rewrite(fresh, from: again.node, to: form, &progress, timeout)
+    }
+  }
+
+  private func commit(_ transaction: Transaction, in nation: Nation, _ timeout: Interval) async throws(EncounterError)
+    -> Bool
+  {
+    let keyspace = rawStore(of: nation)
+    return try await reading { () async throws(QuartetError) in
+      try await keyspace.transaction(transaction, options: WriteOptions(timeout: timeout)).value.succeeded
+    }
+  }
+}

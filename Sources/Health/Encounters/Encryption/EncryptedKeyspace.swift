@@ -1,0 +1,224 @@
+import QuartetBase
+public import QuartetClient
+public import QuartetModel
+public import QuartetWire
+
+/// A keyspace whose values are encrypted on their way in, and opened on their way out.
+///
+/// A value that does not open is reported and gets a stand-in, so that one bad row stops no list.
+public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
+  let store: Store
+  let nation: Nation
+  let cipher: KeyspaceCipher
+  let report: (@Sendable (DamagedRow) -> Void)?
+  /// Whether a range also has the bad rows whose key alone says something. Only the checker wants them.
+  let keepsBadRows: Bool
+
+  /// The ways in which a read is asked.
+  private typealias Ask = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
+
+  public var name: String { store.name }
+
+  // MARK: Reading
+
+  public func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
+    -> Reply<ReadResult.Value>
+  {
+    let reply = try await answer(query, by: asking(options))
+    return Reply(reply.staleValue, origin: reply.origin)
+  }
+
+  public func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
+    async throws(QuartetError) -> StaleReply<ReadResult.Value>
+  {
+    try await answer(query) { (query) async throws(QuartetError) in
+      try await store.readStale(query, within: bound, options: options)
+    }
+  }
+
+  private func asking(_ options: ReadOptions) -> Ask {
+    { (query) async throws(QuartetError) in
+      let reply = try await store.read(query, options: options)
+      return StaleReply(reply.value, origin: reply.origin, age: .zero)
+    }
+  }
+
+  private func answer(_ query: ReadRequest.Query, by ask: Ask) async throws(QuartetError) -> StaleReply<
+    ReadResult.Value
+  > {
+    var reply = try await ask(query)
+    var opener = Opener(cipher: cipher, nation: nation, node: reply.node)
+    var next: RangeQuery?
+    switch (query, reply.staleValue) {
+    case (.range(let range), .range(var found)):
+      let last = found.items.last?.key
+      try opener.open(&found.items, of: range)
+      if !keepsBadRows, !opener.bad.isEmpty { found.items.removeAll(where: Self.isBadPointer) }
+      if found.items.isEmpty, found.more, let last { next = range.continued(after: last, at: reply.revision) }
+      reply.staleValue = .range(found)
+    case (.rows(let keys, _), .range(var found)):
+      // The caller's gathering refuses a row that was not asked for.
+      opener.open(&found.items)
+      if !found.more, keys.contains(Keys.indexKeys), !found.items.contains(where: { $0.key == Keys.indexKeys }) {
+        cipher.learn(seal: nil)
+      }
+      reply.staleValue = .range(found)
+    case (.history(let key, _, _), .history(var items, let more)):
+      for place in items.indices where !items[place].isDeletion {
+        guard items[place].item.key == key else { throw opener.unasked }
+        opener.open(&items[place].item.value, at: key)
+      }
+      reply.staleValue = .history(items, more: more)
+    default: break
+    }
+    try await judge(opener.bad, by: ask)
+    // A caller goes on behind the last row of a page, so a page must have one.
+    return if let next { try await answer(.range(next), by: ask) } else { reply }
+  }
+
+  /// Readers of an encounter's parts trust the key alone, so a forged row would add another patient's resource.
+  private static func isBadPointer(_ row: KeyValue) -> Bool {
+    RowCipher.Fault(standIn: row.value?.bytes) != nil && row.key.bytes.starts(with: "ix/enc/".utf8)
+  }
+
+  /// Reports bad rows. If the seal has the same fault, the key file is wrong and not the rows.
+  private func judge(_ bad: [DamagedRow], by ask: Ask) async throws(QuartetError) {
+    let rows = bad.filter { $0.key != Keys.indexKeys }
+    guard !rows.isEmpty else { return }
+    if let fault = rows.lazy.compactMap(\.fault).first(where: { $0 != .notGenuine }) {
+      let reply = try await ask(.rows([Keys.indexKeys], revision: .zero))
+      if case .range(let found) = reply.staleValue, let seal = found.items.first?.value,
+        cipher.rows.opened(seal, at: Keys.indexKeys) == fault.standIn
+      {
+        let message = EncounterError.otherSeal(fault.standIn.bytes, in: nation).message
+        throw QuartetError(
+          code: .wrongDataKeys, outcome: .notApplied, message: "\(message) (node \(reply.node))", node: reply.node)
+      }
+    }
+    for row in rows { report?(row) }
+  }
+
+  // MARK: Writing
+
+  public func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    guard case .transaction(let transaction) = command else { return try await store.write(command, options: options) }
+    let reading = ReadOptions(timeout: options.timeout)
+    if !cipher.knowsSeal { try await readSeal(reading) }
+    let isGuarded =
+      !cipher.hasKeys || transaction.compares.count == Limits.transactionOperationsMax
+      || transaction.compares.contains { $0.key == Keys.indexKeys }
+    guard !isGuarded else { return try await send(transaction, guardedBy: [], options) }
+    // Without this, a row could be written under the old key after a rotation has passed it.
+    while true {
+      if cipher.hasUnopenedSeal { try await readSeal(reading) }
+      let seal = cipher.sealCompare
+      guard !cipher.hasUnopenedSeal else {
+        let message = "the seal of '\(nation)' does not open with these keys: give the present key file"
+        throw QuartetError(code: .wrongDataKeys, outcome: .notApplied, message: message)
+      }
+      let reply = try await send(transaction, guardedBy: [seal], options)
+      guard case .transaction(let result) = reply.value, !result.succeeded else { return reply }
+      try await readSeal(reading)
+      if cipher.sealCompare == seal { return reply }
+    }
+  }
+
+  func readSeal(_ options: ReadOptions) async throws(QuartetError) {
+    _ = try await get([Keys.indexKeys], options: options)
+  }
+
+  private func send(_ transaction: Transaction, guardedBy compares: [Compare], _ options: WriteOptions)
+    async throws(QuartetError) -> Reply<CommandResult>
+  {
+    var sent = cipher.encrypting(transaction)
+    sent.compares += compares
+    var reply = try await store.write(.transaction(sent), options: options)
+    guard case .transaction(var result) = reply.value else { return reply }
+    var opener = Opener(cipher: cipher, nation: nation, node: reply.node)
+    for (place, operation) in (result.succeeded ? sent.success : sent.failure).enumerated() {
+      if case .put(Keys.indexKeys, let seal, _) = operation { cipher.learn(seal: seal) }
+      // The library asks for no previous rows.
+      guard case .range(let range) = operation, place < result.responses.count,
+        case .range(var found) = result.responses[place]
+      else { continue }
+      do { try opener.open(&found.items, of: range) } catch {
+        throw QuartetError(code: error.code, outcome: .unknown, message: error.message, node: error.node)
+      }
+      result.responses[place] = .range(found)
+    }
+    if !result.succeeded { try await judge(opener.bad, by: asking(ReadOptions(timeout: options.timeout))) }
+    reply.value = .transaction(result)
+    return reply
+  }
+}
+
+extension EncryptedKeyspace: ChangeSource where Store: ChangeSource {
+  public func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
+    var reply = try await store.changes(query, options: options)
+    var opener = Opener(cipher: cipher, nation: nation, node: reply.origin.node)
+    for rows in [\ChangePage.rows, \ChangePage.previous] where !query.keysOnly {
+      for (place, row) in reply.page[keyPath: rows].enumerated() where row.value != nil {
+        guard query.range.contains(row.key) else { throw opener.unasked }
+        opener.open(&reply.page[keyPath: rows][place].value, at: row.key)
+      }
+    }
+    try await judge(opener.bad, by: asking(options))
+    return reply
+  }
+}
+
+/// Opens the rows of one answer, and collects those that do not open.
+private struct Opener {
+  let cipher: KeyspaceCipher
+  let nation: Nation
+  let node: String
+  private(set) var bad: [DamagedRow] = []
+
+  init(cipher: KeyspaceCipher, nation: Nation, node: String) {
+    self.cipher = cipher
+    self.nation = nation
+    self.node = node
+  }
+
+  /// Another patient's row is genuine too, so each row must be one that was asked for.
+  var unasked: QuartetError {
+    QuartetError(
+      code: .malformedAnswer, outcome: .notApplied,
+      message: "node \(node) has answered with a row that was not asked for",
+      node: node)
+  }
+
+  mutating func open(_ rows: inout [KeyValue], of query: RangeQuery) throws(QuartetError) {
+    guard rows.allSatisfy({ query.range.contains($0.key) }) else { throw unasked }
+    guard !query.keysOnly, !query.countOnly else { return }
+    if rows.isEmpty, query.range == KeyRange(only: Keys.indexKeys) { cipher.learn(seal: nil) }
+    open(&rows)
+  }
+
+  mutating func open(_ rows: inout [KeyValue]) {
+    for place in rows.indices {
+      let key = rows[place].key
+      open(&rows[place].value, at: key)
+    }
+  }
+
+  mutating func open(_ value: inout Value?, at key: Key) {
+    guard RowCipher.covers(key) else { return }
+    do throws(RowCipher.Fault) {
+      guard let stored = value else { throw .notGenuine }
+      value = try cipher.open(stored, at: key)
+    } catch {
+      value = error.standIn
+      bad.append(DamagedRow(key, of: nation, fault: error, from: node))
+    }
+  }
+}
+
+extension RangeQuery {
+  fileprivate func continued(after last: Key, at answered: Revision) -> RangeQuery {
+    var next = self
+    if reverse { next.range.end = last } else { next.range.start = last.successor }
+    if revision == .zero { next.revision = answered }
+    return next
+  }
+}

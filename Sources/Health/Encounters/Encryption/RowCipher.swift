@@ -1,0 +1,104 @@
+package import QuartetBase
+package import QuartetModel
+
+/// Encrypts and opens the values of one keyspace. A value is bound to its keyspace and its key.
+package struct RowCipher: Sendable {
+  /// Why a stored value does not count.
+  package enum Fault: UInt8, Error, Sendable {
+    /// It was forged, changed or moved.
+    case notGenuine = 1
+    case unknownKey
+    case clearNotAccepted
+
+    var text: String {
+      switch self {
+      case .notGenuine: "was forged, changed or moved"
+      case .unknownKey: "is encrypted under a key that the key file lacks"
+      case .clearNotAccepted: "is not encrypted, and the key file does not list \"clear\""
+      }
+    }
+
+    /// Stands in for the value. No UTF-8 has the first byte, so every reader of rows takes it for damage.
+    package var standIn: Value { Value([0xFF, rawValue]) }
+
+    init?(standIn bytes: [UInt8]?) {
+      guard let bytes, bytes.count == 2, bytes[0] == 0xFF else { return nil }
+      self.init(rawValue: bytes[1])
+    }
+  }
+
+  private static let deflateCodec: UInt8 = 1
+  /// OpenSSL cannot encrypt an empty text, so this byte comes first.
+  private static let textFormat: UInt8 = 1
+  private static let prefixes: [[UInt8]] = (RowCheck.words.sorted() + ["quartet"]).map { Array("\($0)/".utf8) }
+
+  let keys: DataKeys
+  private let keyspace: [UInt8]
+
+  package init(_ secrets: IndexKeys, of nation: Nation) {
+    keys = secrets.data
+    keyspace = Array(nation.description.utf8)
+  }
+
+  /// Whether the row is this library's. Those of other applications stay as they are.
+  package static func covers(_ key: Key) -> Bool {
+    let first = key.bytes.first
+    return prefixes.contains { $0[0] == first && key.bytes.starts(with: $0) }
+  }
+
+  /// Stores the bytes in the form that another value has, or else in the newest.
+  package func stored(_ plain: [UInt8], at key: Key, like other: Value?) -> Value {
+    let place = other.flatMap { keys.place(ofKeyID: $0.isEncrypted ? $0.keyID : 0) } ?? keys.forms.count - 1
+    return stored(Value(plain), at: key, in: keys.forms[place])
+  }
+
+  func stored(_ plain: Value, at key: Key, in form: DataKeys.Form) -> Value {
+    guard case .encrypted(let id, let cipher) = form else { return plain }
+    let packed = ValuePacking.pack(plain.bytes)
+    let codec = packed == nil ? 0 : Self.deflateCodec
+    let bytes = cipher.encrypt([Self.textFormat] + (packed ?? plain.bytes), associated: binding(codec, id, key))
+    return Value(format: Value.encryptedFormat, codec: codec, keyID: id, digest: Digest(of: bytes), bytes: bytes)
+  }
+
+  package func open(_ value: Value, at key: Key) throws(Fault) -> Value {
+    guard value.isEncrypted else {
+      guard keys.acceptsClear else { throw .clearNotAccepted }
+      return value
+    }
+    guard let place = keys.place(ofKeyID: value.keyID), case .encrypted(let id, let cipher) = keys.forms[place] else {
+      throw .unknownKey
+    }
+    guard value.codec <= Self.deflateCodec, value.hasHonestDigest,
+      let text = cipher.decrypt(value.bytes, associated: binding(value.codec, id, key)), text[0] == Self.textFormat,
+      let plain = value.codec == 0 ? Array(text.dropFirst()) : ValuePacking.unpack(text.dropFirst())
+    else { throw .notGenuine }
+    return Value(plain)
+  }
+
+  /// Returns the plain value, or the stand-in of its fault.
+  package func opened(_ value: Value, at key: Key) -> Value {
+    guard Self.covers(key) else { return value }
+    do { return try open(value, at: key) } catch { return error.standIn }
+  }
+
+  package func opened(_ rows: [StateRow]) -> [StateRow] {
+    rows.map { stored in
+      var row = stored
+      row.value = stored.value.map { opened($0, at: stored.key) }
+      return row
+    }
+  }
+
+  /// It leaves out the cluster's id and the revision, because a restore and a revert change them.
+  private func binding(_ codec: UInt8, _ id: UInt32, _ key: Key) -> [UInt8] {
+    var writer = ByteWriter()
+    writer.u8(Value.encryptedFormat)
+    writer.u8(codec)
+    writer.u32(id)
+    for part in [keyspace, key.bytes] {
+      writer.u32(UInt32(part.count))
+      writer.raw(part)
+    }
+    return writer.bytes
+  }
+}

@@ -1,0 +1,81 @@
+import CQuartetZlib
+import QuartetBase
+import Synchronization
+
+/// Compresses values by raw deflate with ``PackingDictionary``.
+enum ValuePacking {
+  /// Packing shorter values would double the time, and save few bytes.
+  private static let packedBytesMin: Int = 256
+
+  /// Keeps zlib's memory between values, because to allocate it takes longer than to pack one.
+  private final class Streams {
+    let deflating: UnsafeMutablePointer<z_stream> = .allocate(capacity: 1)
+    let inflating: UnsafeMutablePointer<z_stream> = .allocate(capacity: 1)
+
+    init() {
+      deflating.initialize(to: z_stream())
+      inflating.initialize(to: z_stream())
+      // zlib clears its hash table for each value, so a small one is quicker.
+      let isReady =
+        quartet_begin_raw_deflate(deflating, 6, 14, 6) == Z_OK && quartet_begin_raw_inflate(inflating) == Z_OK
+      precondition(isReady, "zlib has no memory")
+    }
+  }
+
+  /// Each is used by one thread at a time. There are never more than threads have packed at once.
+  private struct Lent: @unchecked Sendable {
+    let streams: Streams
+  }
+
+  private static let idle: Mutex<[Lent]> = Mutex([])
+
+  private static func withStreams<Result>(_ work: (Streams) -> Result) -> Result {
+    let lent = idle.withLock { $0.popLast() } ?? Lent(streams: Streams())
+    defer { idle.withLock { $0.append(lent) } }
+    return work(lent.streams)
+  }
+
+  /// Returns nil unless the packed bytes are fewer.
+  static func pack(_ bytes: [UInt8]) -> [UInt8]? {
+    guard bytes.count >= packedBytesMin else { return nil }
+    return withStreams { streams in
+      let stream = streams.deflating
+      guard deflateReset(stream) == Z_OK,
+        deflateSetDictionary(stream, PackingDictionary.bytes, UInt32(PackingDictionary.bytes.count)) == Z_OK
+      else { return nil }
+      return run(stream, on: bytes, room: bytes.count - 1) { deflate($0, Z_FINISH) }
+    }
+  }
+
+  /// Returns nil if the bytes are no packed value, or unpack to more than a value may have.
+  static func unpack(_ bytes: ArraySlice<UInt8>) -> [UInt8]? {
+    let packed = Array(bytes)
+    return withStreams { streams in
+      let stream = streams.inflating
+      for room in [min(4_096 + 8 * packed.count, Limits.valueBytesMax), Limits.valueBytesMax] {
+        guard inflateReset(stream) == Z_OK,
+          inflateSetDictionary(stream, PackingDictionary.bytes, UInt32(PackingDictionary.bytes.count)) == Z_OK
+        else { return nil }
+        if let whole = run(stream, on: packed, room: room, { inflate($0, Z_FINISH) }) { return whole }
+      }
+      return nil
+    }
+  }
+
+  /// Returns nil unless one step takes all the input and ends within the room.
+  private static func run(
+    _ stream: UnsafeMutablePointer<z_stream>, on input: [UInt8], room: Int,
+    _ step: (UnsafeMutablePointer<z_stream>) -> Int32
+  ) -> [UInt8]? {
+    input.withUnsafeBufferPointer { source in
+      withUnsafeTemporaryAllocation(of: UInt8.self, capacity: room) { target in
+        stream.pointee.next_in = UnsafeMutablePointer(mutating: source.baseAddress)
+        stream.pointee.avail_in = UInt32(source.count)
+        stream.pointee.next_out = target.baseAddress
+        stream.pointee.avail_out = UInt32(room)
+        guard step(stream) == Z_STREAM_END, stream.pointee.avail_in == 0 else { return nil }
+        return Array(UnsafeBufferPointer(start: target.baseAddress, count: room - Int(stream.pointee.avail_out)))
+      }
+    }
+  }
+}

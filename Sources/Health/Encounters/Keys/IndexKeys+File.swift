@@ -1,0 +1,67 @@
+import QuartetBase
+import QuartetJSON
+
+/// Says why keys cannot be used. It repeats nothing of them.
+public struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible {
+  public let description: String
+
+  init(_ description: String) { self.description = description }
+}
+
+extension IndexKeys {
+  private static let demographicsMember: String = "demographics"
+  private static let dataMember: String = "data"
+  /// A shorter key can be guessed, and a longer one is hashed down anyway.
+  private static let keySizes: ClosedRange<Int> = 32...64
+  private static let keyForm: String = "64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints"
+
+  /// Reads the JSON of a key file, which `quartet help index-keys` describes.
+  public init(file bytes: [UInt8]) throws(KeyFileError) {
+    let json: JSONValue
+    do { json = try JSONValue(parsing: bytes) } catch { throw KeyFileError("line \(error.line) is no JSON") }
+    let names = Nation.allCases.map(\.description) + [Self.demographicsMember]
+    let given = (json.members ?? []).map(\.name)
+    for name in names where given.count(where: { $0 == name }) != 1 {
+      throw KeyFileError("it has one member '\(name)', besides \(names.filter { $0 != name }.joined(separator: ", "))")
+    }
+    guard given.count == names.count + (given.contains(Self.dataMember) ? 1 : 0) else {
+      throw KeyFileError("it has more members than \(names.count): the only other is one 'data', in small letters")
+    }
+    var keys: [[UInt8]] = []
+    for name in names {
+      guard let key = Self.key(json[name]) else { throw KeyFileError("'\(name)' is \(Self.keyForm)") }
+      guard !keys.contains(key) else { throw KeyFileError("'\(name)' is the same key as another: each is its own") }
+      keys.append(key)
+    }
+    let data = try Self.dataKeys(json[Self.dataMember] ?? ["clear"], besides: keys)
+    self.init(nations: Array(keys.dropLast()), demographics: keys[keys.count - 1], data: data)
+  }
+
+  private static func dataKeys(_ json: JSONValue, besides others: [[UInt8]]) throws(KeyFileError) -> DataKeys {
+    guard let list = json.array else {
+      throw KeyFileError("'data' is a list in square brackets, with the oldest key first")
+    }
+    func isClear(_ entry: JSONValue?) -> Bool { entry?.string?.lowercased() == "clear" }
+    var keys: [[UInt8]] = []
+    for (place, entry) in list.enumerated().dropFirst(isClear(list.first) ? 1 : 0) {
+      guard !isClear(entry) else { throw KeyFileError("\"clear\" comes first in 'data', and a new key last") }
+      guard let key = key(entry) else { throw KeyFileError("entry \(place + 1) of 'data' is \(keyForm)") }
+      guard !(others + keys).contains(key) else {
+        throw KeyFileError("entry \(place + 1) of 'data' is the same key as another: each is its own")
+      }
+      keys.append(key)
+    }
+    return try DataKeys(keys, acceptsClear: isClear(list.first))
+  }
+
+  private static func key(_ json: JSONValue?) -> [UInt8]? {
+    let digits = (json?.string ?? "").utf8.map { Character(Unicode.Scalar($0)).hexDigitValue }
+    guard digits.count % 2 == 0, keySizes.contains(digits.count / 2) else { return nil }
+    var bytes: [UInt8] = []
+    for place in stride(from: 0, to: digits.count, by: 2) {
+      guard let high = digits[place], let low = digits[place + 1] else { return nil }
+      bytes.append(UInt8(high << 4 | low))
+    }
+    return bytes
+  }
+}

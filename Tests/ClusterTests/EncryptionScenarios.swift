@@ -1,0 +1,157 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+import QuartetNetwork
+import QuartetTestSupport
+import QuartetWire
+import Testing
+
+extension ClusterScenarios {
+  @Suite("A supplier keeps the data, but cannot read it", .serialized, .timeLimit(.minutes(5)))
+  struct Encryption {
+    @Test("No file of a node and no opened backup has a name, a number or a place", arguments: [true, false])
+    func stolenDisks(encrypts: Bool) async throws {
+      let place = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(place) }
+      let dev = try await DevProcess.start(
+        "--encounters", "12", "--backup", "\(place)/backups", encrypts ? "--encrypt" : "--fresh")
+      defer { dev.destroy() }
+      let lines = try await dev.run("fhir", "export", "--type", "Patient").output.split(separator: 0x0A)
+      let secrets = try lines.map { try JSONValue(parsing: Array($0)) }.flatMap { patient in
+        [patient["name"]?[0]?["family"], patient["identifier"]?[0]?["value"], patient["address"]?[0]?["line"]?[0]]
+          .compactMap { $0?.string }
+      }
+      try #require(secrets.count >= 24)
+      #expect(try await dev.run("backup", "create").code == 0)
+      let key = "\(dev.directory)/data/backup.key"
+      #expect(try await dev.run("restore", "\(place)/backups", "--key", key, "--into", "\(place)/opened").code == 0)
+      #expect(try await dev.run("kv", "get", "meta/index-keys").code == (encrypts ? 65 : 0))
+      #expect(try await isRefusedToOlderClient(at: dev.nodes[0].client) == encrypts)
+      for folder in dev.nodes.map({ "\(dev.directory)/data/\($0.name)" }) + ["\(place)/opened"] {
+        try LabFiles.write(secrets.joined(separator: "\n"), to: "\(place)/secrets")
+        let isFound = (try? LabFiles.run("grep", "-rqaFf", "\(place)/secrets", folder)) != nil
+        #expect(isFound != encrypts, "\(folder)")
+      }
+    }
+
+    /// Asks for the seal in protocol 3, as 0.3.0 does.
+    private func isRefusedToOlderClient(at address: String) async throws -> Bool {
+      var writer = ByteWriter()
+      writer.raw(ConnectionPreamble(role: .client).encoded)
+      let read = ReadRequest(consistency: .linearizable, query: .rows(["meta/index-keys"], revision: .zero))
+      QuartetWire.Frame.append(
+        ClientRequest(number: 1, body: .hello(ClientHello(versions: 1...3, name: "old"))), to: &writer)
+      QuartetWire.Frame.append(ClientRequest(number: 2, body: .read(keyspace: "england", read)), to: &writer)
+      let connection = try RawConnection(to: address, as: nil, sending: writer.bytes)
+      return try await eventually("the node answers") {
+        let text = connection.record.text
+        return text.contains("upgrade this program") ? true : text.contains("meta/index-keys") ? false : nil
+      }
+    }
+
+    /// Writes a key file whose data keys are told by one digit each.
+    private func keyFile(_ data: String..., in place: String) throws -> (path: String, keys: IndexKeys) {
+      func key(_ digit: String) -> JSONValue { .string(digit == "clear" ? digit : String(repeating: digit, count: 64)) }
+      let names = Nation.allCases.map(\.description) + ["demographics"]
+      let members =
+        zip(names, "12345").map { JSONMember($0, key(String($1))) } + [JSONMember("data", .array(data.map(key)))]
+      let (path, bytes) = ("\(place)/\(data.joined()).json", JSONValue.object(members).serialized())
+      try LabFiles.write(bytes, to: path)
+      return (path, try IndexKeys(file: bytes))
+    }
+
+    @Test("A store is switched and rotated under load while the command and a leader are killed, and then restored")
+    func rotation() async throws {
+      let place = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(place) }
+      try await LabCluster.with(.backingUp(to: place)) { lab in
+        let every = try keyFile("clear", "a", "b", in: place)
+        let store = EncounterStore(lab.client, secrets: every.keys)
+        let calls = Collected<ResourceID>()
+        let desk = Task {
+          while !Task.isCancelled { calls.add(try await store.openCall(at: EncounterLab.services[0])) }
+        }
+        defer { desk.cancel() }
+        _ = try await eventually("calls are opened", within: .seconds(60)) { calls.all.count >= 100 ? true : nil }
+        try await lab.does("encounters", "encrypt", "--index-keys", keyFile("clear", "a", in: place).path)
+
+        let both = try keyFile("a", "b", in: place)
+        let command = try LabProcess(
+          [try #require(Lab.binary), "encounters", "encrypt", "--index-keys", both.path], output: "\(place)/out",
+          errors: "\(place)/out", environment: ["QUARTET_CLUSTER": lab.clusterFile])
+        _ = try await eventually("the rotation has begun", within: .seconds(60), every: .milliseconds(1)) {
+          try await lab.client.keyspace("england").get("meta/index-keys").value?.value?.keyID
+            == both.keys.data.newestKeyID ? true : nil
+        }
+        let leader = try await lab.someLeader(of: "england").node
+        command.destroy()
+        try await lab.kill(leader)
+        try await lab.untilWriting()
+        try await lab.does("encounters", "encrypt", "--index-keys", both.path)
+        desk.cancel()
+        _ = await desk.result
+        try lab.start(leader)
+        try await lab.refuses(
+          "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already left")
+        let newest = try keyFile("b", in: place)
+        try await lab.does("encounters", "check", "--index-keys", newest.path)
+        let opened = try await lab.does("kv", "range", "--index-keys", keyFile("clear", "a", in: place).path).split(
+          separator: "\n")
+        #expect(opened.count > 1_000 && opened.allSatisfy { $0.hasSuffix("\t(encrypted)") })
+        try await restore(lab, store, for: calls.all[0], keys: every.path, in: place)
+      }
+    }
+
+    private func restore(
+      _ lab: LabCluster, _ store: EncounterStore<Keyspace>, for call: ResourceID, keys: String, in place: String
+    ) async throws {
+      let priority = try #require(Priority(.england, "C1"))
+      let asking = RequestAmbulance(for: call, from: EncounterLab.ambulance, priority, at: R4.Location("by the weir"))
+      let request = EncounterLab.request()
+      let point = try await lab.client.keyspace("england").get("meta/index-keys").revision
+      _ = try await store.settle(asking, as: request)
+      try await lab.untilCaughtUp()
+      try await lab.does("backup", "create")
+      let words = ["restore", "\(place)/backups", "--key", "\(place)/backup.key", "--at", "england:\(point)", "--into"]
+      #expect(try await lab.quartet(words: words + ["\(place)/none"]).errors.contains("give --index-keys"))
+      let lacking = try await lab.quartet(
+        words: words + ["\(place)/part", "--index-keys", keyFile("a", in: place).path])
+      #expect(lacking.code == 75 && LabFiles.text(of: "\(place)/part/undone.csv").contains(request.id.hex))
+      #expect(try await lab.quartet(words: words + ["\(place)/whole", "--index-keys", keys]).code == 0)
+      #expect(LabFiles.text(of: "\(place)/whole/undone.csv").contains("by the weir"))
+      // An older program refuses this version of a state file.
+      #expect(LabFiles.bytes(of: "\(place)/whole/restored-england.db")[63] == 6)
+
+      let client = try await lab.refound(on: "\(place)/whole", holders: 5)
+      defer { client.close() }
+      let restored = EncounterStore(client, secrets: try keyFile("b", in: place).keys)
+      #expect(
+        await #expect(throws: EncounterError.self) { try await restored.settle(asking, as: request) }?.code == .undone)
+    }
+
+    @Test("An older client gets a refusal in the place of encrypted values, and only of those")
+    func olderClients() throws {
+      let header = ReplyHeader(
+        keyspace: "wales", revision: .zero, node: "wales-1", nation: "wales", cluster: .zero, term: 1)
+      let encrypted = RowCipher(.encryptedDevelopment, of: .wales).stored([], at: "r/1", like: nil)
+      for value in [encrypted, "plain"] {
+        let row = StateRow(
+          revision: Revision(2), ordinal: 0, key: "r/1", value: value, createRevision: Revision(2), version: 1)
+        var page = ChangePage(through: Revision(2), compacted: .zero)
+        page.previous = [row]
+        let reads: [ReadResult.Value] = [
+          .range(RangeResult(items: [row.item()], more: false, count: 1)),
+          .history([HistoryItem(item: row.item(), isDeletion: false)], more: false),
+        ]
+        for body in reads.map({ ClientReply.Body.read(ReadResult(value: $0, staleness: nil)) }) + [.changes(page, nil)]
+        {
+          var reply = ClientReply(number: 1, header: header, body: body)
+          reply.withholdEncryptedValues()
+          #expect((reply.body == body) == !value.isEncrypted)
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,152 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetFHIR
+import QuartetHTTP
+import QuartetJSON
+import QuartetModel
+import QuartetRights
+import QuartetTestSupport
+import QuartetTesting
+import Testing
+
+@testable import QuartetServe
+
+@Suite("Who has looked, and break-glass")
+struct OversightTests {
+  private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
+  private let store: GuardedStore
+  private let oversight: Oversight
+  private let number = "9434765919"
+
+  init() throws {
+    store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+    let server = Caller(try #require(Principal("a/service/serve")))
+    let pass = Pass(caller: server, rules: AccessRules(grants: ["a/service/serve": ["serve"]]))
+    oversight = Oversight(Ledger(pass, pins: nil).guarding(store), guardsRestricted: true)
+  }
+
+  private var caller: FHIRCaller { get throws { try .with(role: "records", on: store, oversight: oversight) } }
+
+  private func call(isRestricted: Bool, at service: String = "england/X26") async throws
+    -> (patient: String, encounter: String, task: String, pulse: String)
+  {
+    let label: JSONValue? =
+      isRestricted
+      ? ["security": [["system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"]]] : nil
+    let patient = try await caller.create(Sample.patient(number).with("meta", label))
+    let opening = Sample.opening(at: service).with("newPatient", nil).with("patient", .string(patient))
+    let encounter = try await caller.does("Encounter/$openEncounter", opening).reference("encounter")
+    let task = try await caller.does("\(encounter)/$requestAmbulance", Sample.ambulance("C2")).reference("task")
+    return (patient, encounter, task, try await caller.create(Sample.observation(of: patient, in: encounter)))
+  }
+
+  private func reads(of name: String) async throws -> [RecordedAccess] {
+    try await store.accesses(to: #require(ResourceID(String(name.trimmingPrefix("Patient/"))))).filter(\.isRead)
+  }
+
+  @Test("Each way to read is recorded for the patient, a queue for everybody, and only auditors may list that")
+  func recording() async throws {
+    let (patient, encounter, task, pulse) = try await call(isRestricted: false)
+    let paths = [
+      patient, "\(pulse)/_history", "\(task)/_history/1", "\(encounter)/$everything",
+      "AllergyIntolerance?patient=\(patient)",
+      "Patient?identifier=\(number)",
+    ]
+    for (place, path) in paths.enumerated() {
+      #expect(try await caller.send("GET", path, nil, "x-purpose: p\(place)").status == 200)
+    }
+    #expect(
+      try await caller.send("POST", "Patient?identifier=\(number)", Sample.patient(number), "x-purpose: p6").status
+        == 200)
+    #expect(try await caller.find("Task?dispatch-queue=england/RX6") == [task])
+    #expect(try await reads(of: patient).isEmpty, "an answer does not wait for its record")
+    try await oversight.log.flush(timeout: .seconds(60))
+    #expect(try await Set(reads(of: patient).map(\.purpose)) == Set((0...6).map { "p\($0)" }))
+    #expect(try await reads(of: "everybody").flatMap(\.subjects) == ["Task?dispatch-queue=england/RX6"])
+
+    let events = try await FHIRCaller.with(role: "auditor", on: store).get("AuditEvent?patient=\(patient)").elements(
+      "entry")
+    #expect(Set(events.map { $0["resource"]?["action"] }) == ["R", "E"])
+    for event in events { #expect(ResourceValidator().validate(event["resource"] ?? [:]).errors.isEmpty) }
+    #expect(
+      try await FHIRCaller.with(role: "call-handling", on: store).send("GET", "AuditEvent?patient=\(patient)").status
+        == 403)
+  }
+
+  @Test("No read shows a restricted record without a reason, and one with a reason is on record before its answer")
+  func guarding() async throws {
+    let (patient, encounter, task, pulse) = try await call(isRestricted: true)
+    let refused = [
+      patient, pulse, task, "\(encounter)/_history", "\(patient)/_history/1", "Observation?patient=\(patient)&code=x",
+      "Encounter?open-at=england/X26&class=EMER",
+    ]
+    for path in refused {
+      for header in ["x-break-glass:  ", "x-max-age-ms: 1000"] {
+        #expect(try await caller.send("GET", path, nil, header).verdict == "403 restricted", "\(path)")
+      }
+    }
+    let masked = [
+      "\(patient)/$everything", "\(encounter)/$everything", "Patient?identifier=\(number)",
+      "Observation?encounter=\(encounter)",
+      "Task?encounter=\(encounter)&_include=*", "Task?_id=\(task)&_include=Task:location",
+    ]
+    for path in masked {
+      let found = try await caller.get(path).elements("entry").filter { $0["search"]?["mode"] != "outcome" }
+      #expect(
+        !found.isEmpty && found.allSatisfy { $0["resource"]?.members?.map(\.name) == ["resourceType", "id", "meta"] },
+        "\(path)")
+    }
+    #expect(
+      try await !caller.send("POST", "Patient?identifier=\(number)", Sample.patient(number)).text.contains("Okafor"))
+    let queue = try await caller.send("GET", "Task?dispatch-queue=england/RX6&_include=*").text
+    #expect(queue.contains("bandstand") && !queue.contains("Okafor"))
+    #expect(oversight.breakGlassCount == 0)
+
+    for path in refused + masked {
+      let answer = try await caller.send("GET", path, nil, "x-break-glass: unconscious%2C caf%C3%A9")
+      #expect(answer.status == 200 && !answer.text.contains("suppressed"), "\(path)")
+    }
+    #expect(
+      try await Set(reads(of: patient).map(\.breakGlass)) == ["unconscious, café"] && oversight.breakGlassCount > 0)
+  }
+
+  @Test("A resource that gives only the number is guarded, and so is one whose patient's record is damaged")
+  func doubtfulOwners() async throws {
+    let (patient, encounter, _, _) = try await call(isRestricted: true)
+    let subject: JSONValue = ["identifier": ["system": .string(Sample.nhs), "value": .string(number)]]
+    let imported = Sample.observation(of: "").with("subject", subject).with("id", "o1")
+    let agent = Agent(user: "import", role: "", organisation: "", software: "")
+    try await store.perform(
+      StoreResources(at: .england, [imported]), as: Request(by: agent, at: #require(Instant("2026-01-10T09:00:00Z"))))
+    #expect(try await caller.send("GET", "Observation/o1").status == 403)
+    keyspaces[0].damage([.put(key: Key("r/\(patient)"), value: "junk", wantsPrevious: false)])
+    #expect(try await caller.send("GET", encounter).status == 403)
+  }
+
+  @Test("If the patient's nation is silent, the read is served and noted as unchecked")
+  func silentNation() async throws {
+    let (patient, encounter, _, _) = try await call(isRestricted: true, at: "wales/RT4")
+    keyspaces[0].intercept { _ in .refused }
+    #expect(try await caller.send("GET", encounter).status == 200)
+    keyspaces[0].intercept(nil)
+    try await oversight.log.flush(timeout: .seconds(60))
+    #expect(try await reads(of: patient).map(\.isUnchecked) == [true])
+  }
+
+  @Test("A call on the board asks for the reason, and is recorded for its patient")
+  func board() async throws {
+    let (patient, _, task, _) = try await call(isRestricted: true)
+    func details(_ headers: HTTPHeaders) async throws -> JSONValue {
+      let request = HTTPRequest(method: .get, path: "/board/call", headers: headers)
+      let call = Call(
+        request: request, pass: nil, base: "", cluster: store, timeout: .seconds(60), oversight: oversight)
+      return try await CallDetails(call).json(of: #require(ResourceID(String(task.dropFirst(5)))), near: .england)
+    }
+    let closed = try await details([:])
+    #expect(
+      closed["is_glass_broken"] == false && !closed.text().contains("Okafor") && closed.text().contains("bandstand"))
+    #expect(try await details(["x-break-glass": "crew asks"]).text().contains("Okafor"))
+    #expect(try await Set(reads(of: patient).map(\.breakGlass)) == [nil, "crew asks"])
+  }
+}

@@ -1,0 +1,89 @@
+import QuartetBase
+import QuartetClient
+import QuartetModel
+import QuartetTesting
+import QuartetWire
+import Testing
+
+@testable import QuartetEncounters
+
+@Suite("The record of reads")
+struct AccessLogTests {
+  private let ward = Ward()
+  private let patience: Interval = .seconds(60)
+
+  private func access(_ subject: Access.Subject, _ purpose: String = "care") -> Access {
+    Access(to: subject, by: Ward.agent, shown: "a page", purpose: purpose)
+  }
+
+  @Test("Reads and writes are listed for the person, also those of a linked call, and a repeat counts once")
+  func listing() async throws {
+    let desk = ward.desk(try .numbered(1))
+    let opened = try await ward.incident(at: desk).opened
+    let log = AccessLog(desk)
+    for purpose in ["care", "care", "audit"] {
+      log.note(access(.encounter(opened.encounter.id, near: .england), purpose))
+    }
+    log.note(access(.everybody(.england)))
+    ward.keyspace(.england).intercept { _ in .refused }
+    await #expect(throws: EncounterError.self) { try await log.flush(timeout: patience) }
+    ward.keyspace(.england).intercept(nil)
+    try await log.flush(timeout: patience)
+    let known = R4.Patient(Demographics(given: "Ada", family: "Quillfeather"))
+    let patient = try await desk.perform(RegisterPatient(at: .wales, known), as: ward.request()).result.id
+    try await desk.perform(LinkPatient(patient, to: opened.encounter.id), as: ward.request())
+    log.note(access(.patient(patient, near: .england), "later"))
+    try await log.flush(timeout: patience)
+
+    let found = try await desk.accesses(to: patient)
+    #expect(found.filter(\.isRead).compactMap(\.purpose).sorted() == ["audit", "care", "later"])
+    #expect(Set(found.map(\.operation)).isSuperset(of: [OpenEncounter.name, RegisterPatient.name, LinkPatient.name]))
+    #expect(try await desk.accesses(to: #require(ResourceID(Access.everybody))).count == 1)
+    #expect(try await desk.check().faults.filter { !$0.isNote } == [])
+  }
+
+  @Test("A batch whose answer is lost is listed once, and a silent nation holds up no other")
+  func resending() async throws {
+    let english = try await ward.openCall().patient
+    let welsh = try await ward.openCall(at: service(.wales, "RT4")).patient
+    let log = AccessLog(ward.store)
+    for number in 0..<100 {
+      for patient in [english, welsh] { log.note(access(.patient(patient, near: .england), "\(number)")) }
+    }
+    ward.keyspace(.england).intercept { if case .write = $0 { .answerLost } else { .normal } }
+    for _ in 0..<2 { await #expect(throws: EncounterError.self) { try await log.flush(timeout: patience) } }
+    #expect(try await ward.store.accesses(to: welsh, limit: 500).count(where: \.isRead) == 100)
+    ward.keyspace(.england).intercept(nil)
+    try await log.flush(timeout: patience)
+    #expect(try await ward.store.accesses(to: english, limit: 500).count(where: \.isRead) == 100)
+    #expect(log.waitingCount == 0)
+  }
+
+  @Test("Beyond its bound the oldest are dropped, and a record says how many")
+  func dropping() async throws {
+    let patient = try await ward.openCall().patient
+    let log = AccessLog(ward.store, waitingMax: 3)
+    var opening = access(.patient(patient, near: .england), "glass")
+    opening.breakGlass = "unconscious"
+    log.note(opening)
+    for number in 0..<4 { log.note(access(.patient(patient, near: .england), "\(number)")) }
+    try await log.flush(timeout: patience)
+    #expect(try await ward.store.accesses(to: patient).compactMap(\.purpose).sorted() == ["2", "3", "glass"])
+    let told = try await ward.store.accesses(to: #require(ResourceID(Access.everybody))).flatMap(\.subjects)
+    #expect(log.droppedCount == 2 && told.count == 1 && told[0].hasPrefix("2 earlier"))
+  }
+
+  @Test("A restore passes over reads, and nothing is written to a keyspace without a seal")
+  func noOperation() async throws {
+    let patient = try await ward.openCall().patient
+    let log = AccessLog(ward.store)
+    log.note(access(.patient(patient, near: .england)))
+    log.note(access(.everybody(.scotland)))
+    let before = try await ward.keyspace(.england).get(Keys.indexKeys).revision
+    try await log.flush(timeout: patience)
+    let rows = try await ward.keyspace(.england).changes(ChangeQuery(range: .all, after: before), options: .standard)
+      .page.rows
+    #expect(rows.count == 2 && UndoneOperation(rows, in: .england) == nil)
+    #expect(ward.keyspace(.scotland).rows.isEmpty)
+  }
+}
