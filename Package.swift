@@ -120,7 +120,9 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Identifiers", ["Base"]),
     library("FHIR", ["Base", "JSON", "Identifiers"], beside),
     library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
-    library("Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient", "CQuartetZlib"], beside, hasPage: true),
+    library(
+      "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient", "CQuartetOpenSSL", "CQuartetZlib"],
+      beside, hasPage: true),
     library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside),
     tests(
       "IdentifiersTests", ["Identifiers", "Base", "TestSupport", "System"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),

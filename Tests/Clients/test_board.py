@@ -335,3 +335,21 @@ class FullBoard(DeskTest):
             self.measure("a call shows among 1,000", page, "#tasks", f"Urgent {number}")
         page.evaluate("dispatchEvent(new Event('beforeprint'))")
         expect(page.locator("#paper tbody tr")).to_have_count(1003)
+
+
+class GuardedBoard(DeskTest):
+    options = ["--encrypt", "--guard-restricted"]
+
+    def test_a_restricted_call_asks_for_a_reason(self):
+        restricted = {"security": [{"system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"}]}
+        opened = self.encounter(name=[{"family": "Secret"}], meta=restricted)
+        self.call("Canal Walk", encounter=opened["encounter"])
+        page = self.open()
+        page.get_by_role("button", name=re.compile("^Open .*Canal Walk")).first.click()
+        page.get_by_role("button", name="Give a reason to see it").click()
+        self.assertNotIn("Secret", page.content())
+        page.locator("#question").get_by_label("Reason").fill("crew at the café")
+        page.locator("#question-confirm").click()
+        expect(page.locator("#call-facts")).to_contain_text("Secret")
+        accesses = self.quartet("patient", "accesses", opened["patient"])["accesses"]
+        self.assertIn("crew at the café", [access["break_glass"] for access in accesses])

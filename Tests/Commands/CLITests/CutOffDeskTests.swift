@@ -49,7 +49,7 @@ import Testing
     let call = try await shift.call(at: "england/X26", "--number", "9434765919", "--new")
     let patient = try #require(try await shift.json("patient", "find", "9434765919")["patients"]?[0]?["patient"]).id()
     let lines = [
-      "patient list \(patient) medicines", "allergy list \(patient)",
+      "patient list \(patient) medicines", "allergy list \(patient)", "patient accesses \(patient)",
       "encounter show \(call)", "encounter list --open england/X26", "patient find 9434765919",
       "patient match --given A --family B --gender male", "dispatch list england/RX6", "dispatch queues",
       "dispatch units england/RX6", "dispatch where england/RX6 A1", "callback list england/X26",

@@ -14,7 +14,7 @@ import Testing
   /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
   private static let free: Set<String> = [
     "--at", "--backup", "--into", "--key", "--restored", "--scratch", "--time", "--writer", "--administrator",
-    "--distrust",
+    "--distrust", "--purpose",
     "--since", "--until", "--operations", "--accept",
     "--accept-loss-of", "--address", "--advice", "--answers", "--authority", "--by", "--cluster", "--config", "--data",
     "--defect", "--display", "--disposition", "--disposition-system", "--dns", "--dos-service", "--dosage",

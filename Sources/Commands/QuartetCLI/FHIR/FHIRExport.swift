@@ -27,6 +27,7 @@ struct FHIRExport {
     var silent: [Nation] = []
     /// Whose data it is. It is empty for an export of everybody's.
     var subjects: [Access.Subject] = []
+    var isRecorded = true
   }
 
   private let invocation: Invocation
@@ -72,8 +73,8 @@ struct FHIRExport {
     let nations = nation.map { [$0] } ?? Nation.allCases
     var parts: [Part] = []
     guard let maxAge else {
-      let (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
-      try await record(gaps.subjects, of: nations, client, keys)
+      var (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
+      gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
       for nation in nations {
         let keyspace = client.keyspace("\(nation)")
         parts.append(try await write(keyspace, of: nation, keys, asOf: revision, selection, to: file, after: parts))
@@ -87,8 +88,8 @@ struct FHIRExport {
     // A keyspace that is too old is found before anything is written.
     var states: [StaleReply<ReadResult.Value>] = []
     for nation in nations { states.append(try await state(of: keyspace(nation), maxAge: maxAge)) }
-    let (selection, gaps) = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
-    try await record(gaps.subjects, of: nations, client, keys)
+    var (selection, gaps) = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
+    gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
     for (nation, state) in zip(nations, states) {
       // These reads have no bound on their age, or a long export would fail halfway.
       let pinned = LastKnownKeyspace(client.keyspace("\(nation)"), maxAge: Bounds.intervalMax, node: state.node)
@@ -102,13 +103,13 @@ struct FHIRExport {
 
   /// It comes before the export, which may be broken off half way.
   private func record(_ subjects: [Access.Subject], of nations: [Nation], _ client: QuartetClient, _ keys: IndexKeys)
-    async throws
+    async throws -> Bool
   {
     let accesses = AccessLog(EncounterStore(client, secrets: keys))
     for subject in subjects.isEmpty ? nations.map({ .everybody($0) }) : subjects {
       accesses.note(try invocation.access(to: subject))
     }
-    await invocation.store(accesses)
+    return (try? await accesses.flush(timeout: .seconds(1))) != nil
   }
 
   /// Finds a node whose state is young enough. The reply names that node, its revision and its age.
@@ -194,13 +195,14 @@ struct FHIRExport {
           "warning: \(one) is left out: it may be this patient's, but the facts fit no single person")
       }
       for nation in gaps.silent { invocation.console.say("This may not be all: \(nation) did not answer") }
+      if !gaps.isRecorded { invocation.console.say("warning: this export may not be in the record of reads") }
       let places = parts.map(Self.text).joined(separator: ", ")
       return invocation.console.progress("\(count) resources: \(places)", isMilestone: true)
     }
     let json = JSONValue.object(present: [
       "exported": .integer(count), "keyspaces": .array(parts.map(Self.json)),
       "doubtful": gaps.doubtful.isEmpty ? nil : .array(gaps.doubtful.map { .string($0) }),
-      "silent": gaps.silent.isEmpty ? nil : gaps.silent.json,
+      "silent": gaps.silent.isEmpty ? nil : gaps.silent.json, "recorded": .bool(gaps.isRecorded),
     ])
     if invocation.text("--out") == nil { invocation.console.say(json: json) } else { invocation.console.json(json) }
   }

@@ -154,7 +154,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     guard !batch.isEmpty || isAnyWaiting else { return false }
     guard clock.left != nil else { throw EncounterError(.deadline, "the cluster has not answered in time") }
     if batch.isEmpty {
-      let now = try await store.clusterTime(of: nation, timeout: clock.rest) ?? store.clock()
+      let now = try await store.clusterTime(of: nation, timeout: clock.rest)
       let taken = take(from: nation)
       do { batch = try await records(of: taken, in: nation, now: now, clock) } catch {
         state.withLock { state in
@@ -186,15 +186,16 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     }
   }
 
-  private func records(of taken: [Waiting], in nation: Nation, now: Instant, _ clock: Deadline)
+  private func records(of taken: [Waiting], in nation: Nation, now: Instant?, _ clock: Deadline)
     async throws(EncounterError) -> [RequestRecord]
   {
     let moment = ContinuousClock.now
     let encounters = taken.compactMap { if case .encounter(let id, _) = $0.access.subject { id } else { nil } }
     let bodies = try await store.bodies(R4.Encounter.type, encounters, near: nation, clock)
     return taken.map { waiting in
-      let at = now.adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
+      let at = (now ?? store.clock()).adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
       var record = RequestRecord(waiting.access, at: at)
+      if now != nil { record.clusterTime = at }
       switch waiting.access.subject {
       case .patient(let id, _): record.patient = id
       case .encounter(let id, _):
@@ -218,7 +219,6 @@ extension RequestRecord {
       request: .random(), operation: Access.operation, arguments: .zero, result: result, writes: [],
       agent: access.agent,
       correlation: .zero, at: at, patient: ResourceID(Access.everybody), encounter: nil)
-    clusterTime = at
   }
 }
 
