@@ -13,6 +13,7 @@ struct AccessCommandTests {
     _ = try await shift.json("encounter", "show", call, "--purpose", "show")
     _ = try await shift.json("allergy", "list", patient, "--purpose", "\u{1B}[2J")
     _ = try await shift.json("dispatch", "list", "england/RX6", "--purpose", "queue")
+    _ = try await shift.json("dispatch", "list", "england/RX6")
 
     let listed = try await shift.json("patient", "accesses", patient)["accesses"]?.array ?? []
     #expect(Set(listed.compactMap { $0["purpose"]?.string }) == ["find", "show", "\u{1B}[2J"])

@@ -89,12 +89,16 @@ extension RecordedAccess {
 }
 
 extension Invocation {
+  /// Without a key file there are no real patients, and scripts rely on a read that adds no rows.
+  var recordsReads: Bool { has("--purpose") || IndexKeyFile.path(in: self) != nil }
+
   func access(to subject: Access.Subject) throws(CommandFailure) -> Access {
     Access(to: subject, by: try agent(), shown: command.path.joined(separator: " "), purpose: text("--purpose") ?? "")
   }
 
   /// Stores what a command has noted. The answer is printed already, so a failure only warns.
   func store(_ accesses: AccessLog<some KeyValueStore>) async {
+    guard recordsReads else { return }
     do { try await accesses.flush(timeout: .seconds(1)) } catch {
       let message = "this read may not be on record: \(error.message)"
       if isJSON {

@@ -19,9 +19,13 @@ struct IndexKeyFile: Sendable {
   static let notice =
     "the index keys are those for development, which everybody knows: see 'quartet help index-keys' before real patients"
 
-  init(_ invocation: Invocation) throws(CommandFailure) {
+  static func path(in invocation: Invocation) -> String? {
     let variable = getenv("QUARTET_INDEX_KEYS").map { String(cString: $0) } ?? ""
-    let path = invocation.text("--index-keys") ?? (variable.isEmpty ? nil : variable)
+    return invocation.text("--index-keys") ?? (variable.isEmpty ? nil : variable)
+  }
+
+  init(_ invocation: Invocation) throws(CommandFailure) {
+    let path = Self.path(in: invocation)
     self.path = path
     guard let path else {
       keys = .development

@@ -105,6 +105,7 @@ struct FHIRExport {
   private func record(_ subjects: [Access.Subject], of nations: [Nation], _ client: QuartetClient, _ keys: IndexKeys)
     async throws -> Bool
   {
+    guard invocation.recordsReads else { return false }
     let accesses = AccessLog(EncounterStore(client, secrets: keys))
     for subject in subjects.isEmpty ? nations.map({ .everybody($0) }) : subjects {
       accesses.note(try invocation.access(to: subject))
@@ -195,7 +196,9 @@ struct FHIRExport {
           "warning: \(one) is left out: it may be this patient's, but the facts fit no single person")
       }
       for nation in gaps.silent { invocation.console.say("This may not be all: \(nation) did not answer") }
-      if !gaps.isRecorded { invocation.console.say("warning: this export may not be in the record of reads") }
+      if invocation.recordsReads, !gaps.isRecorded {
+        invocation.console.say("warning: this export may not be in the record of reads")
+      }
       let places = parts.map(Self.text).joined(separator: ", ")
       return invocation.console.progress("\(count) resources: \(places)", isMilestone: true)
     }
