@@ -72,8 +72,12 @@ struct EtcdWatchTests {
     let newest = try await put("a")
     let early = create("a", from: newest + 50).replacing("}}", with: #","progress_notify":true}}"#)
     #expect(try await first(2, of: early).map(revision) == [newest, newest])
-    let writer = Task { while (try? await Task.sleep(for: .milliseconds(50))) != nil { _ = try await put("a") } }
-    defer { writer.cancel() }
+    // A change waits whenever the watch asks, so no update is ever empty.
+    keyspace.intercept { [keyspace] _ in
+      keyspace.damage([.put(key: "a", value: "x", wantsPrevious: false)])
+      return .normal
+    }
+    defer { keyspace.intercept(nil) }
     let filtered = create("a", from: 0).replacing("}}", with: #","progress_notify":true,"filters":["NOPUT"]}}"#)
     let mark = try await first(2, of: filtered)[1]
     #expect(mark["events"] == nil && revision(mark) ?? 0 > newest)

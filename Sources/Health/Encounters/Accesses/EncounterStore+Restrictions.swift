@@ -27,7 +27,7 @@ extension EncounterStore {
 
   private func verdict(on subject: Access.Subject, _ clock: Deadline) async -> Bool? {
     do { return try await isRestricted(subject, clock) } catch {
-      // Otherwise whoever can damage a record could open it.
+      // A damaged record counts as restricted, so that damaging it cannot lift the guard.
       return [.unavailable, .deadline].contains(error.code) ? nil : true
     }
   }
