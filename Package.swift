@@ -121,7 +121,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("FHIR", ["Base", "JSON", "Identifiers"], beside),
     library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
     library(
-      "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient", "CQuartetOpenSSL", "CQuartetZlib"],
+      "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient", "CQuartetZlib"],
       beside, hasPage: true),
     library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside),
     tests(

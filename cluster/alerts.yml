@@ -161,3 +161,12 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} has warnings in its status.
           runbook: RECOVERY.md#status-has-warnings
+
+      - alert: QuartetReadsAreNotRecorded
+        expr: quartet_serve_accesses_failing > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The FHIR server at {{ $labels.instance }} cannot record who has looked.
+          runbook: RECOVERY.md#reads-are-not-recorded

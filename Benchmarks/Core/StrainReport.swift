@@ -20,11 +20,13 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case backup
   /// Four desks work on calls while a key with the role `booking` asks for more than all of its shares.
   case stolenKey = "stolen-key"
+  /// Every call that is opened over FHIR leaves a record of who has looked.
+  case recordedReads = "recorded-reads"
 
   /// At worst, of strained over quiet windows; nil: nothing is promised.
   var throughputMin: Double? {
     switch self {
-    case .missingNode, .stalledClients, .watchers: 0.9
+    case .missingNode, .stalledClients, .watchers, .recordedReads: 0.9
     case .overload: 0.8
     case .largeStore: 0.8
     case .compaction, .backup, .oldQueue, .stolenKey: nil
@@ -36,7 +38,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stolenKey: 2
     case .compaction: 3
     case .backup: 1.5
-    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers: nil
+    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads: nil
     }
   }
 
@@ -52,6 +54,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .watchers: "1,000 watchers"
     case .backup: "with backups"
     case .stolenKey: "beside a stolen key"
+    case .recordedReads: "each read recorded"
     }
   }
 }

@@ -10,9 +10,11 @@ private struct FHIRRequest: WrittenRequest {
   let path: String
   /// Nil for a read.
   var parameters: [JSONValue]?
+  var purpose: String?
 
   func append(to bytes: inout [UInt8], host: String, timeout: Interval) {
     bytes += "\(parameters == nil ? "GET" : "POST") /fhir/R4/\(path) HTTP/1.1\r\nHost: \(host)\r\n".utf8
+    if let purpose { bytes += "X-Purpose: \(purpose)\r\n".utf8 }
     guard let parameters else { return bytes += "\r\n".utf8 }
     let body = (["resourceType": "Parameters", "parameter": .array(parameters)] as JSONValue).serialized()
     bytes += "Content-Type: application/fhir+json\r\nX-Request-ID: \(Identifier.random())\r\n".utf8
@@ -168,6 +170,20 @@ final class FHIRDriver: QuartetLoad {
     } catch {
       return (kind, "\(error)")
     }
+  }
+
+  /// Returns the encounters that ``fill(since:)`` has opened.
+  var encounters: [String] {
+    var rest = calls.withLock { $0 }
+    var found: [String] = []
+    for nation in Nation.allCases {
+      while let encounter = rest[nation]?.pop()?.encounter { found.append(encounter) }
+    }
+    return found
+  }
+
+  func read(_ path: String, purpose: String) async throws {
+    _ = try await send(FHIRRequest(path: path, purpose: purpose))
   }
 
   private func newCall(in nation: Nation) -> OpenCall {

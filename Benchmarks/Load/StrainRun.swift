@@ -28,7 +28,7 @@ struct StrainRun {
     let driver = try QuartetDriver(options, workload, cluster)
     defer { driver.close() }
     try await cluster.waitUntilSettled(driver.clients[0], keyspaces: driver.keyspaceNames)
-    if strain != .largeStore, strain != .stolenKey { _ = try await driver.fill(since: Clock.now()) }
+    if ![.largeStore, .stolenKey, .recordedReads].contains(strain) { _ = try await driver.fill(since: Clock.now()) }
     var run = StrainRun(
       options: options, driver: driver, cluster: cluster, report: StrainReport(options: options, strain: strain),
       fileSystem: root.fileSystem)
@@ -40,6 +40,7 @@ struct StrainRun {
     if strain == .largeStore { return try await measureLargeStore() }
     if strain == .oldQueue { return try await measureOldQueue() }
     if strain == .stolenKey { return try await measureStolenKey() }
+    if strain == .recordedReads { return try await measureRecordedReads() }
     for round in 1...options.rounds {
       if strain == .backup { try await onItsOwnThread { [cluster] in try cluster.setBackups(running: false) } }
       report.quiet.append(try await window("quiet, \(round) of \(options.rounds)"))
@@ -53,7 +54,7 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore, .oldQueue, .stolenKey: preconditionFailure("this strain has windows of its own")
+      case .largeStore, .oldQueue, .stolenKey, .recordedReads: preconditionFailure("this strain has windows of its own")
       }
     }
     if strain == .watchers { try await measureDelays() }
@@ -158,6 +159,23 @@ struct StrainRun {
     for round in 1...options.rounds {
       report.quiet.append(try await window("new, \(round) of \(options.rounds)", report.options, new))
       report.strained.append(try await window("old, \(round) of \(options.rounds)", report.options, old))
+    }
+  }
+
+  private mutating func measureRecordedReads() async throws {
+    report.options.workload = "open a call"
+    report.options.transport = .fhir
+    report.options.encrypts = true
+    report.options.keys = 200
+    let server = try FHIRDriver(report.options, cluster)
+    defer { server.close() }
+    try await cluster.waitUntilSettled(client, keyspaces: server.keyspaceNames)
+    _ = try await server.fill(since: Clock.now())
+    let known = ReadersDriver(server, readerCount: options.clients, isRecorded: false)
+    let new = ReadersDriver(server, readerCount: options.clients, isRecorded: true)
+    for round in 1...options.rounds {
+      report.quiet.append(try await window("on record already, \(round) of \(options.rounds)", report.options, known))
+      report.strained.append(try await window("each recorded, \(round) of \(options.rounds)", report.options, new))
     }
   }
 

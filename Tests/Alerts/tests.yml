@@ -133,6 +133,7 @@ tests:
       - {series: 'quartet_share_met{job="q", instance="a", caller="b/service/booking", keyspace="wales"}', values: _x12 1x2}
       - {series: 'quartet_node_warnings{job="q", instance="a"}', values: 1x14}
       - {series: 'quartet_node_warnings{job="q", instance="b"}', values: 1 1 0x12}
+      - {series: 'quartet_serve_accesses_failing{job="s", instance="c"}', values: 0 1 0x5 1x6}
     promql_expr_test:
       - {expr: *firing, eval_time: 9m}
       - expr: *firing
@@ -142,3 +143,4 @@ tests:
           - {labels: '{alertname="QuartetRefusesCallers"}', value: 1}
           - {labels: '{alertname="QuartetCallerMeetsShare", keyspace="wales"}', value: 1}
           - {labels: '{alertname="QuartetNodeWarns", instance="a"}', value: 1}
+          - {labels: '{alertname="QuartetReadsAreNotRecorded", instance="c"}', value: 1}

@@ -58,7 +58,8 @@ extension ClusterScenarios {
       let members =
         zip(names, "12345").map { JSONMember($0, key(String($1))) } + [JSONMember("data", .array(data.map(key)))]
       let (path, bytes) = ("\(place)/\(data.joined()).json", JSONValue.object(members).serialized())
-      try LabFiles.write(bytes, to: path)
+      // Editors on Windows begin a file with a byte order mark.
+      try LabFiles.write([0xEF, 0xBB, 0xBF] + bytes, to: path)
       return (path, try IndexKeys(file: bytes))
     }
 
@@ -97,6 +98,10 @@ extension ClusterScenarios {
           "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already left")
         let newest = try keyFile("b", in: place)
         try await lab.does("encounters", "check", "--index-keys", newest.path)
+        try await lab.does("kv", "put", "r/Patient/forged", "a ransom note")
+        let forged = try await lab.quartet(words: ["kv", "get", "r/Patient/forged", "--index-keys", newest.path])
+        #expect(forged.errors.contains("may be forged"))
+        try await lab.does("kv", "delete", "r/Patient/forged")
         let opened = try await lab.does("kv", "range", "--index-keys", keyFile("clear", "a", in: place).path).split(
           separator: "\n")
         #expect(opened.count > 1_000 && opened.allSatisfy { $0.hasSuffix("\t(encrypted)") })
@@ -145,8 +150,16 @@ extension ClusterScenarios {
           .range(RangeResult(items: [row.item()], more: false, count: 1)),
           .history([HistoryItem(item: row.item(), isDeletion: false)], more: false),
         ]
-        for body in reads.map({ ClientReply.Body.read(ReadResult(value: $0, staleness: nil)) }) + [.changes(page, nil)]
-        {
+        func applied(_ responses: OperationResult...) -> ClientReply.Body {
+          let result = CommandResult.transaction(TransactionResult(succeeded: true, responses: responses))
+          return .applied(result: result.bytes, logTime: .zero)
+        }
+        let found = OperationResult.range(RangeResult(items: [row.item()], more: false, count: 1))
+        var written = ClientReply(number: 1, header: header, body: applied(.put(previous: nil), found))
+        written.withholdEncryptedValues()
+        #expect(written.body == applied(.put(previous: nil), found))
+        let bodies = reads.map { ClientReply.Body.read(ReadResult(value: $0, staleness: nil)) }
+        for body in bodies + [.changes(page, nil), applied(found)] {
           var reply = ClientReply(number: 1, header: header, body: body)
           reply.withholdEncryptedValues()
           #expect((reply.body == body) == !value.isEncrypted)

@@ -80,3 +80,46 @@ extension ClusterScenarios.FromRelease {
     }
   }
 }
+
+extension ClusterScenarios.FromRelease {
+  @Test("Its program works on a clear store, and names its failure on an encrypted one", .timeLimit(.minutes(10)))
+  func encryptedStore() async throws {
+    let old = try #require(Lab.environment("QUARTET_RELEASED"))
+    let place = try LabFiles.temporaryDirectory()
+    defer { try? LabFiles.remove(place) }
+    try await LabCluster.with(.backingUp(to: place)) { lab in
+      func run(_ words: String) async throws -> (code: Int32, text: String) {
+        let out = "\(place)/\(Identifier.random().hex)"
+        let process = try LabProcess(
+          [old] + words.split(separator: " ").map(String.init), output: out, errors: out,
+          environment: ["QUARTET_CLUSTER": lab.clusterFile])
+        return (try await process.end(), LabFiles.text(of: out))
+      }
+      let store = EncounterStore(lab.client, secrets: .development)
+      let call = try await store.openCall(at: EncounterLab.services[0])
+      try await lab.does("encounter", "show", call.text, "--purpose", "care")
+      let commands = [
+        "encounter dispatch \(call) --service england/RX6 --priority C2 --to here", "dispatch list england/RX6",
+        "encounter show \(call)", "encounter open --service england/X26", "encounters check", "fhir export",
+        "kv get meta/index-keys",
+      ]
+      for words in commands {
+        let (code, text) = try await run(words)
+        #expect(code == 0, "\(words): \(text)")
+      }
+
+      _ = try await store.encrypt(timeout: .seconds(60))
+      for words in commands {
+        let (code, text) = try await run(words)
+        #expect(code != 0 && text.contains("upgrade this program"), "\(words): \(text)")
+      }
+      try await lab.does("encounters", "check")
+
+      guard Lab.environment("QUARTET_RELEASED_VERSION") == "0.3.0" else { return }
+      try await lab.untilCaughtUp()
+      try await lab.does("backup", "create")
+      let (code, text) = try await run("restore \(place)/backups --key \(place)/backup.key --into \(place)/opened")
+      #expect(code != 0 && text.contains("version"), "\(text)")
+    }
+  }
+}

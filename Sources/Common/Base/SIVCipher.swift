@@ -4,8 +4,11 @@ import CQuartetOpenSSL
 package struct SIVCipher: Sendable {
   package static let keyBytes: Int = 64
   private static let tagBytes: Int = 16
+  /// The first use of OpenSSL decides whether it frees its tables at the exit, while other threads may still use TLS.
+  private static let isPrepared: Bool = OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) == 1
   /// OpenSSL lets threads share a fetched cipher. It is nil if the library's configuration lacks it.
-  nonisolated(unsafe) private static let algorithm: OpaquePointer? = EVP_CIPHER_fetch(nil, "AES-256-SIV", nil)
+  nonisolated(unsafe) private static let algorithm: OpaquePointer? =
+    isPrepared ? EVP_CIPHER_fetch(nil, "AES-256-SIV", nil) : nil
 
   private let key: [UInt8]
 
@@ -63,6 +66,7 @@ package struct SIVCipher: Sendable {
 
   /// Derives bytes from a secret by OpenSSL's HKDF-SHA-256 (RFC 5869), without a salt.
   package static func derive(_ count: Int, from secret: [UInt8], label: String) -> [UInt8] {
+    precondition(isPrepared, "OpenSSL cannot be initialised")
     let context = EVP_PKEY_CTX_new_id(EVP_PKEY_HKDF, nil)
     defer { EVP_PKEY_CTX_free(context) }
     let info = Array(label.utf8)

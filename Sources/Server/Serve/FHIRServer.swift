@@ -237,6 +237,7 @@ package final class FHIRServer: Sendable {
     text.single("serve_requests_under_way", .gauge, "Requests that wait for the cluster.", admission.load.requests)
     text.single("serve_boards_open", .gauge, "Boards that are being sent events.", board.viewerCount)
     text.single("serve_accesses_waiting", .gauge, "Reads that are not on record yet.", oversight.log.waitingCount)
+    text.single("serve_accesses_failing", .gauge, "1 while reads cannot be recorded.", oversight.log.isFailing ? 1 : 0)
     text.single(
       "serve_accesses_dropped_total", .counter, "Reads that will never be on record.", oversight.log.droppedCount)
     text.single("serve_break_glass_total", .counter, "Restricted records that were opened.", oversight.breakGlassCount)

@@ -18,6 +18,12 @@ extension ClientReply {
       case .history(let items, _): return items.map(\.item.value)
       case .outcome: return []
       }
+    case .applied(let bytes, _):
+      guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return [] }
+      let ranges = result.responses.compactMap { if case .range(let found) = $0 { found } else { nil } }
+      // A transaction that has written must be told so.
+      guard ranges.count == result.responses.count, result.leases.isEmpty else { return [] }
+      return ranges.flatMap(\.items).map(\.value)
     default: return []
     }
   }

@@ -1,6 +1,5 @@
 import QuartetBase
 import QuartetClient
-import QuartetEncounters
 import QuartetFHIR
 import QuartetHTTP
 import QuartetJSON
@@ -10,6 +9,7 @@ import QuartetTestSupport
 import QuartetTesting
 import Testing
 
+@testable import QuartetEncounters
 @testable import QuartetServe
 
 @Suite("Who has looked, and break-glass")
@@ -132,6 +132,55 @@ struct OversightTests {
     keyspaces[0].intercept(nil)
     try await oversight.log.flush(timeout: .seconds(60))
     #expect(try await reads(of: patient).map(\.isUnchecked) == [true])
+  }
+
+  @Test("Reads go on while the writes of their record hang")
+  func hangingRecord() async throws {
+    let (patient, _, _, _) = try await call(isRestricted: false)
+    let (arrivals, arrival) = AsyncStream<Void>.makeStream()
+    let (hanging, release) = AsyncStream<Never>.makeStream()
+    keyspaces[0].intercept { call in
+      guard case .write = call else { return .normal }
+      arrival.yield()
+      for await _ in hanging {}
+      return .normal
+    }
+    #expect(try await caller.send("GET", patient, nil, "x-purpose: first").status == 200)
+    async let flushed: Void = oversight.log.flush(timeout: .seconds(60))
+    for await _ in arrivals { break }
+    #expect(try await caller.send("GET", patient, nil, "x-purpose: second").status == 200)
+    #expect(oversight.log.waitingCount == 2)
+    keyspaces[0].intercept(nil)
+    release.finish()
+    try await flushed
+    #expect(try await Set(reads(of: patient).map(\.purpose)) == ["first", "second"])
+  }
+
+  @Test("A page from before a retired key is gone, and says so")
+  func pageOfRetiredKey() async throws {
+    let (patient, encounter, _, _) = try await call(isRestricted: false)
+    _ = try await caller.create(Sample.observation(of: patient, in: encounter))
+    let next = try #require(try await caller.get("Observation?patient=\(patient)&_count=1").nextLink)
+    let new = [UInt8](repeating: 7, count: 32)
+    func desk(_ keys: [UInt8]...) throws -> GuardedStore {
+      let secrets = IndexKeys.development(with: try DataKeys(keys))
+      return EncounterStore(secrets: secrets) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+    }
+    _ = try await desk(DataKeys.developmentKey, new).encrypt(timeout: .seconds(60))
+    let path = try #require(next.firstRange(of: "Observation?")).lowerBound
+    let answer = try await FHIRCaller.with(role: "records", on: desk(new)).send("GET", String(next[path...]))
+    #expect(answer.status == 410 && answer.text.contains("begin the search again"))
+  }
+
+  @Test("Nobody without the keys can confirm a guessed body by the id of its request")
+  func keyedRequestIDs() throws {
+    let request = HTTPRequest(method: .post, path: "/fhir/R4/Patient", headers: ["x-request-id": "1"])
+    let other = IndexKeys(nations: (1...4).map { [UInt8](repeating: $0, count: 32) }, demographics: Array(0..<32))
+    let ids = try [IndexKeys.development, other].map { secrets in
+      let desk = EncounterStore(secrets: secrets) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+      return try Call(request: request, pass: nil, base: "", cluster: desk, timeout: .seconds(60)).requestID()
+    }
+    #expect(ids[0] != ids[1])
   }
 
   @Test("A call on the board asks for the reason, and is recorded for its patient")

@@ -174,6 +174,8 @@ extension ClusterScenarios {
             ("Patient/$registerPatient", ["nation": $0 % 2 == 0 ? "england" : "wales", "patient": patient])
           },
         ]
+        // An alert rule names this metric.
+        #expect(try await first.send("GET", "/metrics").text.contains("quartet_serve_accesses_failing 0\n"))
         for (round, race) in races.enumerated() {
           let (leader, addresses) = (try await lab.someLeader(of: "england").node, servers.map(\.address))
           async let statuses = Self.run(race, at: addresses)

@@ -40,7 +40,8 @@ struct AlertRuleTests {
   @Test("Each rule uses only metrics and labels that a node exports")
   func metrics() async {
     let samples = await samples()
-    for rule in rules {
+    // The tests of the FHIR server look for its metrics.
+    for rule in rules where !rule.contains("quartet_serve_") {
       let selectors = rule.matches(of: /(quartet_\w+)(?:\{(.*?)\})?/)
       #expect(!selectors.isEmpty, "\(rule)")
       var exported: [Substring] = []

@@ -94,6 +94,9 @@ struct KVReads {
         throw CommandFailure(.badData, "encrypted", "the value is encrypted: \(advice)")
       }
       console.write(output.bytes(content))
+      if output.isUnaccepted(row) {
+        console.say("the value is not encrypted, and the key file does not list \"clear\": it may be forged")
+      }
     } else {
       console.say("no such key in \(answer.origin.keyspace) at revision \(answer.origin.revision)")
     }

@@ -20,6 +20,12 @@ struct RowOutput {
     return form == .automatic || cipher != nil ? nil : value.bytes
   }
 
+  /// Whether the row is in clear although the key file accepts only encrypted ones. It may be forged.
+  func isUnaccepted(_ row: KeyValue) -> Bool {
+    guard let value = row.value, !value.isEncrypted, let cipher, RowCipher.covers(row.key) else { return false }
+    return (try? cipher.open(value, at: row.key)) == nil
+  }
+
   func json(_ row: KeyValue) -> JSONValue {
     // Keys are read by people in logs of scripts; only bytes that are no text are encoded.
     var members = [ByteForm.automatic.member("key", row.key.bytes)]
@@ -27,6 +33,7 @@ struct RowOutput {
     if let value = row.value, value.isEncrypted {
       members.append(JSONMember("key_id", .string(DataKeys.text(ofKeyID: value.keyID))))
     }
+    if isUnaccepted(row) { members.append(JSONMember("is_accepted", false)) }
     members += [
       JSONMember("create_revision", .integer(row.createRevision.rawValue)),
       JSONMember("mod_revision", .integer(row.modRevision.rawValue)),
@@ -86,7 +93,7 @@ struct RowOutput {
     guard row.value != nil else { return key }
     guard let content = content(of: row) else { return "\(key)\t\(Self.encrypted)" }
     switch form {
-    case .automatic: return "\(key)\t\(ByteText.oneLine(content))"
+    case .automatic: return "\(key)\t\(isUnaccepted(row) ? "(not encrypted) " : "")\(ByteText.oneLine(content))"
     case .base64: return "\(key)\t\(Base64.encode(content))"
     case .hex: return "\(key)\t\(ByteText.hex(content))"
     }

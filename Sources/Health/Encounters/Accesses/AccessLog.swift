@@ -17,9 +17,14 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   private struct Queue {
     var waiting: ArraySlice<Waiting> = []
     var unreportedDrops: Int = 0
+    /// So many accesses have left `waiting`, and their records are being made.
+    var takenCount: Int = 0
     /// The same rows are sent until they are known to be stored, so that nothing is listed twice.
     var batch: [RequestRecord] = []
     var writing: Task<EncounterError?, Never>?
+    var isFailing: Bool = false
+
+    var count: Int { waiting.count + takenCount + batch.count }
   }
 
   private struct State {
@@ -45,9 +50,9 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   }
 
   /// The accesses that are not stored yet.
-  public var waitingCount: Int {
-    state.withLock { $0.queues.values.reduce(0) { $0 + $1.waiting.count + $1.batch.count } }
-  }
+  public var waitingCount: Int { state.withLock { $0.queues.values.reduce(0) { $0 + $1.count } } }
+  /// Whether the last write to some nation has failed.
+  public var isFailing: Bool { state.withLock { $0.queues.values.contains(where: \.isFailing) } }
   public var droppedCount: Int { state.withLock { $0.dropped } }
 
   /// The same reader, patient and purpose count once in ten minutes. A broken glass goes before all that wait.
@@ -109,9 +114,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   ///
   /// - Throws: if that is anything.
   public func flush(_ wanted: [Nation] = Nation.allCases, timeout: Interval) async throws(EncounterError) {
-    let nations = state.withLock { state in
-      wanted.filter { state.queues[$0]?.waiting.isEmpty == false || state.queues[$0]?.batch.isEmpty == false }
-    }
+    let nations = state.withLock { state in wanted.filter { state.queues[$0, default: Queue()].count > 0 } }
     guard !nations.isEmpty else { return }
     let (ends, sink) = AsyncStream<EncounterError?>.makeStream()
     for nation in nations { Task { sink.yield(await write(nation, timeout: timeout)) } }
@@ -133,12 +136,10 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       let earlier = state.queues[nation]?.writing
       let task = Task<EncounterError?, Never> { [clock = Deadline(timeout)] in
         _ = await earlier?.value
-        do throws(EncounterError) {
-          while try await writeBatch(nation, clock) {}
-          return nil
-        } catch {
-          return error
-        }
+        var failure: EncounterError?
+        do throws(EncounterError) { while try await writeBatch(nation, clock) {} } catch { failure = error }
+        self.state.withLock { [failure] in $0.queues[nation]?.isFailing = failure != nil }
+        return failure
       }
       state.queues[nation, default: Queue()].writing = task
       return task
@@ -160,10 +161,14 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         state.withLock { state in
           let later = state.queues[nation]?.waiting ?? []
           state.queues[nation]?.waiting = (taken + later)[...]
+          state.queues[nation]?.takenCount = 0
         }
         throw error
       }
-      state.withLock { [batch] in $0.queues[nation]?.batch = batch }
+      state.withLock { [batch] state in
+        state.queues[nation]?.batch = batch
+        state.queues[nation]?.takenCount = 0
+      }
     }
     if try await store.commit(accesses: batch, in: nation, clock) { state.withLock { $0.queues[nation]?.batch = [] } }
     return true
@@ -182,6 +187,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       }
       while taken.count < Self.batchMax, let next = queue.waiting.popFirst() { taken.append(next) }
       if queue.waiting.isEmpty { queue.waiting = [] }
+      queue.takenCount = taken.count
       return taken
     }
   }

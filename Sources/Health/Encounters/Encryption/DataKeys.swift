@@ -1,4 +1,3 @@
-import CQuartetOpenSSL
 import QuartetBase
 
 /// The forms in which a service accepts values: in clear, or encrypted under one of its keys.
@@ -27,10 +26,6 @@ public struct DataKeys: Sendable {
   /// - Parameter keys: secrets of at least 32 bytes, the oldest first.
   /// - Parameter acceptsClear: whether values that are not encrypted count too, as they must until a store is switched.
   public init(_ keys: [[UInt8]], acceptsClear: Bool = false) throws(KeyFileError) {
-    // The first use of OpenSSL decides whether it frees its tables at the exit, while other threads may still use TLS.
-    guard OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) == 1 else {
-      throw KeyFileError("OpenSSL cannot be initialised")
-    }
     var forms: [Form] = acceptsClear ? [.clear] : []
     for secret in keys {
       guard secret.count >= 32 else { throw KeyFileError("a data key has 32 bytes at least") }

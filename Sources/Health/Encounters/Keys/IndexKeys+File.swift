@@ -22,7 +22,8 @@ extension IndexKeys {
     let names = Nation.allCases.map(\.description) + [Self.demographicsMember]
     let given = (json.members ?? []).map(\.name)
     for name in names where given.count(where: { $0 == name }) != 1 {
-      throw KeyFileError("it has one member '\(name)', besides \(names.filter { $0 != name }.joined(separator: ", "))")
+      let fault = given.contains(name) ? "has the member '\(name)' more than once" : "lacks the member '\(name)'"
+      throw KeyFileError("it \(fault): it needs one key each for \(names.joined(separator: ", "))")
     }
     guard given.count == names.count + (given.contains(Self.dataMember) ? 1 : 0) else {
       throw KeyFileError("it has more members than \(names.count): the only other is one 'data', in small letters")

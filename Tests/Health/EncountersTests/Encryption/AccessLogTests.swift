@@ -59,6 +59,35 @@ struct AccessLogTests {
     #expect(log.waitingCount == 0)
   }
 
+  @Test("A flush waits for an access that another write has just taken, and a failure shows until it ends")
+  func takenAccess() async throws {
+    let opened = try await ward.openCall()
+    let log = AccessLog(ward.store)
+    log.note(access(.encounter(opened.encounter.id, near: .england)))
+    ward.keyspace(.england).intercept { call in
+      guard case .read(.rows(let keys, _)) = call, keys.contains(Keys.body(R4.Encounter.type, opened.encounter.id))
+      else { return .normal }
+      #expect(log.waitingCount == 1)
+      await #expect(throws: EncounterError.self) { try await log.flush(timeout: .milliseconds(1)) }
+      return .refused
+    }
+    await #expect(throws: EncounterError.self) { try await log.flush(timeout: patience) }
+    #expect(log.isFailing)
+    ward.keyspace(.england).intercept(nil)
+    try await log.flush(timeout: patience)
+    #expect(try await ward.store.accesses(to: opened.patient).count(where: \.isRead) == 1 && !log.isFailing)
+  }
+
+  @Test("A long purpose is cut, so that its record can still be read")
+  func longPurpose() async throws {
+    let patient = try await ward.openCall().patient
+    let log = AccessLog(ward.store)
+    log.note(access(.patient(patient, near: .england), String(repeating: "é", count: 60_000)))
+    try await log.flush(timeout: patience)
+    let purpose = try #require(try await ward.store.accesses(to: patient).first(where: \.isRead)?.purpose)
+    #expect(purpose.hasPrefix("éé") && purpose.utf8.count < 2_000)
+  }
+
   @Test("Beyond its bound the oldest are dropped, and a record says how many")
   func dropping() async throws {
     let patient = try await ward.openCall().patient

@@ -171,6 +171,22 @@ struct EncryptedStoreTests {
     #expect(try await england.get("rota/monday").value?.value == "plain")
   }
 
+  @Test("The checker takes a slot that was booked again for no double booking after a rotation")
+  func rebookedSlots() async throws {
+    let slots = try await ward.publishSlots(2)
+    let encounter = try await ward.openCall().encounter.id
+    for _ in 0..<6 {
+      let booking = try await ward.run(BookAppointment(slots[0], for: encounter)).id
+      let moved = try await ward.run(RebookAppointment(booking, to: slots[1], reason: "later"))
+      try await ward.run(CancelAppointment(moved.resources[0].id, reason: "better"))
+    }
+    try await ward.run(BookAppointment(slots[0], for: encounter))
+    for keys in [try IndexKeys.numbered(1, clear: true), try .numbered(1, 2)] {
+      _ = try await ward.desk(keys).encrypt(timeout: .seconds(60))
+      #expect(try await ward.desk(keys).check().faults == [])
+    }
+  }
+
   @Test("A rebuild with a key file that lacks the key of most rows changes none of them")
   func rebuildWithoutKey() async throws {
     let desk = ward.desk(try .numbered(1))

@@ -87,5 +87,8 @@ struct RowCipherTests {
       let text = #expect(throws: KeyFileError.self) { try read(",\"data\": \(data)") }?.description ?? ""
       #expect(text.contains(word) && !text.contains("aaaa"), "\(text)")
     }
+    #expect(
+      #expect(throws: KeyFileError.self) { try IndexKeys(file: Array("{}".utf8)) }?.description
+        .contains("lacks the member 'england'") == true)
   }
 }
