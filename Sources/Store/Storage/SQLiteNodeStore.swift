@@ -291,6 +291,8 @@ private final class ChunkFile: Sendable {
     let file: any File
   }
 
+  private static let unsyncedBytesMax: Int64 = 4 << 20
+
   private let files: any Files
   private let open = Mutex<Open?>(nil)
 
@@ -326,6 +328,8 @@ private final class ChunkFile: Sendable {
       if offset == 0 { try file.truncate(to: 0) }
       guard try file.size() >= offset else { throw .corrupt(what: "a chunk that leaves a gap before it") }
       try file.write(bytes, at: offset)
+      // Gigabytes that reach the disk at once stall every log on it. This also holds the sender to the disk's pace.
+      if (offset + Int64(bytes.count)) / Self.unsyncedBytesMax > offset / Self.unsyncedBytesMax { try file.sync() }
     }
   }
 }

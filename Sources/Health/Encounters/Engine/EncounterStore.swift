@@ -12,15 +12,15 @@ public import QuartetClient
 public struct EncounterStore<Store: KeyValueStore>: Sendable {
   let stores: [Store]
   package let secrets: IndexKeys
-  private var ciphers: [KeyspaceCipher]
+  private let ciphers: [KeyspaceCipher]
   /// See ``EncryptedKeyspace/keepsBadRows``.
   var keepsBadRows = false
   let clock: @Sendable () -> Instant
-  private(set) var sealed = SealedKeyspaces()
-  private(set) var times = ClusterTimes()
-  private(set) var knownQueues = KnownQueues()
-  private(set) var recent = RecentRows()
-  private(set) var longRows = LongRows()
+  let sealed: SealedKeyspaces
+  let times: ClusterTimes
+  let knownQueues: KnownQueues
+  let recent: RecentRows
+  private(set) var longRows: LongRows
   var damageReport: (@Sendable (DamagedRow) -> Void)?
 
   /// - Parameters:
@@ -34,6 +34,11 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     stores = Nation.allCases.map(keyspace)
     self.secrets = secrets
     ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
+    sealed = SealedKeyspaces()
+    times = ClusterTimes()
+    knownQueues = KnownQueues()
+    recent = RecentRows()
+    longRows = LongRows()
     self.clock = clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch }
   }
 
@@ -49,11 +54,21 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   ///
   /// - Parameter caller: decides only on rows that it has read or written itself.
   package func sharing<Other: KeyValueStore>(as caller: Principal?, _ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
-    var other = over(wrap)
-    (other.sealed, other.times, other.knownQueues) = (sealed, times, knownQueues)
-    other.recent = recent.of(caller)
-    other.ciphers = ciphers
-    return other
+    EncounterStore<Other>(Nation.allCases.map { wrap($0, rawStore(of: $0)) }, sharingWith: self, as: caller)
+  }
+
+  /// A server calls this for each request, so it makes no memory that it would throw away.
+  private init(_ stores: [Store], sharingWith other: EncounterStore<some KeyValueStore>, as caller: Principal?) {
+    self.stores = stores
+    secrets = other.secrets
+    ciphers = other.ciphers
+    clock = other.clock
+    sealed = other.sealed
+    times = other.times
+    knownQueues = other.knownQueues
+    recent = other.recent.of(caller)
+    longRows = other.longRows
+    damageReport = other.damageReport
   }
 
   /// Returns a nation's keyspace with its values opened, as an export needs it. All operations go through this too.

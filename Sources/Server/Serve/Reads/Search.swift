@@ -112,9 +112,14 @@ struct Search: Sendable {
 
   /// Gives a reference its plain name. `subject:Patient=ID` and `patient.identifier=NUMBER` are such spellings.
   private static func plain(_ item: QueryItem) -> QueryItem {
-    guard let (_, name, byNumber) = item.name.wholeMatch(of: /(patient|subject)(?::Patient)?([.:]identifier)?/)?.output
-    else { return (item.name == "encounter:Encounter" ? "encounter" : item.name, item.value) }
-    return (String(name), byNumber == nil || item.value.contains("|") ? item.value : "|" + item.value)
+    guard let name = ["patient", "subject"].first(where: item.name.hasPrefix) else {
+      return (item.name == "encounter:Encounter" ? "encounter" : item.name, item.value)
+    }
+    switch item.name.dropFirst(name.count).trimmingPrefix(":Patient") {
+    case "": return (name, item.value)
+    case ".identifier", ":identifier": return (name, item.value.contains("|") ? item.value : "|" + item.value)
+    default: return item
+    }
   }
 
   init(of type: String, answering page: inout Page, isLenient: Bool) throws(Problem) {

@@ -7,6 +7,8 @@ extension FHIRServer.Settings {
   func address(seenBy request: HTTPRequest) throws(Problem) -> String {
     let host = request.headers["host"]?.lowercased() ?? ""
     let scheme = request.isEncrypted ? "https" : "http"
+    // Most callers are programs that name the address which they have dialled.
+    if request.headers["origin"] == nil, host == request.local?.description { return url ?? "\(scheme)://\(host)" }
     var hosts = ["\(address)"]
     if let local = request.local { hosts += ["\(local)"] + (local.isLoopback ? ["localhost:\(local.port)"] : []) }
     let asked = Self.origin(of: "\(scheme)://\(host)")
