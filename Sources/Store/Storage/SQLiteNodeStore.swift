@@ -33,6 +33,7 @@ public final class SQLiteNodeStore: NodeStore {
   }
 
   private let directory: String
+  private var removed = RemovedSnapshots()
   private let files: any Files
   private let vfs: VFS
   private let options: Options
@@ -118,6 +119,7 @@ public final class SQLiteNodeStore: NodeStore {
   /// Closes the log and lets the directory go; states are closed by who opened them, before.
   public func close() {
     chunks.close()
+    removed.close()
     raftLog.close()
     lock.release()
   }
@@ -218,8 +220,11 @@ public final class SQLiteNodeStore: NodeStore {
 
   public func remove(_ name: String) throws(StorageError) {
     chunks.close()
-    try StateFile.remove(path(name), files: files)
+    guard StateFileName.isOutgoingSnapshot(name) else { return try StateFile.remove(path(name), files: files) }
+    try removed.remove(path(name), from: files)
   }
+
+  public func freeRemovedSpace() -> Bool { removed.freeSlice() }
 
   public func removeAllBut(_ names: [String]) throws(StorageError) {
     chunks.close()

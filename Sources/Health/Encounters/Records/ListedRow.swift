@@ -54,7 +54,7 @@ struct Listed<Item: ListItem>: Sendable {
 extension Array {
   /// Leaves out a stray item whose resource has its own row in the list too, or has had a stray row before.
   func withoutDoubles<Item>() -> [Element] where Element == Listed<Item> {
-    guard contains(where: \.isStray) else { return self }
+    guard contains(where: { $0.isStray }) else { return self }
     var shown = Set(filter { !$0.isStray }.map(\.row.id))
     return filter { !$0.isStray || shown.insert($0.row.id).inserted }
   }

@@ -151,6 +151,7 @@ extension StateReader {
 
 extension NodeStore {
   public func stopVerifying() {}
+  public func freeRemovedSpace() -> Bool { false }
   /// For stores that keep nothing.
   public func releaseLogSpace() throws(StorageError) -> Bool { false }
   public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {}
@@ -194,6 +195,8 @@ public protocol NodeStore: AnyObject {
   func stopVerifying()
   /// Removes a file that is not in force; missing is fine.
   func remove(_ name: String) throws(StorageError)
+  /// Gives a slice of the space of removed files back to the file system. Returns whether more is left.
+  func freeRemovedSpace() -> Bool
   /// Keeps a state that is not in force any more under the name that `aside` gives it, durably: nothing else of the store
   /// removes it. The state must be closed. Doing it again changes nothing.
   func keep(_ aside: SetAside) throws(StorageError)

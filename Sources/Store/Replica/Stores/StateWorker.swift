@@ -207,7 +207,7 @@ public final class StateWorker {
   /// - Throws: `.io`: the disk failed, and the process says so and stops.
   public func housekeep() throws(StorageError) -> (done: [StateDone], more: Bool) {
     var done: [StateDone] = []
-    var more = false
+    var more = stores.freeRemovedSpace()
     for slot in states.indices where !broken[slot] {
       do throws(StorageError) {
         more = try housekeep(slot, into: &done) || more
