@@ -42,8 +42,7 @@ struct ReadTable {
   var queued: [Pending] = []
   var asked: [(nonce: ReadNonce, at: Moment, reads: [Pending])] = []
   var waiting: [(index: LogIndex, read: Pending)] = []
-  /// By the number of their job.
-  var running: [UInt64: Pending] = [:]
+  var running: [(job: UInt64, read: Pending)] = []
   /// Answered "ask again"; they go out with the next tick or leader.
   var retrying: [Pending] = []
   var freshness = FreshnessMarks()
@@ -80,7 +79,10 @@ struct ReadTable {
     return (found.at, found.reads)
   }
 
-  mutating func takeRunning(_ job: UInt64) -> Pending? { running.removeValue(forKey: job) }
+  mutating func takeRunning(_ job: UInt64) -> Pending? {
+    guard let position = running.firstIndex(where: { $0.job == job }) else { return nil }
+    return running.remove(at: position).read
+  }
 
   /// Takes those whose index is applied.
   mutating func takeReady(_ applied: LogIndex) -> [Pending] {

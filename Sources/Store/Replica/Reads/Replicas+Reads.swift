@@ -20,10 +20,6 @@ extension Replicas {
     }
     var pending = ReadTable.Pending(client: token, request: request, arrived: now)
     (pending.caller, pending.changes) = (caller, changes)
-    // What a revision holds never changes, so no leader can tell anything newer of it.
-    if request.consistency == .linearizable, changes == nil, pending.isPinned, request.query.revision <= groups[slot].revision {
-      return run(slot, pending, into: &effects)
-    }
     if case .stale(let maxAge, let notBefore) = request.consistency, knowsAges(slot), let basis = basis(slot, at: now),
       now - basis <= maxAge, groups[slot].revision >= notBefore
     {
@@ -139,7 +135,7 @@ extension Replicas {
     nextJob += 1
     var read = read
     read.atLeast = read.isPinned ? .zero : groups[slot].revision
-    groups[slot].reads.running[job] = read
+    groups[slot].reads.running.append((job, read))
     let work: ReadJob.Work = read.changes.map { .changes($0) } ?? .query(read.request.query)
     effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: work)))
   }

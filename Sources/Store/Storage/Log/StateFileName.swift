@@ -11,10 +11,7 @@ enum StateFileName {
   private static let lengthMax = 200
 
   /// Whether `name` is such a file, or SQLite's companion of one.
-  static func isOne(_ name: String) -> Bool { name.hasPrefix("state-") || isOutgoingSnapshot(name) }
-
-  /// Such a file never becomes a state, so no reader has it open.
-  static func isOutgoingSnapshot(_ name: String) -> Bool { name.hasPrefix("snapshot-") }
+  static func isOne(_ name: String) -> Bool { name.hasPrefix("state-") || name.hasPrefix("snapshot-") }
 
   /// Whether the program may open, write or remove a file of this name on a peer's or the log's word: nothing that
   /// leads out of the directory.

@@ -43,7 +43,7 @@ final class KeyIndex {
     }
   }
 
-  private final class LiveReads {
+  private struct LiveReads {
     let head: Statement
     let link: Statement
     let laterEntry: Statement
