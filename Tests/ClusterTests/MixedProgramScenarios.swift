@@ -119,7 +119,7 @@ extension ClusterScenarios.FromRelease {
       try await lab.untilCaughtUp()
       try await lab.does("backup", "create")
       let (code, text) = try await run("restore \(place)/backups --key \(place)/backup.key --into \(place)/opened")
-      #expect(code != 0 && text.contains("version"), "\(text)")
+      #expect(code != 0 && text.contains("newer program"), "\(text)")
     }
   }
 }
