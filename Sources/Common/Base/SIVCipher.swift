@@ -5,7 +5,7 @@ package struct SIVCipher: Sendable {
   package static let keyBytes: Int = 64
   private static let tagBytes: Int = 16
   /// The first use of OpenSSL decides whether it frees its tables at the exit, while other threads may still use TLS.
-  private static let isPrepared: Bool = OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) == 1
+  package static let isPrepared: Bool = OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) == 1
   /// OpenSSL lets threads share a fetched cipher. It is nil if the library's configuration lacks it.
   nonisolated(unsafe) private static let algorithm: OpaquePointer? =
     isPrepared ? EVP_CIPHER_fetch(nil, "AES-256-SIV", nil) : nil

@@ -40,8 +40,8 @@ struct AlertRuleTests {
   @Test("Each rule uses only metrics and labels that a node exports")
   func metrics() async {
     let samples = await samples()
-    // The tests of the FHIR server look for its metrics.
-    for rule in rules where !rule.contains("quartet_serve_") {
+    // A FHIR server exports this one metric, and `ServeScenarios` looks for it there.
+    for rule in rules where !rule.contains("expr: quartet_serve_accesses_failing > 0\n") {
       let selectors = rule.matches(of: /(quartet_\w+)(?:\{(.*?)\})?/)
       #expect(!selectors.isEmpty, "\(rule)")
       var exported: [Substring] = []

@@ -26,6 +26,7 @@ public struct DataKeys: Sendable {
   /// - Parameter keys: secrets of at least 32 bytes, the oldest first.
   /// - Parameter acceptsClear: whether values that are not encrypted count too, as they must until a store is switched.
   public init(_ keys: [[UInt8]], acceptsClear: Bool = false) throws(KeyFileError) {
+    guard SIVCipher.isPrepared else { throw KeyFileError("OpenSSL cannot be initialised") }
     var forms: [Form] = acceptsClear ? [.clear] : []
     for secret in keys {
       guard secret.count >= 32 else { throw KeyFileError("a data key has 32 bytes at least") }
