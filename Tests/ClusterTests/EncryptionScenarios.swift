@@ -101,6 +101,11 @@ extension ClusterScenarios {
         try await lab.does("kv", "put", "r/Patient/forged", "a ransom note")
         let forged = try await lab.quartet(words: ["kv", "get", "r/Patient/forged", "--index-keys", newest.path])
         #expect(forged.errors.contains("may be forged"))
+        for words in [["range"], ["range", "--base64"], ["range", "--hex"], ["history"], ["get", "--json"]] {
+          let shown = try await lab.quartet(words: ["kv"] + words + ["r/Patient/forged", "--index-keys", newest.path])
+          let mark = words.contains("--json") ? "is_accepted" : "(not encrypted)"
+          #expect(shown.text.ranges(of: mark).count == 1, "\(words)")
+        }
         try await lab.does("kv", "delete", "r/Patient/forged")
         let opened = try await lab.does("kv", "range", "--index-keys", keyFile("clear", "a", in: place).path).split(
           separator: "\n")

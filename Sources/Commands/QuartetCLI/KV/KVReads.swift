@@ -219,7 +219,7 @@ struct KVReads {
   private static func glimpse(_ row: KeyValue, _ output: RowOutput) -> String {
     guard let bytes = output.content(of: row) else { return row.value == nil ? "" : RowOutput.encrypted }
     let text = output.form == .automatic ? ByteText.oneLine(Array(bytes.prefix(256))) : ByteText.hex(bytes)
-    return text.count > 60 ? text.prefix(59) + "…" : text
+    return output.mark(of: row) + (text.count > 60 ? text.prefix(59) + "…" : text)
   }
 
   // MARK: outcome

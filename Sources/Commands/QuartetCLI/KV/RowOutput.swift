@@ -26,6 +26,9 @@ struct RowOutput {
     return (try? cipher.open(value, at: row.key)) == nil
   }
 
+  /// Returns the words that stand before the value of such a row in a listing.
+  func mark(of row: KeyValue) -> String { isUnaccepted(row) ? "(not encrypted) " : "" }
+
   func json(_ row: KeyValue) -> JSONValue {
     // Keys are read by people in logs of scripts; only bytes that are no text are encoded.
     var members = [ByteForm.automatic.member("key", row.key.bytes)]
@@ -93,9 +96,9 @@ struct RowOutput {
     guard row.value != nil else { return key }
     guard let content = content(of: row) else { return "\(key)\t\(Self.encrypted)" }
     switch form {
-    case .automatic: return "\(key)\t\(isUnaccepted(row) ? "(not encrypted) " : "")\(ByteText.oneLine(content))"
-    case .base64: return "\(key)\t\(Base64.encode(content))"
-    case .hex: return "\(key)\t\(ByteText.hex(content))"
+    case .automatic: return "\(key)\t\(mark(of: row))\(ByteText.oneLine(content))"
+    case .base64: return "\(key)\t\(mark(of: row))\(Base64.encode(content))"
+    case .hex: return "\(key)\t\(mark(of: row))\(ByteText.hex(content))"
     }
   }
 }
