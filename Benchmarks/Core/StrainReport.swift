@@ -12,6 +12,8 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case overload
   /// The store holds every key of `--keys`, not none.
   case largeStore = "large-store"
+  /// A node of such a store is replaced. Then the store is verified, backed up and restored.
+  case upkeep
   /// A desk lists a queue that 100,000 items have gone through, not a new one.
   case oldQueue = "old-queue"
   /// 1,000 watchers have a key each. At the end 1,000 watch one range, and their delay is measured.
@@ -29,7 +31,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stalledClients, .watchers, .recordedReads: 0.9
     case .overload: 0.8
     case .largeStore: 0.8
-    case .compaction, .backup, .oldQueue, .stolenKey: nil
+    case .compaction, .backup, .oldQueue, .stolenKey, .upkeep: nil
     }
   }
 
@@ -38,7 +40,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stolenKey: 2
     case .compaction: 3
     case .backup: 1.5
-    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads: nil
+    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep: nil
     }
   }
 
@@ -50,6 +52,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .compaction: "compaction all the time"
     case .overload: "three times the load"
     case .largeStore: "every key there"
+    case .upkeep: "after a replacement"
     case .oldQueue: "an old queue"
     case .watchers: "1,000 watchers"
     case .backup: "with backups"
@@ -67,6 +70,8 @@ public struct StrainReport: Sendable {
   public var strained: [RunReport] = []
   /// Of what is measured once.
   public var limits: [Limit] = []
+  /// What is measured once and has no goal.
+  public var figures: [(name: String, value: Double)] = []
 
   public init(options: RunOptions, strain: Strain) {
     self.options = options
@@ -142,6 +147,7 @@ public struct StrainReport: Sendable {
             "holds": .bool($0.holds),
           ]
         }),
+      "figures": .object(figures.map { JSONMember($0.name, .decimal($0.value)) }),
       "failures": .object(failures.map { JSONMember($0.reason, .integer($0.count)) }),
       "quiet": .array(quiet.map(\.json)), "strained": .array(strained.map(\.json)),
       "warnings": .array(warnings.map { .string($0) }),
@@ -161,8 +167,9 @@ public struct StrainReport: Sendable {
     }
     row("quiet", quiet)
     row(strain.text, strained)
-    return table.lines + [""]
-      + goals.map { "\($0.holds ? "holds" : "FAILS"): \($0.text) \(fixed($0.limit, 2)): \(fixed($0.measured, 2))" }
+    let verdicts = goals.map { "\($0.holds ? "holds" : "FAILS"): \($0.text) \(fixed($0.limit, 2)): \(fixed($0.measured, 2))" }
+    let others = figures.map { "\($0.name): \(fixed($0.value, 1))" }
+    return table.lines + [""] + verdicts + others
       + failures.map { "failed \(grouped(Double($0.count))) times: \($0.reason)" } + warnings.map { "warning: \($0)" }
   }
 }

@@ -21,14 +21,15 @@ struct StrainRun {
   static func measure(_ strain: Strain, _ options: RunOptions) async throws -> StrainReport {
     let root = try Run.dataRoot(options)
     let cluster = try await QuartetCluster.start(
-      nodes: options.nodes, usesTLS: strain == .stolenKey, writesBackups: strain == .backup, under: root.path)
+      nodes: options.nodes, usesTLS: strain == .stolenKey, writesBackups: [.backup, .upkeep].contains(strain),
+      under: root.path)
     defer { cluster.stop() }
     // Calls have a driver of their own, which `measureLargeStore` makes.
     guard let workload = Workload(options.workload) ?? Workload("put") else { preconditionFailure("there is no workload put") }
     let driver = try QuartetDriver(options, workload, cluster)
     defer { driver.close() }
     try await cluster.waitUntilSettled(driver.clients[0], keyspaces: driver.keyspaceNames)
-    if ![.largeStore, .stolenKey, .recordedReads].contains(strain) { _ = try await driver.fill(since: Clock.now()) }
+    if ![.largeStore, .stolenKey, .recordedReads, .upkeep].contains(strain) { _ = try await driver.fill(since: Clock.now()) }
     var run = StrainRun(
       options: options, driver: driver, cluster: cluster, report: StrainReport(options: options, strain: strain),
       fileSystem: root.fileSystem)
@@ -41,6 +42,7 @@ struct StrainRun {
     if strain == .oldQueue { return try await measureOldQueue() }
     if strain == .stolenKey { return try await measureStolenKey() }
     if strain == .recordedReads { return try await measureRecordedReads() }
+    if strain == .upkeep { return try await measureUpkeep() }
     for round in 1...options.rounds {
       if strain == .backup { try await onItsOwnThread { [cluster] in try cluster.setBackups(running: false) } }
       report.quiet.append(try await window("quiet, \(round) of \(options.rounds)"))
@@ -54,7 +56,7 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore, .oldQueue, .stolenKey, .recordedReads: preconditionFailure("this strain has windows of its own")
+      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep: preconditionFailure("this strain has windows of its own")
       }
     }
     if strain == .watchers { try await measureDelays() }
@@ -212,6 +214,24 @@ struct StrainRun {
 
   private static let restartMax = 5.0
   private static let memoryMax = 200.0
+
+  private mutating func measureUpkeep() async throws {
+    report.options.workload = "calls"
+    let calls = try CallsDriver(report.options, cluster)
+    defer { calls.close() }
+    try await cluster.waitUntilSettled(client, keyspaces: calls.keyspaceNames)
+    _ = try await calls.fill(since: Clock.now())
+    let call = try await client.keyspace(keyspace).range(RangeQuery(range: .all)).value.items
+    var upkeep = Upkeep(cluster, client, keyspace: keyspace)
+    try await upkeep.fill { [options] in try await calls.add(options.keys, copiesOf: call) }
+    report.quiet.append(try await window("before", report.options, calls))
+    try await upkeep.replaceNode()
+    try cluster.readAgain()
+    report.strained.append(try await window("after", report.options, calls))
+    try await upkeep.verifyBackUpAndRestore()
+    report.limits = upkeep.limits
+    report.figures = upkeep.figures
+  }
 
   private mutating func measureLargeStore() async throws {
     let calls = options.workload == "calls" ? try CallsDriver(options, cluster) : nil

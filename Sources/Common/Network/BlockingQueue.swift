@@ -96,6 +96,15 @@ public final class BlockingQueue<Message: Sendable>: @unchecked Sendable {
     }
   }
 
+  /// Offers up to `limit` of the next messages to `take`, without waiting, until it refuses one. That one keeps its place.
+  package func takeLeading(_ limit: Int, by take: (Message) -> Bool) {
+    withLock {
+      let end = min(messages.count, head + limit)
+      while head < end, take(messages[head]) { head += 1 }
+      if head > messages.count / 2 { forgetTaken() }
+    }
+  }
+
   private func forgetTaken() {
     guard head > 0 else { return }
     messages.removeFirst(head)

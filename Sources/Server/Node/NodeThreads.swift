@@ -277,7 +277,7 @@ extension StateOperation {
   /// Whether others wait for it, so that its length tells of the disk.
   fileprivate var isAwaited: Bool {
     switch self {
-    case .apply, .export, .readChunk, .writeChunk, .checkpoint: true
+    case .apply, .commit, .export, .readChunk, .writeChunk, .checkpoint: true
     case .verify, .adopt, .remove, .condemn, .dispute, .confirm, .aside: false
     }
   }

@@ -165,10 +165,3 @@ extension ReadRequest.Query {
     }
   }
 }
-
-extension KeyRange {
-  fileprivate var isOneKey: Bool {
-    guard let end, end.bytes.count == start.bytes.count + 1 else { return false }
-    return end == start.successor
-  }
-}

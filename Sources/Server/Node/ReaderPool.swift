@@ -85,6 +85,26 @@ final class ReaderPool: Sendable {
     while let request = queue.takeFirst() { serve(request, &readers, log) }
   }
 
+  /// Short reads of one group that wait together share a read transaction, and wake the reactor once.
+  private func serveTogether(_ first: ReadJob, _ reader: any StateReader) {
+    var jobs = [first]
+    var messages: [ReactorMessage] = []
+    let now = Clock.now()
+    queue.takeLeading(Self.shortMax) { request in
+      guard case .read(let job, let since) = request, job.group == first.group, request.isShort, now - since <= Self.patience
+      else { return false }
+      jobs.append(job)
+      return true
+    }
+    reader.together {
+      for job in jobs {
+        let isOverdue = Clock.now() - now > Self.patience
+        messages.append(done(job, isOverdue ? .failed(.storage(.locked(holder: nil))) : reader.result(of: job.work) {}))
+      }
+    }
+    mailbox.put(contentsOf: messages)
+  }
+
   private func serve(_ request: Request, _ readers: inout Readers, _ log: any LogReader) {
     switch request {
     case .load(let group, let load): mailbox.put(self.load(group, load, log))
@@ -96,6 +116,7 @@ final class ReaderPool: Sendable {
       let result: ReadDone.Result
       do throws(StorageError) {
         let reader = try readers.reader(of: job.group, slots.withLock { $0[job.group] })
+        guard !request.isShort else { return serveTogether(job, reader) }
         result = reader.result(of: job.work) { serveShort(&readers, log) }
       } catch {
         result = .failed(.storage(error))

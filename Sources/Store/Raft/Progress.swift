@@ -30,6 +30,8 @@ public struct Progress: Hashable, Sendable {
   public internal(set) var lastContact: Moment?
   /// How long the peer's oldest write to disk was outstanding when it last answered.
   public internal(set) var fsyncAge: Interval = .zero
+  /// The highest such age of late. A slow disk has a young write most of the time, so one look says little.
+  var slowestWrite = SlowestWrite()
   /// Since when nothing has spoken against handing leadership to the peer; see `RaftGroup.watchPreferred`.
   var wellSince: Moment?
   /// The peer said with its last heartbeat that it may not lead.
@@ -51,6 +53,8 @@ public struct Progress: Hashable, Sendable {
   /// What was read for it and not sent yet.
   var loaded: [Entry] = []
   var acknowledged = Round(0)
+  /// Whether it was in the majority that confirmed the last round.
+  var hasConfirmedLast = false
   /// The newest round when `match` was last raised. An answer to a later round was given *after* that acknowledgement,
   /// so a shorter log in it is a loss and not a late message.
   var matchedAt = Round(0)

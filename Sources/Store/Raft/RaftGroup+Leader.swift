@@ -114,7 +114,7 @@ extension RaftGroup {
   }
 
   /// What a leader sees to as often as it sends heartbeats, but not with them: where a majority confirms reads, each of
-  /// these sends them and puts off the regular ones, for ever if there are enough.
+  /// these may send them and put off the regular ones, for ever if there are enough.
   private mutating func keepUp() {
     lead.nextUpkeep = clock + heartbeatPause
     lead.peers.removeAll { $0.removed.map { clock >= $0.until } ?? false }
@@ -139,6 +139,17 @@ extension RaftGroup {
     confirmRounds(into: &effects)
   }
 
+  /// Asks only the voters that confirmed the last round, because they are a majority. If one of them has gone, the next
+  /// regular heartbeat confirms the reads. With three voters, everybody is asked: it would save little.
+  mutating func beginReadRound(into effects: inout Effects) {
+    guard quorum.incoming.count > 3, lead.rounds.confirmedAt != nil else { return beginHeartbeats(into: &effects) }
+    let round = lead.rounds.begin(at: clock)
+    reads.beginBatch(round: round, index: commit)
+    for place in lead.peers.indices where lead.peers[place].hasConfirmedLast {
+      sendHeartbeat(to: place, round: round, into: &effects)
+    }
+  }
+
   /// Of each peer, between two regular heartbeats.
   private static let commitsToldMax = 4
 
@@ -155,6 +166,7 @@ extension RaftGroup {
   private mutating func heard(_ place: Int, round: Round, fsyncAge: Interval, into effects: inout Effects) {
     lead.peers[place].lastContact = clock
     lead.peers[place].fsyncAge = max(fsyncAge, .zero)
+    lead.peers[place].slowestWrite.note(fsyncAge, at: clock)
     guard round <= lead.rounds.newest, round > lead.peers[place].acknowledged else { return }
     lead.peers[place].acknowledged = round
     confirmRounds(into: &effects)
@@ -171,6 +183,10 @@ extension RaftGroup {
       })
     guard round > lead.rounds.confirmed else { return }
     lead.rounds.confirm(round)
+    for place in lead.peers.indices {
+      let voted = lead.peers[place].acknowledged >= round && quorum.contains(lead.peers[place].replica)
+      lead.peers[place].hasConfirmedLast = voted
+    }
     answerBatch(into: &effects)
   }
 

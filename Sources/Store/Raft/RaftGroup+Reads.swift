@@ -24,7 +24,7 @@ extension RaftGroup {
     if leaseValid(at: clock) { return answer(read, commit, byLease: true, into: &effects) }
     reads.wait(read)
     // Before its first own-term commit a leader does not know what is committed (trap 17).
-    if knowsCommit && reads.wantsRound { beginHeartbeats(into: &effects) }
+    if knowsCommit && reads.wantsRound { beginReadRound(into: &effects) }
   }
 
   /// Answers one registered read; nil means that this replica does not lead.
@@ -45,7 +45,7 @@ extension RaftGroup {
     guard !reads.batch.isEmpty, lead.rounds.confirmed >= reads.batchRound else { return }
     for read in reads.batch { answer(read, reads.batchIndex, byLease: false, into: &effects) }
     reads.removeBatch()
-    if reads.wantsRound { beginHeartbeats(into: &effects) }
+    if reads.wantsRound { beginReadRound(into: &effects) }
   }
 
   mutating func receive(readIndexReply reply: ReadIndexReply, from peer: ReplicaID, into effects: inout Effects) {

@@ -91,8 +91,8 @@ extension RaftGroup {
   static let abdicationPause = Interval.seconds(10)
 
   /// A leader whose disk hangs commits with the others' disks, but answers nobody: its state takes nothing that its own
-  /// log does not hold. So it hands over, if there is somebody who has all that is committed and whose disk is much
-  /// quicker; else it stays, because nobody else would do better. A peer that does not take over is not asked twice, the
+  /// log does not hold. So it hands over, if there is somebody who has all that is committed and whose disk has been much
+  /// quicker of late; else it stays, because nobody else would do better. A peer that does not take over is not asked twice, the
   /// next one is: as long as nobody leads but this replica, nothing was played.
   ///
   /// Nothing of it waits for the own disk: the target is caught up from memory, and the others' votes make it leader.
@@ -106,7 +106,7 @@ extension RaftGroup {
     let age = fsyncAge
     guard
       let target = bestTarget(where: { peer in
-        peer.match >= commit && peer.fsyncAge * 4 <= age && !resolve.tried.contains(peer.replica)
+        peer.match >= commit && peer.slowestWrite.age <= age / 4 && !resolve.tried.contains(peer.replica)
       })
     else { return }
     resolve.tried.append(target)

@@ -41,6 +41,7 @@ struct HostedGroup {
   var queuedTokens: [ClientToken] = []
   var proposals = ProposalTable()
   var pace = ProposalPace()
+  var commits = CommitPace()
   var reads: ReadTable
   var watches = WatchTable()
   var leaseTimer = LeaseTimer()

@@ -79,6 +79,8 @@ public struct DiskReport: Hashable, Sendable {
 /// What the state thread is asked to do, in order.
 public enum StateOperation: Hashable, Sendable {
   case apply(ApplyBatch)
+  /// Commit the batches that are held.
+  case commit(GroupID)
   /// Write the group's state to a snapshot file, a slice at a time between batches.
   case export(GroupID, name: String)
   case readChunk(GroupID, transfer: UInt64, name: String, offset: UInt64, count: Int)

@@ -370,6 +370,7 @@ public struct Replicas: Sendable {
       weighDoubt(slot, at: now, into: &effects)
       askForRebuild(slot, at: now, into: &effects)
       scrub(slot, at: now, into: &effects)
+      if groups[slot].commits.takeDueCommit(at: now) { effects.append(.state(.commit(groups[slot].group))) }
       cutLog(slot, at: now, into: &effects)
       tendLineage(slot, at: now, into: &effects)
       if isStopping { handOver(slot, at: now, into: &effects) }

@@ -92,9 +92,11 @@ final class Survivor {
 
 extension Survivor.Replica {
   func openState() throws(StorageError) -> any StateStore {
-    let names = [group.stateFile, group.stateFile + "-wal"]
+    let names = [group.stateFile, group.stateFile + "-wal", group.stateFile + ".held"]
     try node.files.copy(from: node.path, to: node.copy) { names.contains($0) }
-    return try node.store.openState(group.group, file: group.stateFile)
+    let state = try node.store.openState(group.group, file: group.stateFile)
+    state.recoverHeldBatches(of: group, from: node.store.log)
+    return state
   }
 
   func discard(_ state: any StateStore) {

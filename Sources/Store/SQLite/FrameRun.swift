@@ -24,7 +24,7 @@ struct FrameRun {
   mutating func takes(_ part: UnsafeRawBufferPointer, at offset: Int64) -> Bool {
     guard offset == frontier else { return false }
     if bytes.isEmpty { start = offset }
-    bytes.append(contentsOf: part)
+    bytes.append(contentsOf: part.assumingMemoryBound(to: UInt8.self))
     note(part, at: offset)
     return true
   }

@@ -220,7 +220,7 @@ final class OpenFile {
     guard ledger.isSealed else { return try file.write(bytes, at: offset) }
     try fillGap(before: offset, ledger)
     scratch.removeAll(keepingCapacity: true)
-    scratch.append(contentsOf: bytes)
+    scratch.append(contentsOf: bytes.assumingMemoryBound(to: UInt8.self))
     try writeScratch(at: offset, ledger)
   }
 
@@ -318,10 +318,10 @@ final class OpenFile {
       ledger.note(bytes, frame: frame)
     } else if within == 0 {
       scratch.removeAll(keepingCapacity: true)
-      scratch.append(contentsOf: bytes)
+      scratch.append(contentsOf: bytes.assumingMemoryBound(to: UInt8.self))
       scratchFrame = frame
     } else if scratchFrame == frame, within == scratch.count, within + bytes.count == PageSeal.pageBytes {
-      scratch.append(contentsOf: bytes)
+      scratch.append(contentsOf: bytes.assumingMemoryBound(to: UInt8.self))
       scratchFrame = 0
       scratch.withUnsafeBytes { ledger.note($0, frame: frame) }
     }

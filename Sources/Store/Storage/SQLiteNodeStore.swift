@@ -33,6 +33,7 @@ public final class SQLiteNodeStore: NodeStore {
   }
 
   private let directory: String
+  private var removed = RemovedSnapshots()
   private let files: any Files
   private let vfs: VFS
   private let options: Options
@@ -118,6 +119,7 @@ public final class SQLiteNodeStore: NodeStore {
   /// Closes the log and lets the directory go; states are closed by who opened them, before.
   public func close() {
     chunks.close()
+    removed.close()
     raftLog.close()
     lock.release()
   }
@@ -218,8 +220,11 @@ public final class SQLiteNodeStore: NodeStore {
 
   public func remove(_ name: String) throws(StorageError) {
     chunks.close()
-    try StateFile.remove(path(name), files: files)
+    guard StateFileName.isOutgoingSnapshot(name) else { return try StateFile.remove(path(name), files: files) }
+    try removed.remove(path(name), from: files)
   }
+
+  public func freeRemovedSpace() -> Bool { removed.freeSlice() }
 
   public func removeAllBut(_ names: [String]) throws(StorageError) {
     chunks.close()
@@ -291,6 +296,8 @@ private final class ChunkFile: Sendable {
     let file: any File
   }
 
+  private static let unsyncedBytesMax: Int64 = 4 << 20
+
   private let files: any Files
   private let open = Mutex<Open?>(nil)
 
@@ -326,6 +333,8 @@ private final class ChunkFile: Sendable {
       if offset == 0 { try file.truncate(to: 0) }
       guard try file.size() >= offset else { throw .corrupt(what: "a chunk that leaves a gap before it") }
       try file.write(bytes, at: offset)
+      // Gigabytes that reach the disk at once stall every log on it. This also holds the sender to the disk's pace.
+      if (offset + Int64(bytes.count)) / Self.unsyncedBytesMax > offset / Self.unsyncedBytesMax { try file.sync() }
     }
   }
 }

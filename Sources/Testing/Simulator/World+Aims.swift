@@ -104,7 +104,7 @@ extension World {
     case .remove:
       nodes[node].receivesSnapshot = false
       nodes[node].sendsSnapshot = false
-    case .apply, .checkpoint, .condemn, .dispute, .confirm, .aside: return
+    case .apply, .commit, .checkpoint, .condemn, .dispute, .confirm, .aside: return
     }
     guard huntsSnapshots, !isHealing, nodes[node].receivesSnapshot || nodes[node].sendsSnapshot else { return }
     // The end of it, when a file takes another's place, is short.

@@ -1,6 +1,8 @@
 import QuartetBase
 import QuartetJSON
 import QuartetClient
+import QuartetStorage
+import Synchronization
 import Testing
 import QuartetWire
 
@@ -42,7 +44,7 @@ struct FakeSource: DigestSource {
 /// A node with one key that goes on to check its tables, as the store on SQLite does.
 private struct TableCheckingSource: DigestSource {
   /// The places among the tables. The first stands for the row number -1, so it is greater than the second.
-  private static let places = [0xFF, 0].map { Key([UInt8](repeating: 0xFF, count: 1_008) + [UInt8](repeating: $0, count: 16) + [1]) }
+  private static let places = [-1, RowID(lastOf: Revision(7)).rawValue].map { ScrubCursor.rows(after: $0).key }
 
   var name: String
   var key: Key
@@ -96,6 +98,18 @@ private struct TableCheckingSource: DigestSource {
     #expect(report.nodes.map(\.verdict) == [.equal, .equal, .equal])
     #expect(report.nodes.map(\.rows) == [1, 1, 1])
     #expect(report.nodes.map(\.damaged) == sources.map(\.damaged))
+  }
+
+  @Test("It tells how many keys are compared, and then how far the history is checked")
+  func progress() async {
+    let steps = Mutex<[DigestComparison.Step]>([])
+    let tables = (0..<3).map { TableCheckingSource(name: "node-\($0)", key: "k") }
+    for sources in [sources(), tables] as [[any DigestSource]] {
+      var comparison = DigestComparison(keyspace: "wales", revision: Revision(9), sources: sources)
+      comparison.tell = { step in steps.withLock { $0.append(step) } }
+      _ = await comparison.run()
+    }
+    #expect(steps.withLock { $0 } == [10, 20, 30, 40].map { .keysCompared($0) } + [.historyChecked(Revision(7))])
   }
 
   @Test("An empty keyspace is verified too")

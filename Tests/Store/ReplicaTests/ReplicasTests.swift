@@ -302,7 +302,7 @@ struct ReplicasTests {
     var table = ReadTable(agesKeptSince: .zero)
     let read = ReadTable.Pending(
       client: client, request: ReadRequest(consistency: .linearizable, query: .outcome(.zero)), arrived: .zero)
-    table.running.append((1, read))
+    table.running[1] = read
     table.waiting.append((LogIndex(5), read))
     table.drop(connection: 1)
     #expect(table.count == 1)

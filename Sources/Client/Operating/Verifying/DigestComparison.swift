@@ -35,6 +35,14 @@ package struct DigestComparison: Sendable {
   package let keyspace: String
   package let revision: Revision
   let sources: [any DigestSource]
+  var tell: @Sendable (Step) -> Void = { _ in }
+
+  /// How far a comparison is.
+  package enum Step: Hashable, Sendable {
+    case keysCompared(UInt64)
+    /// After the keys, each node checks every row that it keeps. One of them has come to this revision.
+    case historyChecked(Revision)
+  }
 
   package struct Report: Hashable, Sendable {
     package var keyspace: String
@@ -113,38 +121,43 @@ package struct DigestComparison: Sendable {
     var progress = Progress(reports: sources.map { NodeReport(name: $0.name) })
     var start = Key([])
     while true {
-      guard let (pacer, first) = await pace(from: start, &progress) else { break }
-      let range = KeyRange(start: start, end: first.end)
-      let sums = await askOthers(range, except: pacer, progress)
-      var slice: [(position: Int, sum: Sum)] = [(pacer, first)]
-      for (position, result) in sums {
+      guard let pacer = await pace(from: start, &progress) else { break }
+      let range = KeyRange(start: start, end: pacer.sum.end)
+      var slice: [(position: Int, sum: Sum)] = []
+      for (position, result) in await askAll(range, after: pacer, progress) {
         switch result {
         case .success(let sum): slice.append((position, sum))
         case .failure(let error): progress.reports[position].verdict = .notVerified(reason: "\(error)")
         }
       }
       await judge(slice, range, &progress)
-      guard let end = first.end else { break }
+      guard let end = pacer.sum.end else { break }
+      tell(.keysCompared(progress.rows))
       start = end
     }
     return Report(keyspace: keyspace, revision: revision, rows: progress.rows, nodes: progress.reports)
   }
 
+  /// The node that has decided where a range ends, and what it has said of it.
+  private struct Pacer {
+    var position: Int
+    var sum: Sum
+    /// It is set if the node has passed its last key, and its tables are left.
+    var rest: KeyRange?
+  }
+
   /// The first node that answers for the next range decides where it ends.
-  private func pace(from start: Key, _ progress: inout Progress) async -> (position: Int, sum: Sum)? {
+  private func pace(from start: Key, _ progress: inout Progress) async -> Pacer? {
     for position in sources.indices where progress.isAsked(position) {
       do throws(QuartetError) {
         let query = DigestQuery(revision: revision, range: KeyRange(start: start, end: nil), limit: 0, perRow: false)
         let result = try await sources[position].digest(of: keyspace, query)
         var sum = Sum()
         sum.add(result)
-        guard let rest = try Self.rest(of: query.range, after: result) else { return (position, sum) }
-        if rest.start.isPlaceBehindKeys {
-          // The node has passed its last key, so this range has no end.
-          return (position, try await self.sum(rest, at: sources[position], addedTo: sum).get())
-        }
+        let rest = try Self.rest(of: query.range, after: result)
+        guard let rest, !rest.start.isPlaceBehindKeys else { return Pacer(position: position, sum: sum, rest: rest) }
         sum.end = rest.start
-        return (position, sum)
+        return Pacer(position: position, sum: sum)
       } catch {
         progress.reports[position].verdict = .notVerified(reason: "\(error)")
       }
@@ -163,12 +176,16 @@ package struct DigestComparison: Sendable {
     return rest.isEmpty ? nil : rest
   }
 
-  private func askOthers(
-    _ range: KeyRange, except pacer: Int, _ progress: Progress
+  private func askAll(
+    _ range: KeyRange, after pacer: Pacer, _ progress: Progress
   ) async -> [(position: Int, result: Result<Sum, QuartetError>)] {
     await withTaskGroup(of: (Int, Result<Sum, QuartetError>).self) { group in
-      for position in sources.indices where position != pacer && progress.isAsked(position) {
+      for position in sources.indices where position != pacer.position && progress.isAsked(position) {
         group.addTask { (position, await sum(range, at: sources[position])) }
+      }
+      group.addTask {
+        guard let rest = pacer.rest else { return (pacer.position, .success(pacer.sum)) }
+        return (pacer.position, await sum(rest, at: sources[pacer.position], addedTo: pacer.sum, tellsProgress: true))
       }
       var sums: [(position: Int, result: Result<Sum, QuartetError>)] = []
       for await (position, result) in group { sums.append((position, result)) }
@@ -178,7 +195,7 @@ package struct DigestComparison: Sendable {
 
   /// The whole of a range, in as many slices as the node makes of it.
   private func sum(
-    _ range: KeyRange, at source: any DigestSource, addedTo earlier: Sum = Sum()
+    _ range: KeyRange, at source: any DigestSource, addedTo earlier: Sum = Sum(), tellsProgress: Bool = false
   ) async -> Result<Sum, QuartetError> {
     var sum = earlier
     var left = range
@@ -189,6 +206,7 @@ package struct DigestComparison: Sendable {
         sum.add(result)
         guard let rest = try Self.rest(of: left, after: result) else { return .success(sum) }
         left = rest
+        if tellsProgress, let checked = ScrubCursor(rest.start).checkedRevision { tell(.historyChecked(checked)) }
       }
     } catch {
       // A node that was found damaged by the last slice leaves service and answers no further one.

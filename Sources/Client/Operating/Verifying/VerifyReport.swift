@@ -19,9 +19,10 @@ package struct VerifyReport: Sendable {
   /// Compares what the members hold.
   /// - Parameters:
   ///   - keyspace: nil for all.
-  ///   - begins: is told the name of each keyspace before it is read.
+  ///   - say: is told in words how far the comparison is.
   package static func verify(
-    _ keyspace: String?, _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval, begins: (String) -> Void
+    _ keyspace: String?, _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval,
+    say: @escaping @Sendable (String) -> Void
   ) async throws -> VerifyReport {
     var names = try await client.cluster(timeout: timeout).keyspaces.map(\.name)
     if let keyspace {
@@ -34,10 +35,12 @@ package struct VerifyReport: Sendable {
     let sources = members.map { ClientDigestSource(client: client, name: $0.name, timeout: timeout) }
     var reports: [DigestComparison.Report] = []
     for name in names {
-      begins(name)
+      say("verifying \(name)")
       let query = RangeQuery(range: .all, limit: 1, keysOnly: true)
-      let revision = try await client.keyspace(name).range(query, options: ReadOptions(timeout: timeout)).revision
-      reports.append(await DigestComparison(keyspace: name, revision: revision, sources: sources).run())
+      let all = try await client.keyspace(name).range(query, options: ReadOptions(timeout: timeout))
+      var comparison = DigestComparison(keyspace: name, revision: all.revision, sources: sources)
+      comparison.tell = { say("verifying \(name): \($0.text(keys: all.value.count, revision: all.revision))") }
+      reports.append(await comparison.run())
     }
     let mended = await ClusterView.ask(client, cluster).nodes.flatMap { node in
       (node.status?.groups ?? []).filter { $0.rebuilds > 0 && names.contains($0.keyspace) }
@@ -59,4 +62,14 @@ extension DigestComparison.NodeReport {
 
   /// Whether its rows were compared.
   package var isVerified: Bool { if case .notVerified = verdict { false } else { true } }
+}
+
+extension DigestComparison.Step {
+  func text(keys: Int, revision: Revision) -> String {
+    switch self {
+    case .keysCompared(let count): "\(count) of \(keys) keys are compared"
+    case .historyChecked(let checked):
+      "all keys are compared, and the history is checked through revision \(min(checked, revision)) of \(revision)"
+    }
+  }
 }

@@ -1,4 +1,7 @@
+import QuartetBase
+import QuartetNetwork
 import QuartetOperating
+import Synchronization
 
 /// `quartet cluster verify`
 enum VerifyCommand {
@@ -21,8 +24,16 @@ enum VerifyCommand {
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     let (timeout, console) = (try invocation.timeout(), invocation.console)
     return try await invocation.withClient { client, cluster in
+      let lastLogged = Mutex(Clock.now())
       let report = try await VerifyReport.verify(invocation.text("--keyspace"), client, cluster, timeout: timeout) {
-        console.progress("verifying \($0)", isMilestone: false)
+        text in
+        // A log gets a line every ten seconds.
+        let isLogged = lastLogged.withLock { last in
+          guard !console.isInteractive, Clock.now() - last >= .seconds(10) else { return false }
+          last = Clock.now()
+          return true
+        }
+        console.progress(text, isMilestone: isLogged)
       }
       let nodes = report.keyspaces.first?.nodes.count ?? 0
       console.progress("verified \(report.keyspaces.count) keyspaces on \(nodes) nodes", isMilestone: true)

@@ -42,7 +42,8 @@ struct ReadTable {
   var queued: [Pending] = []
   var asked: [(nonce: ReadNonce, at: Moment, reads: [Pending])] = []
   var waiting: [(index: LogIndex, read: Pending)] = []
-  var running: [(job: UInt64, read: Pending)] = []
+  /// By the number of their job.
+  var running: [UInt64: Pending] = [:]
   /// Answered "ask again"; they go out with the next tick or leader.
   var retrying: [Pending] = []
   var freshness = FreshnessMarks()
@@ -79,10 +80,7 @@ struct ReadTable {
     return (found.at, found.reads)
   }
 
-  mutating func takeRunning(_ job: UInt64) -> Pending? {
-    guard let position = running.firstIndex(where: { $0.job == job }) else { return nil }
-    return running.remove(at: position).read
-  }
+  mutating func takeRunning(_ job: UInt64) -> Pending? { running.removeValue(forKey: job) }
 
   /// Takes those whose index is applied.
   mutating func takeReady(_ applied: LogIndex) -> [Pending] {

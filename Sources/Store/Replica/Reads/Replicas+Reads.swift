@@ -135,7 +135,7 @@ extension Replicas {
     nextJob += 1
     var read = read
     read.atLeast = read.isPinned ? .zero : groups[slot].revision
-    groups[slot].reads.running.append((job, read))
+    groups[slot].reads.running[job] = read
     let work: ReadJob.Work = read.changes.map { .changes($0) } ?? .query(read.request.query)
     effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: work)))
   }

@@ -55,7 +55,9 @@ extension NodeStore {
     var states: [(group: GroupID, file: String, store: any StateStore)] = []
     for record in groups {
       do throws(StorageError) {
-        states.append((record.group, record.stateFile, try openState(record.group, file: record.stateFile)))
+        let state = try openState(record.group, file: record.stateFile)
+        state.recoverHeldBatches(of: record, from: log)
+        states.append((record.group, record.stateFile, state))
       } catch {
         switch error {
         case .corrupt: break

@@ -4,7 +4,7 @@ public import QuartetWire
 
 /// One group's state. One thread (the applier's) calls it; readers of other threads come from ``makeReader()``.
 public protocol StateStore: StateView {
-  /// As of the last commit.
+  /// As of the last batch.
   var header: StateHeader { get }
   /// Opens the transaction that one batch of entries shares.
   func begin() throws(StorageError)
@@ -12,6 +12,13 @@ public protocol StateStore: StateView {
   func apply(_ effects: [StateEffect], revision: Revision) throws(StorageError)
   /// Commits rows, memory and header together. Durable only when a checkpoint says so (``checkpoint(stepPages:)``).
   func commit(_ header: StateHeader) throws(StorageError)
+  /// Ends the batch like ``commit(_:)``, and readers see it. But it may be lost with the process until a later commit.
+  func hold(_ header: StateHeader) throws(StorageError)
+  /// The end of the batch that was held last, also before this start.
+  var lastHeld: HeldMark? { get }
+  /// Commits the batches that are held. They stay held if that fails.
+  func commitHeld() throws(StorageError)
+  /// Takes back the open batch, and no other.
   func rollback()
   /// Runs committed entries through the model: what ``Applier`` does for every store. It is a requirement so that each
   /// store has it compiled for itself.
@@ -50,6 +57,11 @@ extension StateStore {
     try Applier.apply(batch, to: self, digestInterval: digestInterval)
   }
 
+  /// For stores whose commits cost little.
+  public func hold(_ header: StateHeader) throws(StorageError) { try commit(header) }
+  public var lastHeld: HeldMark? { nil }
+  public func commitHeld() throws(StorageError) {}
+
   /// For stores that cannot be backed up.
   public func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool { try deleteCompacted() }
 
@@ -85,6 +97,8 @@ public enum ReadError: Error, Hashable, Sendable {
 /// Reads one group's state on a thread of its own. Each call is one short read transaction (250 ms at most); what does
 /// not fit is continued by the caller at the same revision.
 public protocol StateReader: AnyObject {
+  /// Lets the reads in `body` share one read transaction. They must be short, and known before this call.
+  func together(_ body: () -> Void)
   /// The header that the reader sees now.
   func header() throws(ReadError) -> StateHeader
   /// Answers from one consistent state, whose revision comes with it. A range stops at `Limits.rangeBytesMax` with
@@ -109,6 +123,8 @@ extension StateReader {
   public func answer(_ query: ReadRequest.Query) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
     try answer(query, between: {})
   }
+
+  public func together(_ body: () -> Void) { body() }
 
   /// For readers that answer queries alone.
   public func changes(after revision: Revision, limit: Int) throws(ReadError) -> [StateRow] { throw .storage(.missing) }
@@ -138,6 +154,7 @@ extension StateReader {
 
 extension NodeStore {
   public func stopVerifying() {}
+  public func freeRemovedSpace() -> Bool { false }
   /// For stores that keep nothing.
   public func releaseLogSpace() throws(StorageError) -> Bool { false }
   public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {}
@@ -181,6 +198,8 @@ public protocol NodeStore: AnyObject {
   func stopVerifying()
   /// Removes a file that is not in force; missing is fine.
   func remove(_ name: String) throws(StorageError)
+  /// Gives a slice of the space of removed files back to the file system. Returns whether more is left.
+  func freeRemovedSpace() -> Bool
   /// Keeps a state that is not in force any more under the name that `aside` gives it, durably: nothing else of the store
   /// removes it. The state must be closed. Doing it again changes nothing.
   func keep(_ aside: SetAside) throws(StorageError)

@@ -57,7 +57,8 @@ public final class StateWorker {
       if error.isFatal, operation.touchesState { throw error }
       switch operation {
       case .apply(let batch): broken[slot(batch.group)] = true
-      case .adopt(let group, _), .checkpoint(let group), .condemn(let group, _, _): broken[slot(group)] = true
+      case .adopt(let group, _), .commit(let group), .checkpoint(let group), .condemn(let group, _, _):
+        broken[slot(group)] = true
       case .aside(.keep(let aside)): broken[slot(aside.group)] = true
       case .export, .readChunk, .writeChunk, .verify, .remove, .dispute, .confirm, .aside: break
       }
@@ -73,7 +74,7 @@ public final class StateWorker {
     case .export(let group, _), .readChunk(let group, _, _, _, _): .exportFailed(group, error)
     case .writeChunk(let group, let transfer, _, _, _), .verify(let group, let transfer, _, _):
       .verified(group, transfer: transfer, false)
-    case .checkpoint(let group): .failed(group, .storage(error))
+    case .commit(let group), .checkpoint(let group): .failed(group, .storage(error))
     // The snapshot may be read in vain again and again; another one is asked for, less and less often.
     case .aside(.compare(let group, let transfer, _, _, _)): .verified(group, transfer: transfer, false)
     case .aside(.keep(let aside)): .failed(aside.group, .storage(error))
@@ -92,6 +93,9 @@ public final class StateWorker {
       } catch {
         return .failed(batch.group, error)
       }
+    case .commit(let group):
+      try commitHeld(group)
+      return nil
     case .export(let group, let name):
       exports.append((group, name))
       return nil
@@ -132,6 +136,10 @@ public final class StateWorker {
     }
   }
 
+  private func commitHeld(_ group: GroupID) throws(StorageError) {
+    if !broken[slot(group)] { try states[slot(group)].store.commitHeld() }
+  }
+
   private func attempt(_ operation: AsideOperation) throws(StorageError) -> StateDone {
     switch operation {
     case .compare(let group, let transfer, let snapshot, let revision, let known):
@@ -152,6 +160,7 @@ public final class StateWorker {
       return .aside(.compared(group, transfer: transfer, difference, kept: try stores.setAside()))
     case .keep(let aside):
       let slot = slot(aside.group)
+      try commitHeld(aside.group)
       exports.removeAll { $0.group == aside.group }
       broken[slot] = true
       states[slot].store.close()
@@ -198,7 +207,7 @@ public final class StateWorker {
   /// - Throws: `.io`: the disk failed, and the process says so and stops.
   public func housekeep() throws(StorageError) -> (done: [StateDone], more: Bool) {
     var done: [StateDone] = []
-    var more = false
+    var more = stores.freeRemovedSpace()
     for slot in states.indices where !broken[slot] {
       do throws(StorageError) {
         more = try housekeep(slot, into: &done) || more
@@ -289,7 +298,7 @@ extension StateOperation {
   /// Whether it works on a state in force, rather than on a snapshot's file, which is nobody's until it is.
   fileprivate var touchesState: Bool {
     switch self {
-    case .apply, .adopt, .checkpoint, .condemn, .dispute, .confirm, .aside(.keep): true
+    case .apply, .commit, .adopt, .checkpoint, .condemn, .dispute, .confirm, .aside(.keep): true
     case .export, .readChunk, .writeChunk, .verify, .remove, .aside: false
     }
   }
@@ -298,7 +307,7 @@ extension StateOperation {
   /// every group waiting, and behind them the removal of its own file, which takes the space.
   fileprivate var waitsForSpace: Bool {
     switch self {
-    case .apply, .adopt, .checkpoint, .condemn, .dispute, .remove, .aside(.keep): true
+    case .apply, .commit, .adopt, .checkpoint, .condemn, .dispute, .remove, .aside(.keep): true
     case .export, .readChunk, .writeChunk, .verify, .confirm, .aside: false
     }
   }

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetModel
 import QuartetRaft
 
-/// Runs committed entries through the model into a state store: one batch, one transaction.
+/// Runs committed entries through the model into a state store: one batch, all or nothing.
 public enum Applier {
   /// Applies all of `batch` or nothing of it.
   public static func apply(_ batch: ApplyBatch, to store: some StateStore) throws(ApplyError) -> ApplyReport {
@@ -12,16 +12,23 @@ public enum Applier {
   static func apply(
     _ batch: ApplyBatch, to store: some StateStore, digestInterval: UInt64
   ) throws(ApplyError) -> ApplyReport {
-    do throws(StorageError) { try store.begin() } catch { throw .storage(error) }
+    do throws(StorageError) {
+      // Readers wait for a batch only while others are held.
+      if !batch.isHeld { try store.commitHeld() }
+      try store.begin()
+    } catch { throw .storage(error) }
     do throws(ApplyError) {
       var report = ApplyReport(group: batch.group, header: store.header, results: [], digests: [])
       if batch.wantsKeys { report.changedKeys = [] }
       var run = Run(header: store.header, report: report, digestInterval: digestInterval)
       for entry in batch.entries { try run.apply(entry, to: store, wantsResult: wantsResult(batch, entry)) }
-      do throws(StorageError) { try store.commit(run.header) } catch { throw .storage(error) }
+      // Once the batch is held, a reader may use the store's tables.
+      if run.looksAtLeases { run.report.firstLeaseEnd = .some(store.leases().map(\.head.expires).min()) }
+      do throws(StorageError) { try batch.isHeld ? store.hold(run.header) : store.commit(run.header) } catch {
+        throw .storage(error)
+      }
       run.report.header = run.header
       run.report.changedKeys?.sort()
-      if run.looksAtLeases { run.report.firstLeaseEnd = .some(store.leases().map(\.head.expires).min()) }
       return run.report
     } catch {
       store.rollback()

@@ -11,6 +11,8 @@ public struct ApplyBatch: Hashable, Sendable {
   public var resultsFrom: LogIndex?
   /// Watchers want to know which keys change.
   var wantsKeys = false
+  /// Whether it shares a later commit. See ``CommitPace``.
+  package var isHeld = false
   public init(group: GroupID, entries: [Entry], resultsFrom: LogIndex?) {
     self.group = group
     self.entries = entries

@@ -11,14 +11,15 @@ extension Replicas {
     switch groups[slot].takeApplicable(restingFor: rest, countMax: countMax, at: now) {
     case .nothing: break
     case .load(let load): effects.append(.load(groups[slot].group, load))
-    case .apply(let entries): apply(slot, entries, into: &effects)
+    case .apply(let entries): apply(slot, entries, at: now, into: &effects)
     }
   }
 
-  private mutating func apply(_ slot: Int, _ entries: [Entry], into effects: inout [ReplicaEffect]) {
+  private mutating func apply(_ slot: Int, _ entries: [Entry], at now: Moment, into effects: inout [ReplicaEffect]) {
     groups[slot].isApplying = true
     var batch = ApplyBatch(group: groups[slot].group, entries: entries, resultsFrom: groups[slot].proposals.first)
     batch.wantsKeys = groups[slot].watches.isInUse
+    batch.isHeld = groups[slot].commits.holds(entries, at: now)
     effects.append(.state(.apply(batch)))
   }
 
@@ -40,7 +41,7 @@ extension Replicas {
         slot, "entry \(load.from), which is committed, is not in its log", condemning: false, at: now, into: &effects)
       return
     }
-    apply(slot, entries, into: &effects)
+    apply(slot, entries, at: now, into: &effects)
   }
 
   /// Entries of this node's log are not what was written. They are committed, or they would be in memory; a snapshot that

@@ -8,10 +8,16 @@ enum StateFileName {
   static let disputedSuffix = ".disputed"
   /// See ``ConfirmationFile``.
   static let confirmedSuffix = ".confirmed"
+  /// See ``HeldMarkFile``.
+  static let heldSuffix = ".held"
+  static let markerSuffixes = [condemnedSuffix, disputedSuffix, confirmedSuffix, heldSuffix]
   private static let lengthMax = 200
 
   /// Whether `name` is such a file, or SQLite's companion of one.
-  static func isOne(_ name: String) -> Bool { name.hasPrefix("state-") || name.hasPrefix("snapshot-") }
+  static func isOne(_ name: String) -> Bool { name.hasPrefix("state-") || isOutgoingSnapshot(name) }
+
+  /// Such a file never becomes a state, so no reader has it open.
+  static func isOutgoingSnapshot(_ name: String) -> Bool { name.hasPrefix("snapshot-") }
 
   /// Whether the program may open, write or remove a file of this name on a peer's or the log's word: nothing that
   /// leads out of the directory.
@@ -24,7 +30,7 @@ enum StateFileName {
 
   /// The file that `name` belongs to: itself, or the database that it is a companion of.
   static func database(of name: String) -> String {
-    for suffix in databaseSuffixes + [condemnedSuffix, disputedSuffix, confirmedSuffix] where name.hasSuffix(suffix) {
+    for suffix in databaseSuffixes + markerSuffixes where name.hasSuffix(suffix) {
       return String(name.dropLast(suffix.count))
     }
     return name

@@ -43,7 +43,7 @@ final class KeyIndex {
     }
   }
 
-  private struct LiveReads {
+  private final class LiveReads {
     let head: Statement
     let link: Statement
     let laterEntry: Statement

@@ -15,12 +15,20 @@ struct LiveScan {
   private let reverse: Bool
   /// Index entries that may still be looked at.
   private var budget: Int
-  /// What was not covered yet.
-  private(set) var rest: KeyRange
+  private let range: KeyRange
+  private var lastKey: Key?
   /// Whether the walk ended for want of budget; ``rest`` is where to go on.
   private(set) var isPaused = false
   private var entries: Statement
-  private var hasEntry: Bool
+  /// If it is false, no key is left.
+  private(set) var hasEntry: Bool
+
+  /// What was not covered yet.
+  var rest: KeyRange { lastKey.map(rest(past:)) ?? range }
+
+  private func rest(past key: Key) -> KeyRange {
+    reverse ? KeyRange(start: range.start, end: key) : KeyRange(start: key.successor, end: range.end)
+  }
 
   init(
     _ index: KeyIndex, _ range: KeyRange, upTo bound: RowID, reverse: Bool, budget: Int = .max
@@ -29,7 +37,7 @@ struct LiveScan {
     self.bound = bound
     self.reverse = reverse
     self.budget = budget
-    rest = range
+    self.range = range
     entries = try index.entries(range, upTo: bound, reverse: reverse)
     hasEntry = range.isEmpty ? false : try entries.step()
   }
@@ -44,7 +52,7 @@ struct LiveScan {
       }
       let key = Key(entries.bytes(0))
       let id = try newest(of: key)
-      if reverse { rest.end = key } else { rest.start = key.successor }
+      lastKey = key
       if let id, !id.isDeletion { return (key, id) }
     }
     return nil
@@ -58,6 +66,13 @@ struct LiveScan {
 
   /// The number in force of the key at which the walk stands; goes to the next key.
   private mutating func newest(of key: Key) throws(SQLiteError) -> RowID? {
+    if bound == .last, index.form == .live {
+      // This walk has one entry for each key.
+      let id = RowID(rawValue: entries.int64(1))
+      budget -= 1
+      hasEntry = try entries.step()
+      return id
+    }
     var found: RowID?
     var steps = 0
     var hasChanged = false
@@ -91,7 +106,7 @@ struct LiveScan {
   private mutating func seek(past key: Key) throws(SQLiteError) {
     // Another statement may take over, and one that was left standing would keep its read transaction open.
     entries.reset()
-    let range = reverse ? KeyRange(start: rest.start, end: key) : KeyRange(start: key.successor, end: rest.end)
+    let range = rest(past: key)
     entries = try index.entries(range, upTo: bound, reverse: reverse)
     hasEntry = range.isEmpty ? false : try entries.step()
   }

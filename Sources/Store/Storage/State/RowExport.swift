@@ -74,7 +74,7 @@ package protocol RowExporter: StateReader {
 
 extension SQLiteStateReader: RowExporter {
   func export(after revision: Revision) throws(ReadError) -> RowExport {
-    try slice("rows for a backup") { (header) throws(SQLiteError) in
+    try slice("rows for a backup", .long) { (header) throws(SQLiteError) in
       var batch = RowBatch(after: revision, through: max(header.revision, revision))
       batch.requests = try requests(after: revision)
       if batch.requests.count == Slice.rowsMax, let last = batch.requests.last {

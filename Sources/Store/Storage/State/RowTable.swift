@@ -87,7 +87,8 @@ final class RowTable {
 
   /// From ``columns``.
   /// - Throws: damaged when the row's bytes are not those that were written.
-  private func row(_ statement: Statement) throws(SQLiteError) -> StateRow {
+  /// - Parameter key: the key that the index has for it. The row's seal covers that, so the stored one need not be copied.
+  private func row(_ statement: Statement, unstampedAt key: Key? = nil) throws(SQLiteError) -> StateRow {
     let id = RowID(rawValue: statement.int64(0))
     let bytes = statement.bytes(8)
     guard Int64(bytes.count) == statement.int64(3) else { throw .damaged }
@@ -107,11 +108,11 @@ final class RowTable {
       return rest.isEmpty ? nil : StampTable.Packed(rest)
     }
     var row = StateRow(
-      revision: id.revision, ordinal: id.ordinal, key: Key(statement.bytes(7)), value: value,
+      revision: id.revision, ordinal: id.ordinal, key: key ?? Key(statement.bytes(7)), value: value,
       createRevision: Revision(UInt64(bitPattern: statement.int64(1))),
       version: UInt64(bitPattern: statement.int64(2)), lease: lease)
     guard statement.int64(6) == row.seal(with: packed).rawValue else { throw .damaged }
-    if let packed { row.stamp = try stamps.unpack(packed) }
+    if let packed, key == nil { row.stamp = try stamps.unpack(packed) }
     return row
   }
 
@@ -123,7 +124,16 @@ final class RowTable {
     return try self.row(rowAt)
   }
 
-  /// The same without its value; the row must be a put.
+  /// A live row as clients see it.
+  func item(_ key: Key, _ id: RowID, keysOnly: Bool) throws(SQLiteError) -> KeyValue {
+    if keysOnly { return try head(id).item(key, value: nil) }
+    try rowAt.bind(1, id.rawValue)
+    defer { rowAt.reset() }
+    guard try rowAt.step() else { throw .damaged }
+    return try row(rowAt, unstampedAt: key).item()
+  }
+
+  /// The head of the row of that number, which must be a put.
   func head(_ id: RowID) throws(SQLiteError) -> RowHead {
     try headAt.bind(1, id.rawValue)
     defer { headAt.reset() }

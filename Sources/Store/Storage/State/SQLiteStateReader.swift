@@ -17,116 +17,163 @@ final class SQLiteStateReader: StateReader {
     static let rowsMax = 5_000
     /// Bytes of values.
     static let bytesMax = 8 << 20
+    /// On the writer's connection a range does only this part of all three, because writes wait for it.
+    static let briefDivisor = 10
   }
   /// How often a read that its writer has stopped is tried again.
   private static let attemptsMax = 16
 
-  let connection: Connection
-  let meta: MetaTable
-  let rows: RowTable
-  private let results: ResultTable
-  private let requests: RequestTable
+  /// Revisions whose changes a watch may read on the writer's connection.
+  private static let briefRevisionsMax: UInt64 = 256
+
+  private let own: ReadTables
+  /// They are the writer's during a slice on its connection.
+  private var tables: ReadTables
+  /// A reader must not keep a closed state's connection open.
+  private weak var writer: StateWriter?
+  private var isSharing = false
+  /// It is set while a read transaction is open on the own connection.
+  private var openHeader: StateHeader?
   private let interrupts: ReaderInterrupts
   private let number: UInt64
 
   init(
-    path: String, files: any Files, vfs: VFS, cacheBytes: Int, interrupts: ReaderInterrupts
+    path: String, files: any Files, vfs: VFS, cacheBytes: Int, interrupts: ReaderInterrupts, writer: StateWriter? = nil
   ) throws(StorageError) {
     let connection = try StateFile.connect(path, files: files, vfs: vfs, mode: .readOnly, cacheBytes: cacheBytes)
     connection.leaveWALOnClose()
-    self.connection = connection
-    (meta, rows, results, requests) = try StateFile.preparing { () throws(SQLiteError) in
-      (
-        try MetaTable(connection), try RowTable(connection, isWritable: false),
-        try ResultTable(connection, isWritable: false), try RequestTable(connection, isWritable: false)
-      )
+    own = try StateFile.preparing { () throws(SQLiteError) in
+      ReadTables(
+        connection: connection, meta: try MetaTable(connection), rows: try RowTable(connection, isWritable: false),
+        requests: try RequestTable(connection, isWritable: false),
+        sessionResult: try ResultTable(connection, isWritable: false).get)
     }
+    tables = own
+    self.writer = writer
     self.interrupts = interrupts
     number = interrupts.add(connection.interrupt)
   }
 
   deinit { interrupts.remove(number) }
 
+  var connection: Connection { tables.connection }
+  var meta: MetaTable { tables.meta }
+  var rows: RowTable { tables.rows }
+
   // MARK: read transactions
 
   /// Runs `body` in one read transaction on a state that still knows `revision` (zero: now). It may run several times;
   /// only what it returns counts.
-  func slice<Result>(
-    _ what: StaticText, asOf revision: Revision = .zero, _ body: (StateHeader) throws(SQLiteError) -> Result
-  ) throws(ReadError) -> Result {
+  func slice<Answer>(
+    _ what: StaticText, _ reach: StateWriter.Reach, asOf revision: Revision = .zero,
+    _ body: (StateHeader) throws(SQLiteError) -> Answer
+  ) throws(ReadError) -> Answer {
+    func checked(_ header: StateHeader) throws(SQLiteError) -> Result<Answer, ReadError> {
+      guard revision <= header.revision else { return .failure(.futureRevision(header.revision)) }
+      if revision > .zero, let known = header.replacement(for: revision) { return .failure(.compacted(known)) }
+      return .success(try body(header))
+    }
+    let held: Result<Answer, ReadError>?
+    do {
+      held = try writer?.read(what, reach) { (lent, header) throws(SQLiteError) in
+        tables = lent
+        defer { tables = own }
+        return try checked(header)
+      }
+    } catch { throw .storage(error) }
+    if let held { return try held.get() }
     for _ in 0..<Self.attemptsMax {
-      var refusal: ReadError?
-      do throws(SQLiteError) {
-        if let result = try sliceOnce(revision, &refusal, body) { return result }
-      } catch {
+      let result: Result<Answer, ReadError>
+      do throws(SQLiteError) { result = try inOwnTransaction(checked) } catch {
         guard error.isInterrupt else { throw .storage(error.storage(what)) }
         continue
       }
-      if let refusal { throw refusal }
+      return try result.get()
     }
     throw .storage(.locked(holder: nil))
   }
 
-  /// nil with a reason in `refusal`.
-  private func sliceOnce<Result>(
-    _ revision: Revision, _ refusal: inout ReadError?, _ body: (StateHeader) throws(SQLiteError) -> Result
-  ) throws(SQLiteError) -> Result? {
+  private func inOwnTransaction<Answer>(_ body: (StateHeader) throws(SQLiteError) -> Answer) throws(SQLiteError) -> Answer {
+    do {
+      let header = if let openHeader { openHeader } else { try beginTransaction() }
+      let answer = try body(header)
+      if !isSharing { endTransaction() }
+      return answer
+    } catch {
+      endTransaction()
+      throw error
+    }
+  }
+
+  private func beginTransaction() throws(SQLiteError) -> StateHeader {
     try connection.begin(.deferred)
-    defer { endTransaction() }
     let header = try meta.header()
     if header.featureLevel >= 2 { try rows.followConversion() }
-    guard revision > .zero else { return try body(header) }
-    guard revision <= header.revision else {
-      refusal = .futureRevision(header.revision)
-      return nil
-    }
-    if let known = header.replacement(for: revision) {
-      refusal = .compacted(known)
-      return nil
-    }
-    return try body(header)
+    openHeader = header
+    return header
   }
 
   private func endTransaction() {
+    openHeader = nil
+    guard connection.isInTransaction else { return }
     do throws(SQLiteError) { try connection.commit() } catch { connection.rollback() }
+  }
+
+  func together(_ body: () -> Void) {
+    isSharing = true
+    body()
+    isSharing = false
+    endTransaction()
   }
 
   // MARK: StateReader
 
   func header() throws(ReadError) -> StateHeader {
-    try slice("a state's header") { header in header }
+    try slice("a state's header", .brief) { header in header }
   }
 
   func answer(
     _ query: ReadRequest.Query, between: () -> Void
   ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
     switch query {
+    case .range(let query) where query.range.isOneKey && !query.countOnly: try row(query)
     case .range(let query): try range(query, between: between)
     case .history(let key, let before, let limit): try history(key, before: before, limit: limit)
     case .outcome(let request):
-      try slice("a remembered request") { (header) throws(SQLiteError) in
-        (.outcome(RequestOutcome(try requests.get(request))), header.revision)
+      try slice("a remembered request", .brief) { (header) throws(SQLiteError) in
+        (.outcome(RequestOutcome(try tables.requests.get(request))), header.revision)
       }
     case .sessionOutcome(let session, let sequence):
-      try slice("a session's result") { (header) throws(SQLiteError) in
-        (.outcome(RequestOutcome(try results.get(session, sequence: sequence))), header.revision)
+      try slice("a session's result", .brief) { (header) throws(SQLiteError) in
+        (.outcome(RequestOutcome(try tables.sessionResult(session, sequence))), header.revision)
       }
     case .rows(let keys, let revision): try rows(of: keys, asOf: revision)
     }
   }
 
   func remembered(under names: Envelope) throws(ReadError) -> Remembered? {
-    try slice("a remembered result") { (header) throws(SQLiteError) -> [Remembered] in
-      if let result = try results.get(names.session, sequence: names.sequence) { return [result] }
-      return try requests.get(names.request).flatMap { $0.keepUntil < header.logTime ? nil : [$0] } ?? []
+    try slice("a remembered result", .brief) { (header) throws(SQLiteError) -> [Remembered] in
+      if let result = try tables.sessionResult(names.session, names.sequence) { return [result] }
+      return try tables.requests.get(names.request).flatMap { $0.keepUntil < header.logTime ? nil : [$0] } ?? []
     }.first
+  }
+
+  private func row(_ query: RangeQuery) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
+    try slice("a row", .brief, asOf: query.revision) { (header) throws(SQLiteError) in
+      let (key, revision) = (query.range.start, query.revision > .zero ? query.revision : header.revision)
+      var items: [KeyValue] = []
+      if let id = try rows.index.alive(key, at: RowID(asOf: revision, in: header)) {
+        items = [try rows.item(key, id, keysOnly: query.keysOnly)]
+      }
+      return (.range(RangeResult(items: items, more: false, count: items.count)), revision)
+    }
   }
 
   /// So few keys, and so many bytes at most, that one read transaction does.
   private func rows(
     of keys: [Key], asOf revision: Revision
   ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
-    try slice("some rows", asOf: revision) { (header) throws(SQLiteError) in
+    try slice("some rows", .brief, asOf: revision) { (header) throws(SQLiteError) in
       let revision = revision > .zero ? revision : header.revision
       var page = AnswerPage()
       for key in keys {
@@ -165,16 +212,20 @@ final class SQLiteStateReader: StateReader {
     _ query: RangeQuery, between: () -> Void
   ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
     var work = RangeWork(query)
+    var reach = StateWriter.Reach.brief
     while work.rest != nil {
       let before = work
-      work = try slice("a range", asOf: before.revision) { (header) throws(SQLiteError) in
+      work = try slice("a range", reach, asOf: before.revision) { (header) throws(SQLiteError) in
         try advance(before, header)
       }
+      reach = .long
       if work.rest != nil { between() }
     }
     work.result.more = !query.countOnly && work.result.count > work.result.items.count
     return (.range(work.result), work.revision)
   }
+
+  private var divisor: Int { connection === own.connection ? 1 : Slice.briefDivisor }
 
   /// One slice of `work`.
   private func advance(_ work: RangeWork, _ header: StateHeader) throws(SQLiteError) -> RangeWork {
@@ -189,10 +240,10 @@ final class SQLiteStateReader: StateReader {
     let bound = RowID(asOf: work.revision, in: header)
     if work.isFull, try countRest(range, upTo: bound, into: &work) { return work }
     var scan = try LiveScan(
-      rows.index, range, upTo: bound, reverse: work.query.reverse, budget: Slice.entriesMax)
+      rows.index, range, upTo: bound, reverse: work.query.reverse, budget: Slice.entriesMax / divisor)
     defer { scan.finish() }
-    var rowsLeft = Slice.rowsMax
-    var bytesLeft = Slice.bytesMax
+    var rowsLeft = Slice.rowsMax / divisor
+    var bytesLeft = Slice.bytesMax / divisor
     while let (key, id) = try scan.next() {
       work.result.count += 1
       guard !work.isFull else { continue }
@@ -200,7 +251,7 @@ final class SQLiteStateReader: StateReader {
       let fits = work.page.takes(item)
       if fits { work.result.items.append(item) }
       work.isFull = !fits || work.result.items.count >= work.limit
-      if work.isFull, try countRest(scan.rest, upTo: bound, into: &work) { return work }
+      if work.isFull, scan.hasEntry, try countRest(scan.rest, upTo: bound, into: &work) { return work }
       rowsLeft -= 1
       bytesLeft -= item.value?.bytes.count ?? 0
       if rowsLeft <= 0 || bytesLeft <= 0 {
@@ -214,7 +265,7 @@ final class SQLiteStateReader: StateReader {
 
   /// Lets SQLite count, which is far quicker than a walk. Returns false if the index cannot do that.
   private func countRest(_ rest: KeyRange, upTo bound: RowID, into work: inout RangeWork) throws(SQLiteError) -> Bool {
-    guard bound == .last, let counted = try rows.index.countLive(rest, limit: 5 * Slice.entriesMax) else { return false }
+    guard bound == .last, let counted = try rows.index.countLive(rest, limit: 5 * Slice.entriesMax / divisor) else { return false }
     work.result.count += counted.count
     work.rest = counted.rest
     return true
@@ -225,7 +276,7 @@ final class SQLiteStateReader: StateReader {
   private func history(
     _ key: Key, before: Revision, limit: Int
   ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
-    try slice("a key's history") { (header) throws(SQLiteError) in
+    try slice("a key's history", .long) { (header) throws(SQLiteError) in
       let bound = before == .zero ? RowID.last : RowID(firstOf: before)
       // A page may begin below what compaction has left: what it left is to be seen, to know that nothing else is there.
       let start = max(bound, RowID(firstOf: Revision(header.compacted.rawValue + 1)))
@@ -256,7 +307,7 @@ final class SQLiteStateReader: StateReader {
   }
 
   func changes(after revision: Revision, limit: Int) throws(ReadError) -> [StateRow] {
-    try slice("changes") { (_) throws(SQLiteError) in
+    try slice("changes", .long) { (_) throws(SQLiteError) in
       var found: [StateRow] = []
       var bytes = 0
       try rows.rows(after: RowID(lastOf: revision), limit: .max) { (id, _, row) throws(SQLiteError) in
@@ -272,7 +323,8 @@ final class SQLiteStateReader: StateReader {
   }
 
   func changes(_ query: ChangeQuery) throws(ReadError) -> (page: ChangePage, revision: Revision) {
-    try slice("changes") { (header) throws(SQLiteError) -> Result<(page: ChangePage, revision: Revision), ReadError> in
+    let isRecent = try header().revision.rawValue <= query.after.rawValue &+ Self.briefRevisionsMax
+    return try slice("changes", isRecent ? .brief : .long) { (header) throws(SQLiteError) -> Result<(page: ChangePage, revision: Revision), ReadError> in
       var gathering: ChangeGathering
       do throws(ReadError) { gathering = try ChangeGathering(query, header) } catch { return .failure(error) }
       let end = RowID(lastOf: gathering.page.through)
@@ -300,7 +352,7 @@ final class SQLiteStateReader: StateReader {
   func digest(_ query: DigestQuery) throws(ReadError) -> DigestResult {
     let scrub = StateScrub(connection, rows: rows)
     do throws(ReadError) {
-      return try slice("a digest", asOf: query.revision) { (header) throws(SQLiteError) in
+      return try slice("a digest", .committed, asOf: query.revision) { (header) throws(SQLiteError) in
         try scrub.slice(query, revision: query.revision > .zero ? query.revision : header.revision)
       }
     } catch {

@@ -6,7 +6,7 @@ public import QuartetSQLite
 /// One group's state in a SQLite file. One thread, the applier's, uses it.
 ///
 /// One connection writes, checkpoints and copies snapshots, so that on a libsqlite3 with the WAL-reset fault no
-/// checkpoint ever overlaps a commit.
+/// checkpoint ever overlaps a commit. Everything but a batch first commits what ``StateWriter`` holds.
 ///
 /// After an error other than `.full` nothing more is written: a failed sync proves nothing about earlier writes
 /// (``QuartetBase/File/sync()``), so the same error answers every later call, and the process stops.
@@ -34,25 +34,12 @@ public final class SQLiteStateStore: StateStore {
     }
   }
 
-  /// What goes when the store is closed.
-  private struct Tables {
-    let connection: Connection
-    let meta: MetaTable
-    let rows: RowTable
-    let sessions: SessionTable
-    let requests: RequestTable
-  }
-
   private let path: String
   private let files: any Files
   private let vfs: VFS
   private let options: Options
   private let readers = ReaderInterrupts()
-  private var open: Tables?
-  private var isInTransaction = false
-  private var heads = HeadCache()
-  private var failure: StorageError?
-  private var frames: DurableFrames
+  private var open: StateWriter?
   /// Of the WAL, as it was found on a disk that was full: they may look durable and not be.
   private var unsettledBytes: Int64 = 0
   private var snapshot: StateSnapshotCopy?
@@ -60,8 +47,15 @@ public final class SQLiteStateStore: StateStore {
   private var releasesAllPages = false
   /// A vacuum has removed pages that the file still holds.
   private var awaitsTruncation = false
+  /// No compacted row through this revision is left.
+  private var sweptThrough = Revision.zero
+  /// The count of commits at which the file was last found to need no vacuum.
+  private var commitsVacuumed = -1
+  /// It stands for the header once the store is closed.
+  private var lastHeader: StateHeader
+  private var heldMark: HeldMarkFile
 
-  public private(set) var header: StateHeader
+  public var header: StateHeader { open?.header ?? lastHeader }
 
   /// Opens the state file at `path`.
   ///
@@ -106,153 +100,74 @@ public final class SQLiteStateStore: StateStore {
     self.options = options
     let connection = try StateFile.connect(
       path, files: files, vfs: vfs, mode: .readWrite, cacheBytes: options.cacheBytes)
-    let tables = try StateFile.preparing { () throws(SQLiteError) in
-      Tables(
-        connection: connection, meta: try MetaTable(connection), rows: try RowTable(connection, isWritable: true),
-        sessions: try SessionTable(connection), requests: try RequestTable(connection, isWritable: true))
-    }
-    header = try storing("a state's header") { () throws(SQLiteError) in try tables.meta.header() }
-    connection.setBusyTimeout()
-    frames = DurableFrames(opened: LogIndex(header.applied))
-    open = tables
+    let writer = try StateWriter(connection)
+    lastHeader = writer.header
+    heldMark = HeldMarkFile(ofStateAt: path, files: files)
+    open = writer
   }
 
   deinit { close() }
 
   public func close() {
     abandonSnapshot()
-    guard let connection = open?.connection else { return }
+    guard let writer = open else { return }
+    heldMark.close()
+    writer.close()
+    lastHeader = writer.header
     open = nil
-    if failure != nil { connection.leaveWALOnClose() }
-    connection.close()
+    writer.connection.close()
   }
 
-  private var tables: Tables {
+  private var tables: StateWriter {
     guard let open else { preconditionFailure("a state store is used after it was closed") }
     return open
   }
 
-  /// Runs `body` unless an earlier error forbids it, and remembers an error that forbids what comes later.
   private func guarded<Result>(
-    _ what: StaticText, _ body: (Tables) throws(SQLiteError) -> Result
-  ) throws(StorageError) -> Result {
-    if let failure { throw failure }
-    let tables = tables
-    do throws(SQLiteError) { return try body(tables) } catch {
-      let error = error.storage(what)
-      switch error {
-      // Nothing was changed, and nothing is in doubt.
-      case .full, .locked: break
-      default: failure = error
-      }
-      throw error
-    }
-  }
+    _ what: StaticText, _ body: (StateWriter) throws(SQLiteError) -> Result
+  ) throws(StorageError) -> Result { try tables.guarded(what, body) }
 
   // MARK: transactions
 
-  public func begin() throws(StorageError) {
-    precondition(!isInTransaction, "a batch begins in another")
-    try guarded("beginning a batch") { (tables) throws(SQLiteError) in try tables.connection.begin(.immediate) }
-    tables.sessions.begin()
-    isInTransaction = true
-  }
+  public func begin() throws(StorageError) { try tables.begin() }
 
   public func apply(_ effects: [StateEffect], revision: Revision) throws(StorageError) {
-    precondition(isInTransaction, "effects outside a batch")
-    try guarded("storing effects") { (tables) throws(SQLiteError) in
-      var stamp: (whole: Stamp, packed: StampTable.Packed)?
-      for effect in effects { try store(effect, revision, &stamp, tables) }
-    }
+    try tables.apply(effects, revision: revision)
   }
 
-  private func store(
-    _ effect: StateEffect, _ revision: Revision, _ stamp: inout (whole: Stamp, packed: StampTable.Packed)?,
-    _ tables: Tables
-  ) throws(SQLiteError) {
-    switch effect {
-    case .stamp(let new):
-      stamp = (new, try tables.rows.stamps.pack(new))
-    case .put(let ordinal, let key, let value, let createRevision, let version, let replaced, let lease):
-      try tables.rows.insert(
-        StateRow(
-          revision: revision, ordinal: ordinal, key: key, value: value, createRevision: createRevision,
-          version: version, lease: lease), stamp?.packed, replacing: replaced)
-      heads.set(
-        key,
-        RowHead(
-          createRevision: createRevision, modRevision: revision, ordinal: ordinal, version: version,
-          valueDigest: value.digest, valueBytes: UInt32(value.bytes.count), lease: lease))
-    case .delete(let ordinal, let key, let replaced):
-      try tables.rows.insert(
-        StateRow(revision: revision, ordinal: ordinal, key: key, value: nil, createRevision: .zero, version: 0),
-        stamp?.packed, replacing: replaced)
-      heads.set(key, nil)
-    case .putSession(let id, let head):
-      tables.sessions.put(id, head)
-    case .removeSession(let id):
-      tables.sessions.remove(id)
-    case .rememberInSession(let id, let sequence, let remembered):
-      tables.sessions.remember(id, sequence: sequence, remembered)
-    case .forgetInSession(let id, let below):
-      tables.sessions.forget(id, below: below)
-    case .remember(let request, let remembered):
-      try tables.requests.remember(request, remembered)
-    case .forget(let request):
-      try tables.requests.forget(request)
-    case .compact(let target):
-      // The header says it; the rows go in `deleteCompacted()`.
-      if let stamp { try tables.rows.stamps.record(Compaction(revision: revision, target: target, stamp: stamp.whole)) }
-    }
+  public func commit(_ header: StateHeader) throws(StorageError) { try tables.commit(header) }
+
+  public func hold(_ header: StateHeader) throws(StorageError) {
+    try heldMark.write(HeldMark(index: LogIndex(header.applied), hash: header.entryHash))
+    tables.hold(header)
   }
 
-  public func commit(_ header: StateHeader) throws(StorageError) {
-    precondition(isInTransaction, "a commit without a batch")
-    precondition(header.applied >= self.header.applied, "applied would go back to \(header.applied)")
-    try guarded("committing a batch") { (tables) throws(SQLiteError) in
-      try tables.sessions.flush()
-      try tables.meta.set(.header, header.bytes)
-      if header.featureLevel != self.header.featureLevel { try StateFile.setVersion(for: header, tables.connection) }
-      try tables.connection.commit()
-    }
-    tables.sessions.begin()
-    isInTransaction = false
-    self.header = header
-    frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames)
-  }
-
-  public func rollback() {
-    guard isInTransaction else { return }
-    isInTransaction = false
-    tables.connection.rollback()
-    tables.sessions.rollback()
-    tables.requests.rollback()
-    tables.rows.stamps.rollback()
-    heads.forget()
-  }
+  public var lastHeld: HeldMark? { heldMark.read() }
+  public func commitHeld() throws(StorageError) { try tables.commitHeld() }
+  public func rollback() { open?.rollback() }
 
   // MARK: the write-ahead log
 
-  public var durableApplied: LogIndex { frames.durable }
+  public private(set) var durableApplied = LogIndex.zero
 
   public var wantsCheckpoint: Bool {
-    frames.pending >= options.checkpointFrames || frames.frames >= options.walFramesMax
+    tables.alone { $0.frames.pending >= options.checkpointFrames || $0.frames.frames >= options.walFramesMax }
   }
 
   public func checkpoint() throws(StorageError) -> LogIndex {
     try checkpoint(.passive)
-    return frames.durable
+    return durableApplied
   }
 
   /// Returns false if another connection stood in the way of `mode`. It never waits for one.
   @discardableResult
   private func checkpoint(_ mode: Connection.CheckpointMode) throws(StorageError) -> Bool {
-    precondition(!isInTransaction, "a checkpoint in a batch")
+    try commitHeld()
     if unsettledBytes > 0 {
       try SettledWAL.rewrite(of: path, through: unsettledBytes, files)
       unsettledBytes = 0
     }
-    if frames.frames >= options.walFramesMax { readers.fire() }
+    if tables.frames.frames >= options.walFramesMax { readers.fire() }
     let found = try guarded("a checkpoint") { (tables) throws(SQLiteError) in
       tables.connection.setBusyTimeout(milliseconds: 0)
       defer { tables.connection.setBusyTimeout() }
@@ -260,7 +175,8 @@ public final class SQLiteStateStore: StateStore {
     }
     // Busy: another connection is at it, or recovers; nothing is known, and nothing is lost by waiting.
     if let log = found.logFrames, let backfilled = found.backfilledFrames, !found.wasBusy {
-      frames.checkpointed(log: log, backfilled: backfilled)
+      tables.frames.checkpointed(log: log, backfilled: backfilled)
+      durableApplied = tables.frames.durable
     }
     return !found.wasBusy
   }
@@ -276,16 +192,23 @@ public final class SQLiteStateStore: StateStore {
   public func deleteCompacted() throws(StorageError) -> Bool { try deleteCompacted(through: header.compacted) }
 
   public func deleteCompacted(through limit: Revision) throws(StorageError) -> Bool {
-    precondition(!isInTransaction, "a sweep in a batch")
     let end = min(header.compacted, limit)
+    // It is asked after every batch of every keyspace, and to look into the file would end the held transaction.
+    let mayNeedVacuum = tables.alone { !$0.isHolding && $0.commitCount != commitsVacuumed }
+    guard end > sweptThrough || releasesAllPages || awaitsTruncation || mayNeedVacuum else { return false }
+    try commitHeld()
     let bound = RowID(lastOf: end)
     let isMore = try guarded("deleting compacted rows") { (tables) throws(SQLiteError) in
-      guard end > .zero, try tables.meta.swept() < bound else { return try vacuum(tables) }
+      guard end > .zero, try tables.meta.swept() < bound else {
+        sweptThrough = max(sweptThrough, end)
+        return try vacuum(tables)
+      }
       try tables.connection.transaction { () throws(SQLiteError) in try Self.sweep(tables, through: bound) }
+      commitsVacuumed = -1
       return true
     }
     if isMore {
-      frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames)
+      tables.frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames)
     } else if awaitsTruncation {
       // SQLite shortens a file only at a complete checkpoint, and no write may come that leads to one.
       let isTruncated = try checkpoint(.truncate)
@@ -299,7 +222,7 @@ public final class SQLiteStateStore: StateStore {
   /// Each row through `bound` supersedes what its key had before, and a deletion then has nothing left to hide. Rows
   /// are looked at in the order of their changes, once in their life, so the work follows what was written, not what is
   /// kept.
-  private static func sweep(_ tables: Tables, through bound: RowID) throws(SQLiteError) {
+  private static func sweep(_ tables: StateWriter, through bound: RowID) throws(SQLiteError) {
     let found = try tables.rows.changes(
       after: try tables.meta.swept(), through: bound, limit: sweptRowsPerSlice)
     for (id, key) in found { try tables.rows.sweep(key, id) }
@@ -307,7 +230,7 @@ public final class SQLiteStateStore: StateStore {
     try tables.meta.setSwept(position ?? bound)
   }
 
-  private func vacuum(_ tables: Tables) throws(SQLiteError) -> Bool {
+  private func vacuum(_ tables: StateWriter) throws(SQLiteError) -> Bool {
     // A snapshot in the making would have to begin again.
     guard snapshot == nil else { return false }
     let free = try tables.connection.pragma("freelist_count")
@@ -315,6 +238,7 @@ public final class SQLiteStateStore: StateStore {
     let kept = releasesAllPages ? Int64(Self.vacuumedPagesPerSlice) : Self.freePagesKept + pages / 8
     guard free > kept else {
       releasesAllPages = false
+      commitsVacuumed = tables.commitCount
       return false
     }
     try tables.connection.execute("PRAGMA incremental_vacuum(\(Self.vacuumedPagesPerSlice))")
@@ -327,19 +251,21 @@ public final class SQLiteStateStore: StateStore {
   public var wantsConversion: Bool { header.featureLevel >= 2 && tables.rows.index.form != .live }
 
   public func convert() throws(StorageError) {
-    precondition(!isInTransaction && wantsConversion, "a conversion at the wrong time")
+    precondition(wantsConversion, "a conversion at the wrong time")
+    try commitHeld()
     try guarded("converting the index of keys") { (tables) throws(SQLiteError) in
       try IndexConversion.advance(tables.rows, tables.meta, entries: options.convertedPerSlice)
     }
-    frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames)
+    commitsVacuumed = -1
+    tables.frames.committed(LogIndex(header.applied), frame: tables.connection.walFrames)
   }
 
   // MARK: snapshots and readers
 
   public func snapshotStep(to name: String) throws(StorageError) -> StateSnapshot? {
-    precondition(!isInTransaction, "a step of a snapshot in a batch")
-    if let failure { throw failure }
     do throws(StorageError) {
+      try commitHeld()
+      if let failure = tables.failure { throw failure }
       if snapshot?.name != name {
         abandonSnapshot()
         snapshot = try StateSnapshotCopy(
@@ -356,21 +282,22 @@ public final class SQLiteStateStore: StateStore {
   }
 
   public func abandonSnapshot() {
-    snapshot?.abandon()
+    // The copy belongs to the writer's connection, which a reader may have.
+    open?.alone { _ in snapshot?.abandon() }
     snapshot = nil
   }
 
   public func makeReader() throws(StorageError) -> any StateReader {
     try SQLiteStateReader(
-      path: path, files: files, vfs: vfs, cacheBytes: options.readerCacheBytes, interrupts: readers)
+      path: path, files: files, vfs: vfs, cacheBytes: options.readerCacheBytes, interrupts: readers, writer: open)
   }
 
   // MARK: StateView
 
   public func head(_ key: Key) throws(StorageError) -> RowHead? {
-    if let known = heads.head(key) { return known }
+    if let known = tables.heads.head(key) { return known }
     let head = try guarded("a row's head") { (tables) throws(SQLiteError) in try tables.rows.head(key) }
-    heads.set(key, head)
+    tables.heads.set(key, head)
     return head
   }
 
@@ -440,14 +367,4 @@ extension RowID {
 
   /// The same for a reader, which knows that the state's own revision is now.
   init(asOf revision: Revision, in header: StateHeader) { self.init(asOf: revision < header.revision ? revision : nil) }
-}
-
-extension RowTable {
-  /// A live row as clients see it.
-  func item(_ key: Key, _ id: RowID, keysOnly: Bool) throws(SQLiteError) -> KeyValue {
-    if keysOnly { return try head(id).item(key, value: nil) }
-    let row = try row(id)
-    guard row.key == key else { throw .damaged }
-    return row.item()
-  }
 }

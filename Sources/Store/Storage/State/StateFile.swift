@@ -105,8 +105,7 @@ public enum StateFile {
   /// The WAL goes first: one that outlived its file would be played into the next file of that name.
   public static func remove(_ path: String, files: any Files) throws(StorageError) {
     var isAnyThere = false
-    let companions = [StateFileName.condemnedSuffix, StateFileName.disputedSuffix, StateFileName.confirmedSuffix]
-    for suffix in ["-wal", "-journal", "-shm", ""] + companions {
+    for suffix in ["-wal", "-journal", "-shm", ""] + StateFileName.markerSuffixes {
       do throws(StorageError) {
         try files.delete(path + suffix)
         isAnyThere = true

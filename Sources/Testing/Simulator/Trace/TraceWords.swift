@@ -147,6 +147,7 @@ struct TraceWords {
     case .verify(let group, let transfer, _, let description):
       "verifies \(name(group)) snapshot \(transfer) at \(description.mark.mark)"
     case .adopt(let group, _): "adopts the snapshot of \(name(group))"
+    case .commit(let group): "commits \(name(group))"
     case .checkpoint(let group): "checkpoints \(name(group))"
     case .confirm(let group, _, let confirmation): "records that \(name(group)) is confirmed through \(confirmation.index)"
     case .dispute(let group, _, let dispute): "\(dispute == nil ? "ends" : "records") a dispute about \(name(group))"

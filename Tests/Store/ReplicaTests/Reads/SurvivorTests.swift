@@ -39,6 +39,16 @@ struct SurvivorTests {
     return bench
   }
 
+  @Test("A linearizable read at an applied revision waits for a leader, whose history may be another")
+  func pinnedReads() throws {
+    let bench = try survivor(Self.hour)
+    for revision: UInt64 in [3, 4, 0] {
+      let request = ReadRequest(consistency: .linearizable, query: .rows(["key"], revision: Revision(revision)))
+      bench.feed(.client(ClientToken(connection: 1, number: revision), .read(keyspace: "england", request)))
+    }
+    #expect(bench.replies == [])
+  }
+
   private func ask(_ bench: Bench, maxAge: Interval, notBefore: Revision = .zero) {
     let request = ReadRequest(
       consistency: .stale(maxAge: maxAge, notBefore: notBefore), query: .range(RangeQuery(range: .all)))

@@ -13,6 +13,18 @@ struct ReserveTests {
   private static let reserve = directory + "/reserve"
   private static let stranger = directory + "/somebody.else"
 
+  @Test("A large snapshot is synced as it arrives, and its space is freed in slices")
+  func largeSnapshot() throws {
+    let files = MemoryFiles()
+    let store = try open(files)
+    let (chunk, syncs) = ([UInt8](repeating: 1, count: 1 << 20), files.counts.syncs)
+    for number: UInt64 in 0..<40 { try store.writeChunk("snapshot-1.db", offset: number << 20, bytes: chunk) }
+    #expect(files.counts.syncs == syncs + 10)
+    try store.remove("snapshot-1.db")
+    #expect(throws: StorageError.self) { try store.readChunk("snapshot-1.db", offset: 0, count: 1) }
+    #expect([store.freeRemovedSpace(), store.freeRemovedSpace()] == [true, false])
+  }
+
   private func open(_ files: MemoryFiles) throws(StorageError) -> SQLiteNodeStore {
     var random = SplitMix64(seed: 6)
     return try SQLiteNodeStore.open(

@@ -121,6 +121,38 @@ struct SQLiteNodeStoreTests {
     store.close()
   }
 
+  @Test("applies the held batches of a dead process again, and no other entries", arguments: [false, true])
+  func heldBatches(isReplaced: Bool) throws {
+    let (files, group) = (MemoryFiles(), LogScript.group1)
+    var (record, store) = try open(files)
+    try found(store)
+    var script = LogScript()
+    func entries(_ count: Int, term: UInt64) -> [Entry] {
+      (0..<count).map { _ in script.entry(group, term: term, bytes: 0, configuration: LogScript.configuration(2)) }
+    }
+    let logged = entries(4, term: 2)
+    try store.log.perform([.write([LogScript.write(group, entries: logged)])])
+    let state = try store.openState(group, file: GroupRecord.foundingFile(LogScript.genesis.groups[0]))
+    var batch = ApplyBatch(group: group, entries: Array(logged[..<3]), resultsFrom: nil)
+    batch.isHeld = true
+    _ = try Applier.apply(batch, to: state)
+    // Closing cannot commit, so the files are as a kill leaves them.
+    files.fillUp(atWrite: 1)
+    state.close()
+    files.makeRoom()
+    if isReplaced {
+      script.truncate(group, from: LogIndex(3))
+      try store.log.perform([.write([LogScript.write(group, truncateFrom: LogIndex(3), entries: entries(3, term: 3))])])
+    }
+    store.close()
+
+    (record, store) = try open(files)
+    let states = try store.openStates(of: record.groups)
+    #expect(states[0].store.header.applied == (isReplaced ? 1 : 4))
+    for state in states { state.store.close() }
+    store.close()
+  }
+
   /// Where one replica stands against one, an administrator says by that which is right.
   @Test("starts without a state file that was removed, and says that this one has to be rebuilt")
   func removedState() throws {

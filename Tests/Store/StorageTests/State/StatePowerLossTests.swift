@@ -15,7 +15,7 @@ struct StatePowerLossTests {
   private struct Run {
     /// As the store told before the step that failed.
     var durable = LogIndex.zero
-    /// Applied index of the last commit that returned.
+    /// Applied index of the last batch that returned.
     var committed: UInt64
     /// Applied index of the batch that was being committed.
     var attempted: UInt64
@@ -50,8 +50,9 @@ struct StatePowerLossTests {
       var snapshots = 0
       while position < work.entries.count {
         let count = min(1 + random.below(6), work.entries.count - position)
-        let batch = ApplyBatch(
+        var batch = ApplyBatch(
           group: StateWorkload.group, entries: Array(work.entries[position..<position + count]), resultsFrom: nil)
+        batch.isHeld = random.oneIn(2)
         run.attempted = batch.entries[count - 1].index.rawValue
         try attempt { () throws(StorageError) in
           do throws(ApplyError) { _ = try Applier.apply(batch, to: store) } catch {

@@ -19,6 +19,8 @@ private final class Meeting: Sendable {
   /// The digests that readers took, with the revision of each.
   let seen = Mutex<[(UInt64, Digest)]>([])
   let wrong = Mutex<[String]>([])
+  /// The revision of the last batch that the writer has ended.
+  let answered = Mutex(Revision.zero)
   /// Set hashes that were true, by revision.
   let hashes = Mutex<[UInt64: Digest]>([:])
 }
@@ -149,7 +151,10 @@ struct StateStoreTests {
         meeting.hashes.withLock { $0[work.revision.rawValue] = work.header.setHash }
         batch.append(try work.add(work.command()))
         meeting.hashes.withLock { $0[work.revision.rawValue] = work.header.setHash }
-        _ = try Applier.apply(ApplyBatch(group: StateWorkload.group, entries: batch, resultsFrom: nil), to: store)
+        var applied = ApplyBatch(group: StateWorkload.group, entries: batch, resultsFrom: nil)
+        applied.isHeld = round % 5 != 0
+        let answered = try Applier.apply(applied, to: store).header.revision
+        meeting.answered.withLock { $0 = answered }
         if store.wantsCheckpoint { _ = try store.checkpoint() }
         _ = try store.deleteCompacted()
       }
@@ -167,7 +172,9 @@ struct StateStoreTests {
     var isFirst = true
     while isFirst || !meeting.isDone.withLock({ $0 }) {
       do {
+        let answered = meeting.answered.withLock { $0 }
         let (value, revision) = try reader.answer(.range(RangeQuery(range: KeyRange(prefix: Key("same/")))))
+        if revision < answered { meeting.wrong.withLock { $0.append("\(revision) was read after \(answered)") } }
         guard case .range(let range) = value else { continue }
         if Set(range.items.map(\.modRevision)).count > 1 {
           meeting.wrong.withLock { $0.append("torn batch at \(revision)") }

@@ -1,11 +1,11 @@
-internal import QuartetBase
+package import QuartetBase
 
 /// Where a scrub goes on: at a key, or among what has no keys, for which a key that nobody can write stands.
 ///
-/// ``QuartetWire/DigestResult/next`` has the form of a key. A bound of a range may be one byte longer than a key
+/// ``DigestResult/next`` has the form of a key. A bound of a range may be one byte longer than a key
 /// (``QuartetBase/Limits/keyBytesMax``), and then ends in zero because it is a key's successor; one that ends otherwise is
 /// ours.
-enum ScrubCursor: Hashable {
+package enum ScrubCursor: Hashable {
   case key(Key)
   /// Rows of the table above this number.
   case rows(after: Int64)
@@ -18,7 +18,7 @@ enum ScrubCursor: Hashable {
   private static let mark: UInt8 = 1
   private static let tailBytes = 18
 
-  init(_ start: Key) {
+  package init(_ start: Key) {
     let bytes = start.bytes
     let head = Self.byteCount - Self.tailBytes
     guard bytes.count == Self.byteCount, bytes.last == Self.mark, bytes[..<head].allSatisfy({ $0 == 0xFF }) else {
@@ -36,7 +36,17 @@ enum ScrubCursor: Hashable {
     }
   }
 
-  var key: Key {
+  /// The revision through which the table of rows is checked. It is nil at a key, and the highest behind that table.
+  package var checkedRevision: Revision? {
+    switch self {
+    case .key: nil
+    // A row's number has its revision above the lowest 15 bits.
+    case .rows(let after): Revision(UInt64(max(after, 0) >> 15))
+    case .results, .requests: Revision(.max)
+    }
+  }
+
+  package var key: Key {
     switch self {
     case .key(let key): key
     case .rows(let after): Self.key(1, after, 0)

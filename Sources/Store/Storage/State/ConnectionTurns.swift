@@ -1,0 +1,80 @@
+import Glibc
+
+/// Lets the readers of a state use the writer's connection while its transaction holds batches.
+///
+/// The writer always goes first. A reader that waits is let go as soon as everything is committed, so it never waits
+/// for a checkpoint or a snapshot.
+final class ConnectionTurns: @unchecked Sendable {
+  enum Admission {
+    /// Everything is committed, so the reader's own connection has it.
+    case notNeeded
+    /// The reader has the connection until it calls ``ConnectionTurns/leave(isHolding:)``.
+    case entered
+    /// The disk may hang.
+    case overdue
+  }
+
+  private static let patienceNanoseconds: Int = 500_000_000
+
+  // The mutex guards the three flags.
+  private var isHolding: Bool = false
+  private var isTaken: Bool = false
+  private var isWriterWaiting: Bool = false
+  private let mutex: UnsafeMutablePointer<pthread_mutex_t> = .allocate(capacity: 1)
+  private let changed: UnsafeMutablePointer<pthread_cond_t> = .allocate(capacity: 1)
+
+  init() {
+    var attributes = pthread_condattr_t()
+    pthread_condattr_init(&attributes)
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
+    let isReady = pthread_mutex_init(mutex, nil) == 0 && pthread_cond_init(changed, &attributes) == 0
+    precondition(isReady, "a mutex or condition could not be made")
+    pthread_condattr_destroy(&attributes)
+  }
+
+  deinit {
+    pthread_cond_destroy(changed)
+    pthread_mutex_destroy(mutex)
+    changed.deallocate()
+    mutex.deallocate()
+  }
+
+  func enterAsWriter() {
+    pthread_mutex_lock(mutex)
+    defer { pthread_mutex_unlock(mutex) }
+    isWriterWaiting = true
+    while isTaken { pthread_cond_wait(changed, mutex) }
+    isWriterWaiting = false
+    isTaken = true
+  }
+
+  func enterAsReader() -> Admission {
+    pthread_mutex_lock(mutex)
+    defer { pthread_mutex_unlock(mutex) }
+    if isHolding, isTaken || isWriterWaiting {
+      var deadline = Self.endOfPatience()
+      while isHolding, isTaken || isWriterWaiting {
+        guard pthread_cond_timedwait(changed, mutex, &deadline) != ETIMEDOUT else { return .overdue }
+      }
+    }
+    guard isHolding else { return .notNeeded }
+    isTaken = true
+    return .entered
+  }
+
+  /// - Parameter isHolding: whether some applied batch is not committed.
+  func leave(isHolding: Bool) {
+    pthread_mutex_lock(mutex)
+    self.isHolding = isHolding
+    isTaken = false
+    pthread_mutex_unlock(mutex)
+    pthread_cond_broadcast(changed)
+  }
+
+  private static func endOfPatience() -> timespec {
+    var now = timespec()
+    clock_gettime(CLOCK_MONOTONIC, &now)
+    let (seconds, rest) = (now.tv_nsec + patienceNanoseconds).quotientAndRemainder(dividingBy: 1_000_000_000)
+    return timespec(tv_sec: now.tv_sec + seconds, tv_nsec: rest)
+  }
+}

@@ -1,0 +1,42 @@
+internal import QuartetBase
+internal import QuartetReplica
+internal import QuartetSQLite
+
+/// The ``HeldMark`` of a state, in a file beside it.
+///
+/// It is never synced, like a commit of the state itself. So it outlives the process, but perhaps not a power cut.
+struct HeldMarkFile {
+  private let path: String
+  private let files: any Files
+  /// It stays open, because every batch writes to it.
+  private var file: (any File)?
+
+  init(ofStateAt path: String, files: any Files) {
+    self.path = path + StateFileName.heldSuffix
+    self.files = files
+  }
+
+  /// Returns nil if the file is missing, torn or unreadable.
+  func read() -> HeldMark? {
+    guard (try? files.exists(path)) == true, let file = try? files.open(path, .readOnly) else { return nil }
+    defer { file.close() }
+    guard let bytes = try? file.bytes(at: 0, count: 256) else { return nil }
+    return try? SealedRow.open(bytes, "a held mark") { reader throws(DecodeError) in
+      HeldMark(index: LogIndex(try reader.u64("index")), hash: try reader.digest("hash"))
+    }
+  }
+
+  mutating func write(_ mark: HeldMark) throws(StorageError) {
+    if file == nil { file = try files.open(path, .create) }
+    let bytes = SealedRow.seal { writer in
+      writer.u64(mark.index.rawValue)
+      writer.digest(mark.hash)
+    }
+    try file?.write(bytes, at: 0)
+  }
+
+  mutating func close() {
+    file?.close()
+    file = nil
+  }
+}
