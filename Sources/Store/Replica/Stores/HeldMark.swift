@@ -26,6 +26,8 @@ extension StateStore {
       let logged = try? reader.entries(record.group, from: mark.index, through: mark.index, bytesMax: 0),
       logged.first?.hash == mark.hash
     else { return }
+    // What a node starts with must survive a power cut, like the rest of a state that was just opened.
+    defer { _ = try? checkpoint() }
     while header.applied < mark.index.rawValue {
       let next = LogIndex(header.applied + 1)
       guard let entries = try? reader.entries(record.group, from: next, through: mark.index, bytesMax: 4 << 20),
