@@ -51,9 +51,9 @@ extension RaftGroup {
   var isSuspended: Bool { isCatchingUp || isSuspendedByNode }
   private var withholdsVotes: Bool { isRejoining || (isSuspendedByNode && !votesThoughSuspended) }
 
-  /// Whether it still believes in a leader although it is no member: no later leader will speak to it, and it must not send
-  /// callers to this one for ever.
-  var isAbandoned: Bool { leader != nil && configuration.member(replica) == nil }
+  /// Whether it believes in a leader, and is a learner or no member. No campaign of its own will end that belief, so it
+  /// forgets a leader that falls silent. Otherwise it would send callers there for ever.
+  var mustForgetLeader: Bool { leader != nil && configuration.member(replica)?.role ?? .learner == .learner }
 
   /// Draws a time-out afresh, so that two replicas that tied once do not tie again (trap 34).
   mutating func redrawElectionDeadline() {

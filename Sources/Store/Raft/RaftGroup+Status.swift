@@ -58,7 +58,7 @@ extension RaftGroup {
     if role == .leader {
       return min(lead.nextHeartbeat, lead.nextUpkeep, lead.transfer?.deadline ?? .never, lead.successor?.until ?? .never)
     }
-    let election = min(inquiryDue, mayCampaign || isAbandoned ? electionDeadline : standsInAt ?? .never)
+    let election = min(inquiryDue, mayCampaign || mustForgetLeader ? electionDeadline : standsInAt ?? .never)
     guard let oldest = reads.forwarded.first else { return election }
     return min(election, oldest.sent + timing.electionMin)
   }

@@ -192,7 +192,7 @@ public struct RaftGroup: Sendable {
       expireForwardedReads(into: &effects)
       tickInquiry(into: &effects)
       let standsIn = standsInAt.map { clock >= $0 } ?? false
-      guard clock >= electionDeadline, mayCampaign || standsIn || isAbandoned else { return }
+      guard clock >= electionDeadline, mayCampaign || standsIn || mustForgetLeader else { return }
       guard mayCampaign || standsIn else { return follow(nil, into: &effects) }
       // No vote of its own could become durable, so it would only stand in the way of those that can lead.
       if diskHangs { redrawElectionDeadline() } else { startPreVote(into: &effects) }
