@@ -259,7 +259,8 @@ struct EncounterDesk: Sendable {
     }
     var warning = warning
     let group = invocation.command.path.first == "callback" ? "callback" : "dispatch"
-    warning.message += ". To move it: quartet \(group) move \(task) --to-service \(service) --reason TEXT"
+    let purpose = warning.code == .notHandedOver ? "To try that service again" : "To move it"
+    warning.message += ". \(purpose): quartet \(group) move \(task) --to-service \(service) --reason TEXT"
     return warning
   }
 

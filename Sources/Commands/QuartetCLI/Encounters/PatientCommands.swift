@@ -155,7 +155,12 @@ extension EncounterDesk {
       for match in found.patients where !match.differences.isEmpty {
         console.say("warning: \(match.patient) may be somebody else: it differs in \(match.differences.joined(separator: ", "))")
       }
-      for nation in found.silent { console.say("'\(nation)' did not answer: others may be on record there") }
+      for nation in found.silent {
+        let isShown = found.patients.contains { $0.patient.home == nation }
+        console.say(
+          "'\(nation)' did not answer: others may be on record there"
+            + (isShown ? ". Its records here are from an old copy, and may lack new alerts" : ""))
+      }
     }
     if !invocation.isJSON {
       for id in found.formerHolders { console.say("it is an old number of \(id), and does not identify that patient") }

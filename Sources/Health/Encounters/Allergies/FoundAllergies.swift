@@ -45,8 +45,7 @@ extension EncounterStore {
     guard let (named, caller) = await patients else {
       return found.warnings.append(.allergiesUnchecked("no patient's record was found"))
     }
-    var patient = named
-    found.patient = patient
+    found.patient = named
     found.caller = caller
     found.silent = indexes.silent.map(\.nation)
     for (nation, error) in indexes.silent {
@@ -56,8 +55,26 @@ extension EncounterStore {
     for (nation, hasGaps) in indexes.heard where hasGaps {
       found.warnings.append(.allergiesUnchecked("'\(nation)' needs 'quartet encounters rebuild'"))
     }
-    let damage = DamageLog()
-    let answering = without(found.silent).reportingDamage { damage.note($0) }
+    // An allergy in an old copy is worth a warning. If that copy fails, the other nations' allergies still count.
+    let before = found
+    if !indexes.stale.isEmpty {
+      let old = without(found.silent, lastKnown: indexes.stale.map(\.nation))
+      let half = Deadline(clock.rest / 2)
+      if (try? await readAllergies(of: named, near: home, in: old, withFlags: withFlags, half, &found)) != nil {
+        return
+      }
+    }
+    found = before
+    try await readAllergies(of: named, near: home, in: without(found.silent), withFlags: withFlags, clock, &found)
+  }
+
+  private func readAllergies(
+    of named: ResourceID, near home: Nation, in store: EncounterStore<AnsweringKeyspace<Store>>, withFlags: Bool,
+    _ clock: Deadline, _ found: inout FoundAllergies
+  ) async throws(EncounterError) {
+    let (damage, caller) = (DamageLog(), found.caller)
+    let answering = store.reportingDamage { damage.note($0) }
+    var patient = named
     if patient.home == nil {
       patient = try await answering.locate(R4.Patient.type, patient, near: home, timeout: clock.rest)
     }

@@ -98,6 +98,9 @@ struct BorderCrossing: Sendable {
   /// What was made elsewhere; nil while it is not known whether it was.
   private var made: Step?
 
+  /// Whether the demand is the first step in the other nation.
+  var isPreparing: Bool { if case .preparing = phase { true } else { false } }
+
   init(_ plan: BorderPlan, as request: Request, from beginning: Beginning = .new) {
     self.plan = plan
     self.request = request

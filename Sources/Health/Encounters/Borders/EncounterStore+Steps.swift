@@ -47,6 +47,10 @@ extension EncounterStore {
       switch crossing.demand {
       case .done(let result): return try result.get()
       case .perform(let operation, let request):
+        if crossing.isPreparing, let abroad = operation.home, await isAway(abroad, before: clock.rest) {
+          crossing.learn(.failure(EncounterError(.unavailable, "'\(abroad)' does not answer").told(of: request)))
+          continue
+        }
         crossing.learn(await step(operation, as: request.within(clock)))
       }
     }

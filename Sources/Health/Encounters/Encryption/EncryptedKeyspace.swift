@@ -13,6 +13,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   let report: (@Sendable (DamagedRow) -> Void)?
   /// Whether a range also has the bad rows whose key alone says something. Only the checker wants them.
   let keepsBadRows: Bool
+  /// If it is set, a read may be answered from an old state. Only ``EncounterStore/unlessAway(_:_:)`` sets it.
+  var absence: AbsenceWatch?
 
   /// The ways in which a read is asked.
   private typealias Ask = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
@@ -38,6 +40,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
 
   private func asking(_ options: ReadOptions) -> Ask {
     { (query) async throws(QuartetError) in
+      if let absence { return try await absence.read(query, from: store, options: options) }
       let reply = try await store.read(query, options: options)
       return StaleReply(reply.value, origin: reply.origin, age: .zero)
     }

@@ -319,6 +319,13 @@ struct Claim: Hashable, Sendable {
   var key: Key
   var owner: String
   var rule: Int
+
+  /// What a desk can do while the registry is away.
+  var advice: String {
+    rule == 3
+      ? "'\(nation)' registers this prescription's number and does not answer: prescribe on a paper form instead"
+      : "'\(nation)' registers this verified number and does not answer: record the number as not verified for now"
+  }
 }
 
 /// A resource that the decision creates or changes.

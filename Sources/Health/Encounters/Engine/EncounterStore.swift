@@ -15,9 +15,12 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   private let ciphers: [KeyspaceCipher]
   /// See ``EncryptedKeyspace/keepsBadRows``.
   var keepsBadRows = false
+  /// Whether a nation that is away may answer from an old state. It is false where all answers are old, or none may be.
+  package var watchesAbsence = true
   let clock: @Sendable () -> Instant
   let sealed: SealedKeyspaces
   let times: ClusterTimes
+  let absences: RecentAbsences
   let knownQueues: KnownQueues
   let recent: RecentRows
   private(set) var longRows: LongRows
@@ -36,6 +39,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
     sealed = SealedKeyspaces()
     times = ClusterTimes()
+    absences = RecentAbsences()
     knownQueues = KnownQueues()
     recent = RecentRows()
     longRows = LongRows()
@@ -46,6 +50,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
     var other = EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, rawStore(of: $0)) }
     other.longRows = longRows
+    other.watchesAbsence = watchesAbsence
     other.damageReport = damageReport
     return other
   }
@@ -65,9 +70,11 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     clock = other.clock
     sealed = other.sealed
     times = other.times
+    absences = other.absences
     knownQueues = other.knownQueues
     recent = other.recent.of(caller)
     longRows = other.longRows
+    watchesAbsence = other.watchesAbsence
     damageReport = other.damageReport
   }
 
@@ -136,7 +143,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       case .done(let result): return try result.get().noting(request)
       case .read(let questions, let revision):
         do {
-          demand = performance.received(try await answers(to: questions, asOf: revision, within: left))
+          demand = performance.received(try await answers(to: questions, from: home, asOf: revision, within: left))
         } catch {
           if error.code == .unauthorised { throw performance.unauthorised(error.message) }
           if error.code == .wrongDataKeys { throw performance.wrongKeys(error.message) }
@@ -186,12 +193,12 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   ///
   /// - Returns: in the order of the questions.
   private func answers(
-    to questions: [RowQuestion], asOf revision: Revision, within left: Interval
+    to questions: [RowQuestion], from home: Nation, asOf revision: Revision, within left: Interval
   ) async throws(QuartetError) -> [RowAnswer] {
     let parts = QuestionPart.parts(of: questions)
-    guard parts.count > 1 else { return try await answers(to: parts[0], asOf: revision, within: left) }
+    guard parts.count > 1 else { return try await answers(to: parts[0], from: home, asOf: revision, within: left) }
     let results = await withTaskGroup(of: Answered.self) { group in
-      for part in parts { group.addTask { await answered(part, asOf: revision, within: left) } }
+      for part in parts { group.addTask { await answered(part, from: home, asOf: revision, within: left) } }
       return await group.reduce(into: []) { $0.append($1) }.sorted { $0.places[0] < $1.places[0] }
     }
     var answers = [RowAnswer](repeating: .silent, count: questions.count)
@@ -207,33 +214,49 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var result: Swift.Result<[RowAnswer], QuartetError>
   }
 
-  private func answered(_ part: QuestionPart, asOf revision: Revision, within left: Interval) async -> Answered {
+  private func answered(
+    _ part: QuestionPart, from home: Nation, asOf revision: Revision, within left: Interval
+  ) async -> Answered {
     do throws(QuartetError) {
-      return Answered(places: part.places, result: .success(try await answers(to: part, asOf: revision, within: left)))
+      let answers = try await answers(to: part, from: home, asOf: revision, within: left)
+      return Answered(places: part.places, result: .success(answers))
     } catch {
       return Answered(places: part.places, result: .failure(error))
     }
   }
 
   private func answers(
-    to part: QuestionPart, asOf revision: Revision, within left: Interval
+    to part: QuestionPart, from home: Nation, asOf revision: Revision, within left: Interval
   ) async throws(QuartetError) -> [RowAnswer] {
-    let store = store(of: part.nation)
     switch part.need {
     case .pinned:
-      let reply = try await store.get(part.keys, asOf: revision, options: ReadOptions(timeout: left))
+      let read = { (store: EncryptedKeyspace<Store>) async throws(QuartetError) in
+        try await store.get(part.keys, asOf: revision, options: ReadOptions(timeout: left))
+      }
+      // Only a claim pins rows of another nation, and it never rests on an old answer.
+      let (reply, isAway) =
+        part.nation == home ? (try await read(store(of: home)), false) : try await unlessAway(part.nation, read)
+      guard !isAway else { return part.keys.map { _ in .silent } }
       times.learn(reply.origin, of: part.nation)
       return reply.value.map { .row($0, at: reply.revision) }
     case .needed, .wished:
       // Twice at most, and then the home nation's transaction still needs its time.
       let patience = min(left / 3, Self.patienceElsewhere)
+      let options = ReadOptions(timeout: patience)
+      let answer: (value: Reply<[KeyValue?]>, isAway: Bool)
       do {
-        let reply = try await store.get(part.keys, options: ReadOptions(timeout: patience))
-        return reply.value.map { .row($0, at: reply.revision) }
+        answer = try await unlessAway(part.nation) { (store) async throws(QuartetError) in
+          try await store.get(part.keys, options: options)
+        }
       } catch {
         guard error.code != .unauthorised else { throw error }
-        return try await staleAnswers(to: part, after: error, within: patience)
+        let stale = try? await store(of: part.nation).stale(maxAge: AbsenceWatch.staleAgeMax).get(part.keys, options: options)
+        return try Self.answers(to: part, fromStale: stale?.staleValue, orElse: error)
       }
+      guard answer.isAway else { return answer.value.value.map { .row($0, at: answer.value.revision) } }
+      let message = "'\(part.nation)' does not answer, and the last copy in reach lacks what the request names"
+      return try Self.answers(
+        to: part, fromStale: answer.value.value, orElse: QuartetError(code: .unavailable, outcome: .notApplied, message: message))
     }
   }
 
@@ -243,15 +266,13 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 
   /// What a node of a keyspace without a majority still knows. A row that was there is there; that one is missing proves
   /// nothing.
-  private func staleAnswers(
-    to part: QuestionPart, after error: QuartetError, within left: Interval
-  ) async throws(QuartetError) -> [RowAnswer] {
-    let view = store(of: part.nation).stale(maxAge: .seconds(7 * 24 * 3_600))
-    let stale = try? await view.get(part.keys, options: ReadOptions(timeout: left))
+  private static func answers(
+    to part: QuestionPart, fromStale stale: [KeyValue?]?, orElse error: QuartetError
+  ) throws(QuartetError) -> [RowAnswer] {
     var answers: [RowAnswer] = []
     for place in part.keys.indices {
-      if let stale, stale.staleValue[place] != nil || part.need == .wished {
-        answers.append(.stale(stale.staleValue[place]))
+      if let stale, stale[place] != nil || part.need == .wished {
+        answers.append(.stale(stale[place]))
       } else {
         guard part.need == .wished else { throw error }
         answers.append(.silent)

@@ -34,7 +34,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     case committing
     /// The transaction's fate is open: looks for the record.
     case resolving
-    /// The store has no room for the transaction now, with this message: looks whether the request is a repeat.
+    /// The store has no room for the transaction now, or a registry is away, with this message: looks whether the request is a repeat.
     case turnedAway(String)
   }
 
@@ -332,6 +332,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
   }
 
   private mutating func judge(_ claims: [Claim], _ answers: [RowAnswer]) -> Demand {
+    if let (claim, _) = zip(claims, answers).first(where: { $1 == .silent }) { return commitTurnedAway(claim.advice) }
     var sealed: [Nation] = []
     for (question, answer) in zip(asked, answers).dropFirst(claims.count) {
       guard case .row(let row?, _) = answer else { continue }

@@ -17,10 +17,12 @@ extension EncounterStore {
   ///
   /// - Throws: if no nation answers.
   package func surveySeals(timeout: Interval) async throws(EncounterError) -> SealSurvey {
-    let answers = try await everywhere { (store) async throws(QuartetError) in
+    let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout))
     }
     var survey = SealSurvey(silent: answers.silent.map(\.nation))
+    // A true seal never changes, so an old copy of it will do.
+    for (nation, reply) in answers.stale where reply.value?.value?.bytes == secrets.seal { sealed.insert(nation) }
     for (nation, reply) in answers.heard {
       // A keyspace without a seal has no rows of operations yet.
       guard let seal = reply.value?.value?.bytes else { continue }

@@ -38,7 +38,9 @@ extension EncounterStore {
       if found.revisions.isEmpty { found.revisions = holders.revisions }
       for (id, identity) in try await people(among: holders, timeout: deadline.rest) where identity.isActive {
         let known = found.patients.first { $0.patient == id && $0.patient.home == id.home }
-        let record = try await read(R4.Patient.self, id, timeout: deadline.rest).resource
+        var reader = RecordReader(self) { deadline.rest }
+        reader.takesLastKnown = id.home.map(holders.silent.contains) ?? false
+        guard let record = try await reader.patient(id)?.resource else { continue }
         var match = PatientsFound.Match(
           patient: id, agreement: known?.agreement, isVerified: identity.verified.contains(number),
           alerts: record.alerts)
@@ -57,6 +59,7 @@ extension EncounterStore {
   {
     let deadline = Deadline(timeout)
     var reader = RecordReader(self) { deadline.rest }
+    reader.takesLastKnown = !found.silent.isEmpty
     return try await reader.people(found).map { ($0.id, $0.identity) }
   }
 

@@ -8,7 +8,7 @@ import QuartetClient
 public struct PatientsFound: Hashable, Sendable {
   public var patients: [Match]
   public var revisions: [KeyspaceRevision]
-  /// Nations whose keyspace did not answer: others may be on record there.
+  /// Nations whose keyspace did not answer: others may be on record there. What was found of them is an old copy.
   public var silent: [Nation] = []
   /// Records that had the number once. They are not in ``patients``, because it does not identify them.
   public var formerHolders: [ResourceID] = []
@@ -45,15 +45,15 @@ extension EncounterStore {
     let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
     let code = secrets.code(of: number)
     let patience = Self.patience(of: clock)
-    let answers = try await everywhere { (store) async throws(QuartetError) in
+    let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       let rows = try await store.range(
         RangeQuery(range: Keys.patients(ofNumber: code), limit: 100), options: ReadOptions(timeout: patience))
       let keys = rows.value.items.map(\.key)
       return (rows.revision, keys, try await Self.patients(keys.compactMap(\.lastPart), in: store, Deadline(Self.patience(of: clock))))
     }
     var found = PatientsFound(patients: [], revisions: [], silent: answers.silent.map(\.nation))
-    for (nation, (revision, keys, records)) in answers.heard {
-      if seals.doubtful.contains(nation), keys.isEmpty { found.silent.append(nation) }
+    for (nation, (revision, keys, records)) in answers.heard + answers.stale {
+      if seals.doubtful.contains(nation), keys.isEmpty, !found.silent.contains(nation) { found.silent.append(nation) }
       found.revisions.append(PatientsFound.KeyspaceRevision(nation: nation, revision: revision))
       for key in keys {
         guard let patient = key.lastPart.flatMap({ ResourceID($0, at: nation) }), let record = records[patient.text] else {
@@ -130,13 +130,13 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
     let patience = Deadline(Self.patience(of: clock))
-    let answers = try await everywhere { (store) async throws(QuartetError) in
+    let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       let (agreements, revision) = try await search.run(in: store, within: patience)
       return (agreements: agreements, revision: revision, records: try await Self.patients(Array(agreements.keys), in: store, patience))
     }
     var matches: [PatientsFound.Match] = []
     let person = PersonIdentity(patient: R4.Patient(demographics).json)
-    for (nation, answer) in answers.heard {
+    for (nation, answer) in answers.heard + answers.stale {
       for (id, agreement) in answer.agreements {
         guard let patient = ResourceID(id, at: nation) else { continue }
         if answer.records[id] == nil { reportDamage(Keys.body(R4.Patient.type, patient), of: nation) }
@@ -235,6 +235,6 @@ extension PatientsFound {
       throw error
     }
     let names = silent.map { "'\($0)'" }.joined(separator: " and ")
-    throw EncounterError(.unavailable, "nobody was found, and \(names) did not answer: ask again")
+    throw EncounterError(.unavailable, "nobody was found, and \(names) did not answer: ask again, or go on with a new patient")
   }
 }

@@ -19,11 +19,11 @@ extension EncounterStore {
     let own = ResourceID(id, at: nation)
     if source == nil, let own, own.home != nil { return own }
     let range = Keys.records(of: secrets.code(ofID: id, type: type))
-    let answers = try await everywhere { (store) async throws(QuartetError) in
+    let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       try await store.range(RangeQuery(range: range, limit: 1_000), options: clock.reading).value.items
     }
     var found: [(record: ResourceID, source: String)] = []
-    for (home, rows) in answers.heard where nation == nil || nation == home {
+    for (home, rows) in answers.heard + answers.stale where nation == nil || nation == home {
       for row in rows.compactMap({ $0.value.flatMap { SourceRow($0.bytes) } })
       where source == nil || source == row.source {
         if let record = row.record { found.append((record, row.source)) }
@@ -118,7 +118,7 @@ extension EncounterStore {
     do {
       return try await store.get(keys, options: ReadOptions(timeout: timeout)).value
     } catch {
-      let view = store.stale(maxAge: .seconds(7 * 24 * 3_600))
+      let view = store.stale(maxAge: AbsenceWatch.staleAgeMax)
       guard let stale = try? await view.get(keys, options: ReadOptions(timeout: timeout)) else { throw error }
       return stale.staleValue
     }
@@ -172,9 +172,12 @@ extension EncounterStore {
   }
 
   /// The record itself, or the one that it was merged into; nil if neither is active.
+  ///
+  /// Of a nation that is away it is the last known state. An operation that is given the record says so itself.
   package func active(_ id: ResourceID, timeout: Interval) async throws(EncounterError) -> ResourceID? {
     let clock = Deadline(timeout)
     var reader = RecordReader(self) { clock.rest }
+    reader.takesLastKnown = true
     guard let record = try await reader.patient(id) else { return nil }
     let person = try await reader.person(of: record)
     return person.resource.isActive ? person.id : nil

@@ -29,7 +29,9 @@ extension EncounterStore {
     maxAge: Interval, _ read: (EncounterStore<LastKnownKeyspace<Store>>) async throws -> Value
   ) async rethrows -> LastKnown<Value> {
     let ledger = AgeLedger()
-    let value = try await read(over { LastKnownKeyspace(store: $1, maxAge: maxAge, node: nil, ledger: ledger) })
+    var stale = over { LastKnownKeyspace(store: $1, maxAge: maxAge, node: nil, ledger: ledger) }
+    stale.watchesAbsence = false
+    let value = try await read(stale)
     return ledger.dating(value)
   }
 }

@@ -31,14 +31,20 @@ extension EncounterStore {
 
   /// - Throws: `unavailable` if no nation answers.
   package func silentNations(within patience: Interval) async throws(EncounterError) -> [Nation] {
-    try await everywhere { (store) async throws(QuartetError) in
+    try await everywhereInReach { (store) async throws(QuartetError) in
       try await store.get(Keys.indexKeys, options: ReadOptions(timeout: patience)).revision
     }.silent.map(\.nation)
   }
 
   /// Returns a store for reading in which the keyspaces of these nations are empty.
-  package func without(_ silent: [Nation]) -> EncounterStore<AnsweringKeyspace<Store>> {
-    over { AnsweringKeyspace(store: $1, isSilent: silent.contains($0)) }
+  ///
+  /// - Parameter lastKnown: those of them that answer with a single node's old state instead.
+  package func without(_ silent: [Nation], lastKnown: [Nation] = []) -> EncounterStore<AnsweringKeyspace<Store>> {
+    over { nation, store in
+      AnsweringKeyspace(
+        store: store, isSilent: silent.contains(nation),
+        lastKnown: lastKnown.contains(nation) ? LastKnownKeyspace(store, maxAge: AbsenceWatch.staleAgeMax) : nil)
+    }
   }
 }
 
@@ -46,12 +52,14 @@ extension EncounterStore {
 public struct AnsweringKeyspace<Store: KeyValueStore>: KeyValueStore {
   fileprivate let store: Store
   fileprivate let isSilent: Bool
+  fileprivate let lastKnown: LastKnownKeyspace<Store>?
 
   public var name: String { store.name }
 
   public func read(
     _ query: ReadRequest.Query, options: ReadOptions
   ) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    if let lastKnown { return try await lastKnown.read(query, options: options) }
     guard isSilent else { return try await store.read(query, options: options) }
     return Reply(
       .range(RangeResult(items: [], more: false, count: 0)),

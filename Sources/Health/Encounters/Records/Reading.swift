@@ -129,10 +129,10 @@ extension EncounterStore {
   func homes(
     of type: String, _ id: ResourceID, timeout: Interval
   ) async throws(EncounterError) -> (homes: [Nation], silent: [Answers<Bool>.Silence]) {
-    let answers = try await everywhere { (store) async throws(QuartetError) in
+    let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       try await store.get(Keys.head(type, id), options: ReadOptions(timeout: timeout)).value != nil
     }
-    return (answers.heard.filter(\.value).map(\.nation), answers.silent)
+    return ((answers.heard + answers.stale).filter(\.value).map(\.nation), answers.silent)
   }
 
   static func found<Resource: R4Resource>(
@@ -240,6 +240,8 @@ struct Answers<Value: Sendable>: Sendable {
   typealias Silence = (nation: Nation, error: EncounterError)
   var heard: [(nation: Nation, value: Value)] = []
   var silent: [Silence] = []
+  /// What single nodes last knew of some of the silent nations.
+  var stale: [(nation: Nation, value: Value)] = []
 
   /// Where a missing answer would make the rest wrong.
   func all() throws(EncounterError) -> [(nation: Nation, value: Value)] {

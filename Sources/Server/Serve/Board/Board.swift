@@ -74,22 +74,25 @@ final class Board: Sendable {
   }
 
   static func queues(_ call: Call) async -> JSONValue {
+    // All nations are asked together, so that silent ones cost one second between them.
+    let searches = Nation.allCases.map { nation in
+      Task {
+        try await Ledger(call.pass, pins: nil).guarding(call.cluster).queues(in: nation, timeout: .seconds(1))
+      }
+    }
     var (queues, silent, refused): ([JSONValue], [JSONValue], [JSONValue]) = ([], [], [])
-    for nation in Nation.allCases {
+    for (nation, search) in zip(Nation.allCases, searches) {
       do {
-        queues += try await Ledger(call.pass, pins: nil).guarding(call.cluster).queues(in: nation, timeout: .seconds(1))
-          .map {
-            [
-              "service": .string("\(nation)/\($0.service)"), "kind": .string($0.kind.rawValue),
-              "waiting": .integer($0.waiting),
-            ]
-          }
-      } catch {
-        if error.code == .unauthorised {
-          refused.append(.string("\(nation)"))
-        } else {
-          silent.append(.string("\(nation)"))
+        queues += try await search.value.map {
+          [
+            "service": .string("\(nation)/\($0.service)"), "kind": .string($0.kind.rawValue),
+            "waiting": .integer($0.waiting),
+          ]
         }
+      } catch  where (error as? EncounterError)?.code == .unauthorised {
+        refused.append(.string("\(nation)"))
+      } catch {
+        silent.append(.string("\(nation)"))
       }
     }
     return ["queues": .array(queues), "silent": .array(silent), "refused": .array(refused)]

@@ -16,6 +16,8 @@ final class Ledger: Sendable {
     var pins: [String: Revision] = [:]
     var refusal: Problem?
     var failure: Problem?
+    /// The keyspaces that were found to have no leader in reach.
+    var away: Set<String> = []
     var clusterTime: WallTime?
     /// The resources that a search by patient has left out, although they may be the patient's.
     var doubtful: [String] = []
@@ -38,8 +40,12 @@ final class Ledger: Sendable {
   }
 
   func guarding<Store: KeyValueStore>(_ store: EncounterStore<Store>) -> GuardedStore {
-    store.sharing(as: pass?.caller.principal) { GuardedKeyspace(store: $1, ledger: self) }
-      .reportingDamage { [damage] in damage.note($0) }
+    var guarded = store.sharing(as: pass?.caller.principal) {
+      GuardedKeyspace(store: $1, ledger: self, watchesAbsence: store.watchesAbsence)
+    }
+    // An answer of one moment takes nothing old, so the guard itself watches for a nation that is away.
+    if isPinning { guarded.watchesAbsence = false }
+    return guarded.reportingDamage { [damage] in damage.note($0) }
   }
 
   /// Runs a read. If any part of it failed, the whole fails, so that no answer is given in part.
@@ -60,6 +66,7 @@ final class Ledger: Sendable {
 struct GuardedKeyspace: KeyValueStore {
   let store: any KeyValueStore
   let ledger: Ledger
+  let watchesAbsence: Bool
 
   var name: String { store.name }
 
@@ -68,7 +75,12 @@ struct GuardedKeyspace: KeyValueStore {
     guard ledger.isPinning else { return try await store.read(query, options: options) }
     let pin = ledger.facts.withLock { $0.pins[name] }
     let reply: Reply<ReadResult.Value>
-    do { reply = try await store.read(query.pinned(at: pin), options: options) } catch {
+    do {
+      reply =
+        pin == nil && watchesAbsence
+        ? try await readUnlessAway(query, options: options)
+        : try await store.read(query.pinned(at: pin), options: options)
+    } catch {
       ledger.facts.withLock { $0.failure = $0.failure ?? Self.problem(error) }
       throw error
     }
@@ -80,6 +92,20 @@ struct GuardedKeyspace: KeyValueStore {
     }
     // Two first reads may have been under way together.
     return isAtPin ? reply : try await read(query, options: options)
+  }
+
+  private func readUnlessAway(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
+    -> Reply<ReadResult.Value>
+  {
+    if !ledger.facts.withLock({ $0.away.contains(name) }) {
+      let watch = AbsenceWatch()
+      let answer = try await watch.read(query, from: store, options: options)
+      guard watch.isAway else { return Reply(answer.staleValue, origin: answer.origin) }
+      ledger.facts.withLock { _ = $0.away.insert(name) }
+    }
+    throw QuartetError(
+      code: .unavailable, outcome: .notApplied,
+      message: "'\(name)' does not answer. With the header 'X-Max-Age-Ms', a read takes its last known state")
   }
 
   func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)

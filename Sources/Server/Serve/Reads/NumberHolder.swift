@@ -27,7 +27,15 @@ extension EncounterStore {
       throw Problem(
         .preconditionFailed, "duplicate", "several patients have this number: merge them, or name one by its id")
     }
-    let records = try await store.current(people.map { (R4.Patient.type, $0.id) }, timeout: timeout)
+    let names = people.map { (R4.Patient.type, $0.id) }
+    if let person = people.first, let nation = person.id.home, found.silent.contains(nation) {
+      // The operation says itself that a record from a nation that is away was not checked.
+      guard let old = try await store.without([], lastKnown: [nation]).current(names, timeout: timeout).first else {
+        throw Problem.unavailable("'\(nation)' does not answer, and knows the patient")
+      }
+      return (old, person.identity)
+    }
+    let records = try await store.current(names, timeout: timeout)
     // The patient may be the one whose record cannot be read, and must not be registered a second time.
     if records.isEmpty, let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
     return Array(zip(records, people.map(\.identity))).first

@@ -82,7 +82,7 @@ extension EncounterStore {
 
   /// Asks each nation whether it needs a rebuild.
   func indexGaps(timeout: Interval) async throws(EncounterError) -> Answers<Bool> {
-    try await everywhere { (store) async throws(QuartetError) in
+    try await everywhereInReach { (store) async throws(QuartetError) in
       let rows = try await store.get([Keys.indexKeys, Keys.fullyIndexed], options: ReadOptions(timeout: timeout)).value
       return rows[0] != nil && rows[1] == nil
     }

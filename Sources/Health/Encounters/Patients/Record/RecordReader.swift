@@ -25,6 +25,8 @@ struct RecordReader<Store: KeyValueStore> {
   let store: EncounterStore<Store>
   /// How long the next read may take.
   let timeout: () -> Interval
+  /// Whether single resources of a nation that is away may come from an old state.
+  var takesLastKnown: Bool = false
   private var bodies: [RowAddress: JSONValue?] = [:]
   private var ends: [Person: Record] = [:]
   private var holders: [PatientNumber: [Record]] = [:]
@@ -206,8 +208,13 @@ struct RecordReader<Store: KeyValueStore> {
 
   private func rows(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [KeyValue?] {
     guard !keys.isEmpty else { return [] }
+    let read = { (keyspace: EncryptedKeyspace<Store>) async throws(QuartetError) in
+      // An old state serves here, so even a patient caller gains nothing by waiting.
+      let patience = takesLastKnown ? min(timeout(), AbsenceWatch.timeoutMax) : timeout()
+      return try await keyspace.get(keys, options: ReadOptions(timeout: patience)).value
+    }
     return try await store.reading { () async throws(QuartetError) in
-      try await store.store(of: nation).get(keys, options: ReadOptions(timeout: timeout())).value
+      try await takesLastKnown ? store.unlessAway(nation, read).value : read(store.store(of: nation))
     }
   }
 }

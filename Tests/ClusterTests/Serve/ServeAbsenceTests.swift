@@ -1,0 +1,112 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetHTTP
+import QuartetIdentifiers
+import QuartetJSON
+import QuartetModel
+import QuartetTesting
+import QuartetWire
+import Synchronization
+import Testing
+
+@testable import QuartetServe
+
+/// A keyspace whose reads are late. If it is not away, they end when a stale read has been asked beside them.
+private final class LateKeyspace: KeyValueStore {
+  private let keyspace: MemoryKeyspace
+  private let isAway: Bool
+  private let isAnswering: Atomic<Bool>
+
+  init(_ keyspace: MemoryKeyspace, isLate: Bool, isAway: Bool) {
+    self.keyspace = keyspace
+    self.isAway = isLate && isAway
+    isAnswering = Atomic(!isLate)
+  }
+
+  var name: String { keyspace.name }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    while !isAnswering.load(ordering: .relaxed) {
+      guard (try? await Task.sleep(nanoseconds: 5_000_000)) != nil else {
+        throw QuartetError(code: .cancelled, outcome: .notApplied, message: "cancelled")
+      }
+    }
+    return try await keyspace.read(query, options: options)
+  }
+
+  func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
+    async throws(QuartetError) -> StaleReply<ReadResult.Value>
+  {
+    let age: Interval = isAway ? .seconds(5) : .zero
+    guard age <= bound.maxAge else { throw QuartetError(code: .tooStale, outcome: .notApplied, message: "too old") }
+    isAnswering.store(!isAway, ordering: .relaxed)
+    let reply = try await keyspace.read(query, options: options)
+    return StaleReply(reply.value, origin: reply.origin, age: age)
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    try await keyspace.write(command, options: options)
+  }
+}
+
+@Suite("The FHIR server while Wales answers late or is away", .timeLimit(.minutes(1)))
+struct ServeAbsenceTests {
+  private let keyspaces = Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, MemoryKeyspace("\($0)")) })
+  private let search = "identifier=9434765919"
+  private let visitor: ResourceID
+
+  init() async throws {
+    let registering = RegisterPatient(at: .wales, R4.Patient(try PatientNumber("9434765919"), isVerified: true))
+    let store = EncounterStore { [keyspaces] in keyspaces[$0]! }
+    visitor = try await store.perform(registering, as: EncounterLab.request()).result.id
+  }
+
+  private func answer(_ request: HTTPRequest, isAway: Bool) async -> (status: Int, text: String) {
+    let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: isAway) }
+    let call = Call(request: request, pass: nil, base: "", cluster: store.erased, timeout: .seconds(10))
+    let response: HTTPResponse
+    do { response = try await call.answer(request.pathSegments ?? []) } catch {
+      response = Problem(error).response(to: request)
+    }
+    return (Int(response.status.code), String(decoding: response.body, as: UTF8.self))
+  }
+
+  @Test("A late answer is waited for")
+  func late() async {
+    let found = await answer(HTTPRequest(method: .get, path: "/Patient", query: search), isAway: false)
+    #expect(found.status == 200 && found.text.contains(visitor.text), "\(found)")
+  }
+
+  @Test("A search does not wait for a nation that is away, and names the header that finds the patient")
+  func away() async {
+    var request = HTTPRequest(method: .get, path: "/Patient", query: search)
+    let refused = await answer(request, isAway: true)
+    #expect(refused.status == 503 && refused.text.contains("X-Max-Age-Ms"), "\(refused)")
+    request.headers.set("x-max-age-ms", "60000")
+    let old = await answer(request, isAway: true)
+    #expect(old.status == 200 && old.text.contains(visitor.text) && old.text.contains("stale"), "\(old)")
+  }
+
+  @Test("A call is opened for a visitor by the number, with a warning")
+  func opening() async {
+    let encounter: JSONValue = [
+      "resourceType": "Encounter", "status": "in-progress",
+      "class": ["system": "http://terminology.hl7.org/CodeSystem/v3-ActCode", "code": "EMER"],
+    ]
+    let number: JSONValue = ["system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765919"]
+    let parameters: JSONValue = [
+      "resourceType": "Parameters",
+      "parameter": [
+        ["name": "service", "valueString": "england/X26"], ["name": "encounter", "resource": encounter],
+        ["name": "patient", "valueReference": ["identifier": number]],
+      ],
+    ]
+    let request = HTTPRequest(
+      method: .post, path: "/Encounter/$openEncounter",
+      headers: ["content-type": "application/json", "x-request-id": "\(Identifier.random())"],
+      body: parameters.serialized())
+    let opened = await answer(request, isAway: true)
+    #expect(opened.status < 300 && opened.text.contains(visitor.text) && opened.text.contains("unchecked"), "\(opened)")
+  }
+}

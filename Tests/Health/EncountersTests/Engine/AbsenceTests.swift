@@ -1,0 +1,147 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetIdentifiers
+import QuartetModel
+import QuartetTesting
+import QuartetWire
+import Synchronization
+import Testing
+
+/// A keyspace without a leader. Its reads wait, and a single node answers with this age.
+private final class Leaderless: KeyValueStore {
+  private let keyspace: MemoryKeyspace
+  private let age: Interval?
+  /// The age at the other nodes, which a read with a narrow bound finds.
+  private let leastAge: Interval?
+  /// A young stale answer is followed by the end of the election.
+  private let isElected = Atomic(false)
+
+  init(_ keyspace: MemoryKeyspace, age: Interval?, leastAge: Interval?) {
+    self.keyspace = keyspace
+    self.leastAge = leastAge
+    self.age = age
+  }
+
+  var name: String { keyspace.name }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    // Only a cancellation ends the wait, so a desk that does not give up runs into the suite's limit.
+    while age != nil, !isElected.load(ordering: .relaxed) {
+      guard (try? await Task.sleep(nanoseconds: 5_000_000)) != nil else {
+        throw QuartetError(code: .cancelled, outcome: .notApplied, message: "cancelled")
+      }
+    }
+    return try await keyspace.read(query, options: options)
+  }
+
+  func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
+    async throws(QuartetError) -> StaleReply<ReadResult.Value>
+  {
+    guard let age = [age ?? .zero, leastAge].compactMap(\.self).first(where: { $0 <= bound.maxAge }) else {
+      throw QuartetError(code: .tooStale, outcome: .notApplied, message: "too old")
+    }
+    let reply = try await keyspace.read(query, options: options)
+    if age < .seconds(2) { isElected.store(true, ordering: .relaxed) }
+    return StaleReply(reply.value, origin: reply.origin, age: age)
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    #expect(age == nil || isElected.load(ordering: .relaxed) == true, "\(name) was written while it was away")
+    return try await keyspace.write(command, options: options)
+  }
+}
+
+@Suite("A desk in Northern Ireland while the other nations are away", .timeLimit(.minutes(1)))
+struct AbsenceTests {
+  private let ward = Ward()
+  private let belfast = service(.northernIreland, "ZT001")
+  private let abroad: [Nation] = [.england, .scotland, .wales]
+
+  private func desk(age: Interval = .seconds(5), leastAge: Interval? = nil) -> EncounterStore<Leaderless> {
+    EncounterStore(clock: { Ward.now }) {
+      Leaderless(ward.keyspace($0), age: $0 == .northernIreland ? nil : age, leastAge: leastAge)
+    }
+  }
+
+  private func request() -> Request { Request(.random(), by: Ward.agent, at: Ward.morning) }
+
+  private func opening(_ subject: OpenEncounter.Subject) -> OpenEncounter {
+    OpenEncounter(at: belfast, for: subject, R4.Encounter(.virtual))
+  }
+
+  private func prescribing(_ form: PrescriptionForm, for call: ResourceID) -> IssuePrescription {
+    var issuing = ward.prescribing(for: call)
+    if form == .electronic {
+      issuing = IssuePrescription(for: call, number: "83C40E-A23856-00123W", form, issuing.items, to: "FA001")
+    }
+    return issuing
+  }
+
+  @Test("A visitor is found in the old copy, gets a call and a paper form, and each answer says what is unchecked")
+  func visitor() async throws {
+    let (patient, desk) = (try await ward.register(.wales, "9434765919"), desk())
+    let found = try await desk.findPatients(number("9434765919"))
+    #expect(found.patients.map(\.patient) == [patient] && found.silent == abroad)
+    let matched = try await desk.match(R4.Patient(number("9434765919"), isVerified: true))
+    #expect(matched.patients.map(\.patient) == [patient] && matched.silent == abroad)
+    let opened = try await desk.perform(opening(.patient(patient)), as: request())
+    #expect(opened.result.repeatCaller.unheard == abroad && opened.warnings.contains { $0.code == .unchecked })
+    let issued = try await desk.perform(prescribing(.paper, for: opened.result.encounter.id), as: request())
+    #expect(issued.warnings.contains { $0.code == .unchecked && $0.message.contains("'wales' does not answer") })
+  }
+
+  @Test("A prescription warns of an allergy that the last copy holds")
+  func allergy() async throws {
+    let (patient, desk) = (try await ward.register(.wales, "9434765919"), desk())
+    let same = R4.AllergyIntolerance(to: Coding(system: "http://snomed.info/sct", code: "322236009"))
+    try await ward.run(RecordAllergy(same, of: patient))
+    let call = try await desk.perform(opening(.patient(patient)), as: request()).result.encounter.id
+    let codes = try await desk.perform(prescribing(.paper, for: call), as: request()).warnings.map { "\($0.code)" }
+    #expect(codes.contains("allergy-to-item") && codes.contains("unchecked"), "\(codes)")
+  }
+
+  @Test("A caller with a long time-out gets a visitor's last known record too")
+  func patientCaller() async throws {
+    let patient = try await ward.register(.wales, "9434765919")
+    #expect(try await desk().active(patient, timeout: .seconds(600)) == patient)
+  }
+
+  @Test("An ambulance of a nation that is away is not waited for, and the task stays at home")
+  func border() async throws {
+    let call = try await ward.openCall(at: belfast).encounter.id
+    let asking = RequestAmbulance(
+      for: call, from: Ward.welsh, try #require(Priority(.wales, "red")), at: R4.Location("the ferry"))
+    #expect(try await desk().perform(asking, as: request()).warnings.contains { $0.code == .notHandedOver })
+  }
+
+  @Test("One node that is out of touch does not make its nation count as away")
+  func loneNode() async throws {
+    let verified = opening(.new(R4.Patient(number("9434765870"), isVerified: true)))
+    let opened = try await desk(leastAge: .zero).perform(verified, as: request())
+    #expect(opened.result.repeatCaller.unheard == [] && opened.warnings == [])
+  }
+
+  @Test("What England must register is refused with advice, unless it was done before")
+  func claims() async throws {
+    let (call, desk) = (try await ward.openCall(at: belfast).encounter.id, desk())
+    let verified = opening(.new(R4.Patient(number("9434765870"), isVerified: true)))
+    let refusal = await #expect(throws: EncounterError.self) { try await desk.perform(verified, as: request()) }
+    #expect(refusal?.code == .unavailable)
+    #expect(refusal?.message.contains("as not verified") == true)
+    try await desk.perform(opening(.new(R4.Patient(number("9434765870"), isVerified: false))), as: request())
+
+    let (electronic, earlier) = (prescribing(.electronic, for: call), request())
+    let advice = await #expect(throws: EncounterError.self) { try await desk.perform(electronic, as: earlier) }
+    #expect(advice?.message.contains("paper form") == true)
+    try await ward.store.perform(electronic, as: earlier)
+    #expect(try await desk.perform(electronic, as: earlier).isRepeat)
+  }
+
+  @Test("An election alone gives no warning and refuses nothing")
+  func election() async throws {
+    let verified = opening(.new(R4.Patient(number("9434765870"), isVerified: true)))
+    let opened = try await desk(age: .milliseconds(900)).perform(verified, as: request())
+    #expect(opened.warnings == [] && opened.result.repeatCaller.unheard == [])
+  }
+}
