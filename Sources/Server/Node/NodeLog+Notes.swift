@@ -36,13 +36,13 @@ extension NodeLog {
     case .callerRefused: break
     case .supplierCut(let cut):
       switch cut.purpose {
-      case .isolation: warning("cuts supplier \(cut.supplier) off, which is being isolated")
-      case .drill: warning("does not talk to the nodes of supplier \(cut.supplier): a drill begins")
-      case .endOfDrill: info("talks to the nodes of supplier \(cut.supplier) again: the drill is over")
+      case .isolation: warning("cuts \(cut.subject) off, which is being isolated")
+      case .drill: warning("does not talk to the nodes of \(cut.subject): a drill begins")
+      case .endOfDrill: info("talks to the nodes of \(cut.subject) again: the drill is over")
       }
     case .cutEnded(let cut, let keyspace):
       let reason = keyspace.map { "'\($0)' has no majority without it" } ?? "the time of the cut is over"
-      warning("talks to supplier \(cut.supplier) again: \(reason)")
+      warning("talks to \(cut.subject) again: \(reason)")
     case .putBack:
       warning(
         "less time has passed here than at other nodes: this machine stood still, or was put back to a snapshot with its memory; "

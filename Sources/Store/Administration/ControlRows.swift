@@ -68,7 +68,11 @@ public struct ControlRows: Hashable, Sendable {
       do throws(RowError) {
         switch key {
         case .node(let node): nodes[node] = try NodeRow(node, from: bytes)
-        case .group(let keyspace): groups[keyspace] = try GroupRow(from: bytes)
+        case .group(let keyspace):
+          groups[keyspace] = try GroupRow(from: bytes)
+          guard groups[keyspace]?.home?.rule.nation.description ?? keyspace == keyspace else {
+            throw .invalid("rule", expected: "the keyspace's own nation")
+          }
         case .nextReplica: nextReplica = try NextReplicaRow(from: bytes)
         case .goals:
           var reader = try RowReader(bytes)
@@ -106,6 +110,9 @@ public struct ControlRows: Hashable, Sendable {
     }
     return AccessRules(grants: grants.mapValues { $0.map(Role.plainName) }, roles: Array(roles.values), tokens: valid)
   }
+
+  /// The nations that are to be ruled at home, in their order.
+  public var homeRules: [HomeRule] { Nation.allCases.compactMap { groups[$0.description]?.home?.rule } }
 
   /// The stores that were removed, isolated or replaced. None of them becomes a member again.
   public var departed: Set<Identifier> {

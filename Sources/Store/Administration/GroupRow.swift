@@ -1,6 +1,7 @@
 public import QuartetBase
 public import QuartetJSON
 public import QuartetRaft
+public import QuartetTopology
 
 /// The row `c/group/KEYSPACE`: who is to belong to the group.
 public struct GroupRow: Hashable, Sendable {
@@ -39,8 +40,38 @@ public struct GroupRow: Hashable, Sendable {
     }
   }
 
+  /// The wish that the keyspace is ruled at home.
+  public struct Home: Hashable, Sendable {
+    public let rule: HomeRule
+    /// The replicas that were chosen to vote, ascending. Older commands keep this list, so their edits are noticed.
+    public let voters: [ReplicaID]
+    /// Members of newer programs, by name.
+    public let others: [JSONMember]
+
+    init(_ rule: HomeRule, voters: [ReplicaID], others: [JSONMember]) {
+      self.rule = rule
+      self.voters = voters.sorted()
+      self.others = others
+    }
+
+    init(_ value: JSONValue) throws(RowError) {
+      var reader = try RowReader(value, named: "home")
+      let rule = try reader.text("rule", "a nation, with +node if wanted") { HomeRule(word: $0) }
+      guard let elements = try reader.value("voters").array, elements.allSatisfy({ $0.uint64 != nil }) else {
+        throw .invalid("voters", expected: "an array of replica ids")
+      }
+      self.init(rule, voters: elements.compactMap(\.uint64).map { ReplicaID($0) }, others: reader.others)
+    }
+
+    var json: JSONValue {
+      row(["rule": .string(rule.word), "voters": .array(voters.map { .integer($0.rawValue) })], others)
+    }
+  }
+
   /// Sorted by replica id.
   public let members: [Replica]
+  /// It is nil if every member is to vote.
+  public let home: Home?
   /// Losses that an administrator accepted by name, sorted: the change may leave the group unable to bear them.
   public let acceptedLosses: [NamedLoss]
   /// Members of newer programs, by name.
@@ -48,7 +79,7 @@ public struct GroupRow: Hashable, Sendable {
 
   /// Refuses what could not be read again.
   public init(members: [Replica], acceptedLosses: [NamedLoss] = []) throws(RowError) {
-    try self.init(members, acceptedLosses, [])
+    try self.init(members, acceptedLosses, nil, [])
   }
 
   public init(from bytes: [UInt8]) throws(RowError) {
@@ -57,15 +88,33 @@ public struct GroupRow: Hashable, Sendable {
     var members: [Replica] = []
     for element in elements { members.append(try Replica(element)) }
     let losses = try reader.texts("accepted", "'node', 'supplier' or 'nation' and a name") { NamedLoss($0) }
-    try self.init(members, losses, reader.others)
+    var home: Home?
+    if let value = reader.optional("home") { home = try Home(value) }
+    try self.init(members, losses, home, reader.others)
   }
 
   /// The row with other members, and with what newer programs wrote.
   public func with(members: [Replica], acceptedLosses: [NamedLoss] = []) throws(RowError) -> GroupRow {
-    try GroupRow(members, acceptedLosses, others)
+    try GroupRow(members, acceptedLosses, home, others)
   }
 
-  private init(_ members: [Replica], _ losses: [NamedLoss], _ others: [JSONMember]) throws(RowError) {
+  /// The nodes that are to vote.
+  public var voters: Set<NodeID> { Set(members.filter { $0.role != .learner }.map(\.node)) }
+
+  /// The row in which these nodes vote and all others learn. Whoever rules a nation at home accepts its loss.
+  func placing(_ voters: Set<NodeID>, by rule: HomeRule?) throws(RowError) -> GroupRow {
+    let placed = members.map { member in
+      let role: MemberRole = voters.contains(member.node) ? .voter : .learner
+      return role == member.role
+        ? member : Replica(replica: member.replica, node: member.node, store: member.store, role: role)
+    }
+    guard let rule else { return try GroupRow(placed, [], nil, others) }
+    let chosen = placed.filter { $0.role == .voter }.map(\.replica)
+    return try GroupRow(
+      placed, acceptedLosses + [.nation(rule.nation)], Home(rule, voters: chosen, others: home?.others ?? []), others)
+  }
+
+  private init(_ members: [Replica], _ losses: [NamedLoss], _ home: Home?, _ others: [JSONMember]) throws(RowError) {
     guard members.count <= Limits.membersMax else { throw .tooManyMembers(members.count) }
     var (replicas, nodes): (Set<ReplicaID>, Set<NodeID>) = ([], [])
     for member in members {
@@ -80,6 +129,7 @@ public struct GroupRow: Hashable, Sendable {
     guard members.contains(where: { $0.role == .voter }) else { throw .noVoter }
     self.members = members.sorted { $0.replica < $1.replica }
     acceptedLosses = Set(losses).sorted { $0.description < $1.description }
+    self.home = home
     self.others = others
   }
 
@@ -89,6 +139,7 @@ public struct GroupRow: Hashable, Sendable {
       [
         "members": .array(members.map(\.json)),
         "accepted": acceptedLosses.isEmpty ? nil : .array(acceptedLosses.map { .string($0.description) }),
+        "home": home?.json,
       ], others
     ).serialized()
   }

@@ -8,9 +8,16 @@ public import QuartetTopology
 public struct Roster: Sendable {
   /// Removed nodes included.
   public private(set) var nodes: [NodeID: NodeRow]
-  private var groups: [String: GroupRow]
+  /// The placing of voters keeps them. ``changes(accepting:)`` does not write them.
+  public var goals: [SurvivalGoal]
+  /// In the order of the nations.
+  public var homeRules: [HomeRule]
+  /// The nodes that do not answer, and so could not take up a vote.
+  public var silent: Set<NodeID> = []
+  /// The roles of ruled keyspaces count only in ``placedGroups()``.
+  private(set) var groups: [String: GroupRow]
   private var next: NextReplicaRow
-  private let rows: ControlRows
+  let rows: ControlRows
 
   /// A change that cannot be made.
   public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
@@ -27,6 +34,8 @@ public struct Roster: Sendable {
     self.rows = rows
     nodes = rows.nodes
     groups = rows.groups
+    goals = rows.goals
+    homeRules = rows.homeRules
     let founders = founded.values.flatMap(\.members)
     next = try rows.nextReplica ?? NextReplicaRow(ReplicaID((founders.map(\.replica.rawValue).max() ?? 0) + 1))
     for (keyspace, configuration) in founded where groups[keyspace] == nil {
@@ -50,10 +59,10 @@ public struct Roster: Sendable {
   /// By name.
   public var members: [NodeRow] { nodes.values.filter { $0.state == .member }.sorted { $0.node.id < $1.node.id } }
 
-  /// The members that are to vote. The others are learners of a supplier that returns.
+  /// The members that are to vote in every keyspace that is not ruled at home. The others are learners of a supplier that returns.
   public var voters: [NodeRow] {
     members.filter { row in
-      groups.values.contains { $0.members.contains { $0.node == row.node.id && $0.role != .learner } }
+      groups.values.contains { $0.home == nil && $0.voters.contains(row.node.id) }
     }
   }
 
@@ -83,14 +92,24 @@ public struct Roster: Sendable {
     nodes[node.id] = try nodes[node.id]?.replacing(with: store, on: node) ?? NodeRow(node: node, store: store)
     let replica = GroupRow.Replica(replica: next.replica, node: node.id, store: store, role: role)
     next = try next.following()
-    groups = try groups.mapValues { try $0.with(members: $0.members.filter { $0.node != node.id } + [replica]) }
+    silent.remove(node.id)
+    try editMembers { $0.filter { $0.node != node.id } + [replica] }
   }
 
   public mutating func remove(_ id: NodeID) throws {
     let row = try member(id)
     guard members.count > 1 else { throw Refusal(description: "\(id) is the last node of the cluster") }
-    groups = try groups.mapValues { try $0.with(members: $0.members.filter { $0.node != id }) }
+    try editMembers { $0.filter { $0.node != id } }
     nodes[id] = try row.with(state: .removed)
+  }
+
+  private mutating func editMembers(_ edit: ([GroupRow.Replica]) -> [GroupRow.Replica]) throws {
+    let everybody = Set(voters.map(\.node.id))
+    groups = try groups.mapValues { row in
+      // A ruled keyspace may lose its last voter in the edit, and gets new ones only afterwards.
+      let open = try row.home.map { try row.placing(everybody, by: $0.rule) } ?? row
+      return try row.with(members: edit(open.members))
+    }
   }
 
   /// Takes a supplier's nodes out of every group. Unlike removed nodes, they take no part in that change.
@@ -125,7 +144,9 @@ public struct Roster: Sendable {
 
   /// Who is to belong to one group.
   public func goal(of keyspace: String, accepting losses: [NamedLoss] = []) throws -> GroupGoal {
-    guard let row = groups[keyspace] else { throw Refusal(description: "there is no keyspace '\(keyspace)'") }
+    guard let row = try placedGroups()[keyspace] else {
+      throw Refusal(description: "there is no keyspace '\(keyspace)'")
+    }
     return try GroupGoal(
       row.with(members: row.members, acceptedLosses: row.acceptedLosses + losses), nodes: nodes,
       present: Configuration(members: []))
@@ -135,7 +156,7 @@ public struct Roster: Sendable {
   /// learns their addresses from these.
   public func changes(accepting losses: [NamedLoss] = []) throws(RowError) -> [ControlRows.Change] {
     var changes: [ControlRows.Change] = nodes.values.filter { rows.nodes[$0.node.id] != $0 }.map { .node($0) }
-    for (keyspace, group) in groups {
+    for (keyspace, group) in try placedGroups() {
       let row = try group.with(members: group.members, acceptedLosses: group.acceptedLosses + losses)
       if row != rows.groups[keyspace] { changes.append(.group(keyspace: keyspace, row)) }
     }

@@ -54,6 +54,9 @@ public struct SupplierRow: Hashable, Sendable {
 
 /// The row `c/drill/LABEL`: when the loss of a supplier was last proven.
 public struct DrillRow: Hashable, Sendable {
+  /// The label under which the drill of a nation's cut is kept, beside those of suppliers.
+  public static func label(of nation: Nation) -> String { "nation.\(nation)" }
+
   public let at: WallTime
   /// The longest pause of writes in any keyspace.
   public let pause: Interval

@@ -48,6 +48,7 @@ extension Replicas {
     facts.rows.rows = control.copy.rows.filter { row in
       switch ControlKey(row.key) {
       case .node, .goals, .level, .supplier, .drill: true
+      case .group(let keyspace): control.rows.groups[keyspace]?.home != nil
       default: false
       }
     }

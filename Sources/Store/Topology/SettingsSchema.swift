@@ -74,6 +74,9 @@ public struct SettingsSchema: Hashable, Sendable, CustomStringConvertible {
         let value = knob.unquoted(entry.value)
         if let kind = knob.refusal(of: value) { problems.append(SettingsProblem(line: entry.line, kind)) }
         values.append(CheckedSettings.Setting(key: entry.key, value: value, line: entry.line))
+      } else if tables.contains(where: { $0.name.isEmpty && $0.knobs.contains { $0.key == entry.key } }) {
+        let what = "the key '\(entry.key)' belongs to no table"
+        problems.append(SettingsProblem(line: entry.line, .relation(what: what, mend: "move it above the first table")))
       } else {
         let nearest = Spelling.nearest(to: entry.key.lowercased(), in: declared.knobs.map(\.key))
         problems.append(SettingsProblem(line: entry.line, .unknownKey(key: entry.key, nearest: nearest)))

@@ -44,14 +44,19 @@ public struct SurvivalMargin: Hashable, Sendable, CustomStringConvertible {
   ///   - healthy: nodes that answer, are in service and caught up, learners or strangers among them not counted.
   ///   - labels: names of the labels that were declared as dimensions.
   public init(of electorate: Electorate, healthy: Set<NodeID>, labels: [String] = []) {
-    let standing = electorate.halves.map { half in Standing(half, healthy: healthy) }
+    self.init(ofAll: [(electorate, healthy)], labels: labels)
+  }
+
+  /// What may be lost without harm to any of several groups.
+  public init(ofAll groups: [(electorate: Electorate, healthy: Set<NodeID>)], labels: [String] = []) {
+    let standing = groups.flatMap { group in group.electorate.halves.map { Standing($0, healthy: group.healthy) } }
     func harmful(_ dimension: SurvivalDimension, _ value: String) -> Bool {
       !standing.allSatisfy { $0.survives { dimension.value(of: $0) == value } }
     }
     let up = standing.flatMap(\.healthy).map(\.node)
     let allSuppliers = distinct(up.map(\.supplier))
     let allNations = Nation.allCases.filter { nation in up.contains { $0.nation == nation } }
-    let worksNow = standing.allSatisfy { $0.survives { _ in false } } && !electorate.voters.isEmpty
+    let worksNow = standing.allSatisfy { $0.survives { _ in false } } && !groups.isEmpty
     writesPossible = worksNow
     suppliers = worksNow ? allSuppliers.filter { !harmful(.supplier, $0.name) } : []
     harmfulSuppliers = worksNow ? allSuppliers.filter { harmful(.supplier, $0.name) } : allSuppliers

@@ -7,6 +7,8 @@ public struct TopologyFile: Hashable, Sendable {
   public let dataDirectory: String
   /// What the cluster is to survive; nil when the file does not say.
   public let goals: [SurvivalGoal]?
+  /// The nations that are to have a majority of their keyspace's voters; nil when the file does not say.
+  public let homeRules: [HomeRule]?
   /// The nation whose keyspace every node serves at `/v3`. It is nil if the file names none.
   public let etcdKeyspace: Nation?
 
@@ -31,6 +33,9 @@ public struct TopologyFile: Hashable, Sendable {
           Knob(
             "survives", .text, .off(example: .text("supplier+node, nation")),
             "Goals that changes of members must keep: supplier, nation or a label, each with +node for one node more."),
+          Knob(
+            "ruled-at-home", .text, .off(example: .text("northern-ireland")),
+            "Nations that go on writing when they are cut off, each with +node to bear a lost node then. See PLACEMENT.md."),
           NodeConfiguration.etcdKeyspace,
         ]),
       SettingsSchema.Table(
@@ -98,8 +103,28 @@ public struct TopologyFile: Hashable, Sendable {
         return nil
       }
     }
+    homeRules = settings[""].optionalText("ruled-at-home").map {
+      Self.homeRules(in: $0, atLine: settings[""].line(of: "ruled-at-home"), problems: &problems)
+    }
     problems += cluster.problems(atLines: settings.all("node").map(\.line))
     guard problems.isEmpty else { throw SettingsError(problems) }
+  }
+
+  private static func homeRules(in text: String, atLine line: Int, problems: inout [SettingsProblem]) -> [HomeRule] {
+    if text.lowercased().split(whereSeparator: \.isWhitespace) == ["none"] { return [] }
+    var rules: [HomeRule] = []
+    for word in text.split(separator: ",") where !word.allSatisfy(\.isWhitespace) {
+      let rule = HomeRule(word: String(word))
+      if let rule, !rules.contains(where: { $0.nation == rule.nation }) {
+        rules.append(rule)
+        continue
+      }
+      let odd = TypedText.oddCharacter(in: word.unicodeScalars).map { "it has \($0)" }
+      let what = rule.map { "\($0.nation) stands twice" } ?? odd ?? "'\(word.drop(while: \.isWhitespace))' is no nation"
+      let mend = "write england, scotland, wales or northern-ireland, each with +node if wanted and commas between, or none"
+      problems.append(SettingsProblem(line: line, .relation(what: "ruled-at-home: \(what)", mend: mend)))
+    }
+    return rules.sorted { $0.nation.rawValue < $1.nation.rawValue }
   }
 
   /// The settings file of one node: who it is, where it listens, all nodes, and the defaults for the rest.

@@ -19,25 +19,40 @@ public struct SupplierCut: Hashable, Sendable {
   /// As ``QuartetBase/Principal/label(ofSupplier:)`` writes it.
   public var supplier: String
   public var purpose: Purpose
+  /// If it is set, a drill cuts off the nodes of this nation, and `supplier` is empty. It needs protocol 4.
+  package private(set) var nation: Nation?
 
   public init(supplier: String, purpose: Purpose) {
     self.supplier = supplier
     self.purpose = purpose
   }
+
+  package init(nation: Nation, purpose: Purpose) {
+    self.init(supplier: "", purpose: purpose)
+    self.nation = nation
+  }
+
+  /// What is cut off, as in "supplier b".
+  package var subject: String { nation.map { "nation \($0)" } ?? "supplier \(supplier)" }
 }
 
-/// Supplier, purpose (1).
+/// Supplier, purpose (1). If the purpose has its highest bit set, the text names a nation.
 extension SupplierCut: WirePart {
   func write(to writer: inout ByteWriter) {
-    writer.text(supplier)
-    writer.u8(purpose.rawValue)
+    writer.text(nation?.description ?? supplier)
+    writer.u8(purpose.rawValue | (nation == nil ? 0 : 0x80))
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
-    supplier = try reader.text("cut's supplier", limit: Principal.bytesMax)
-    guard let purpose = Purpose(rawValue: try reader.u8("cut's purpose")) else {
-      throw .invalid(field: "cut's purpose")
+    let (name, code) = (try reader.text("cut's supplier", limit: Principal.bytesMax), try reader.u8("cut's purpose"))
+    guard let purpose = Purpose(rawValue: code & 0x7F) else { throw .invalid(field: "cut's purpose") }
+    guard code & 0x80 != 0 else {
+      self.init(supplier: name, purpose: purpose)
+      return
     }
-    self.purpose = purpose
+    guard let nation = Nation(name), nation.description == name, purpose != .isolation else {
+      throw .invalid(field: "cut's nation")
+    }
+    self.init(nation: nation, purpose: purpose)
   }
 }

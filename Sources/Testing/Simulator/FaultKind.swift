@@ -62,6 +62,8 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   case supplierIsolated, supplierReadmitted
   /// Copies were made while a change of members waited, and they changed their voters by themselves.
   case copiesChangedVoters
+  /// Other nations are ruled at home than before; such a nation is cut off until it has committed an entry.
+  case homeRulesChanged, ruledNationCut
 
   /// Whether worlds of a profile have such a fault.
   public func occurs(in profile: SimulationProfile) -> Bool {
@@ -74,7 +76,7 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
     case .restoredMachine: profile != .disk
     case .restoredRivals, .earlierDiskStarted: profile == .core || profile == .members
     case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted, .supplierIsolated, .supplierReadmitted,
-      .copiesChangedVoters:
+      .copiesChangedVoters, .homeRulesChanged, .ruledNationCut:
       profile == .members
     case .wipedNode, .doubledNode, .rivalChanges, .changeAtElection: profile != .members
     default: true

@@ -32,6 +32,8 @@ struct FaultPlan {
   let relapseAfter: Interval?
   /// It is nil if the world has no ``EarlierCluster``.
   let earlierClusterRunsOlderProgram: Bool?
+  /// Whether an administrator rules nations at home.
+  let isPlaced: Bool
 
   init(_ random: inout SplitMix64, everybodyVotes: Bool = false) {
     topology = SimulatedTopology(&random, everybodyVotes: everybodyVotes)
@@ -65,6 +67,7 @@ struct FaultPlan {
     haltEvery = timing.trustsClock ? nil : aside.interval(.seconds(2), .seconds(20))
     relapseAfter = aside.oneIn(2) ? aside.interval(.zero, .seconds(aside.oneIn(2) ? 1 : 20)) : nil
     earlierClusterRunsOlderProgram = aside.oneIn(4) ? aside.oneIn(2) : nil
+    isPlaced = everybodyVotes && topology.count >= 5 && topology.suppliers.count >= 3 && !aside.oneIn(3)
     if !hasUnevenTimers { timing.slowDownWhenQuiet() }
     self.timing = timing
   }

@@ -20,6 +20,8 @@ struct Administrator {
   var seen: (items: [KeyValue], rows: ControlRows)?
   /// The isolation that is yet to be recorded.
   var isolation: SupplierRow?
+  /// In the order of the nations.
+  var homeRules: [HomeRule] = []
   /// What the logs of a node hold when it has just joined.
   let founded: [NodeLogs.Log]
 }
@@ -40,6 +42,8 @@ extension World {
   /// Whether the administrator has acted in place of `mischief`.
   func administers(insteadOf mischief: Mischief) -> Bool {
     guard administrator != nil else { return false }
+    if plan.isPlaced, random.oneIn(administrator?.homeRules == [] ? 2 : 10) { changeHomeRules() }
+    if plan.isPlaced, random.oneIn(4), beginSiege() { return true }
     switch mischief {
     case .membership, .expel, .aimAtElection, .aimAtChange, .duel, .wipe, .double, .rot: break
     // The bound on older copies is about the members at that time.
@@ -65,8 +69,19 @@ extension World {
     survival.sound.count { !nodes.contains($0) && administrator?.wanted[$0] != nil && survival.votesEverywhere($0) }
   }
 
+  /// Whether the stores of these nodes may be lost for good.
+  func mayLose(storesOf nodes: [Int], keeping least: Int) -> Bool {
+    guard plan.isPlaced else { return steady(without: nodes) > max(least, survival.lost.union(nodes).count) }
+    let staying = everyone.filter { administrator?.wanted[$0] != nil && !nodes.contains($0) }
+    return isPlacedAsWanted && staying.count >= 3 && survival.suffice(staying)
+  }
+
   private func dismiss(_ node: Int) {
-    guard administrator?.wanted[node] != nil, steady(without: [node]) > max(1, survival.lost.count) else { return }
+    let isBorne =
+      plan.isPlaced
+      ? survival.lost.isEmpty && administrator?.wanted.count { $0 != nil } ?? 0 > 4
+      : steady(without: [node]) > max(1, survival.lost.count)
+    guard administrator?.wanted[node] != nil, isBorne else { return }
     note("\(nodes[node].id) is to be removed")
     count(.memberRemoved)
     if !unfinishedChange.isEmpty { count(.changeChanged) }
@@ -74,7 +89,7 @@ extension World {
   }
 
   private func renew(_ node: Int) {
-    guard let before = administrator, steady(without: [node]) > survival.lost.union([node]).count else { return }
+    guard let before = administrator, mayLose(storesOf: [node], keeping: 0) else { return }
     note("\(nodes[node].id) loses its disk, and is to join with a blank one")
     count(.memberReplaced)
     if !unfinishedChange.isEmpty { count(.changeChanged) }
@@ -107,7 +122,7 @@ extension World {
   }
 
   /// The rows as the leader of `system` has them.
-  private func controlRows() throws -> (leader: Int, rows: ControlRows)? {
+  func controlRows() throws -> (leader: Int, rows: ControlRows)? {
     let system = genesis.groups[0].group
     guard let leader = leader(of: system), nodes[leader].pausedUntil == nil, let reader = nodes[leader].readers[system],
       case .range(let found) = try reader.answer(.range(RangeQuery(range: ControlKey.range))).value
@@ -128,6 +143,7 @@ extension World {
     let founded = Dictionary(uniqueKeysWithValues: genesis.groups.map { ($0.keyspace, $0.configuration) })
     var roster = try Roster(rows, founded: founded) { (MachineClient.address($0), "", "") }
     let before = roster.nodes
+    roster.homeRules = administrator?.homeRules ?? []
     var suppliers = try recordIsolation(in: &roster, rows)
     for node in everyone {
       guard let row = roster.nodes[nodes[node].id], let store = wanted[node], store != row.store else { continue }
@@ -144,7 +160,7 @@ extension World {
       try roster.remove(nodes[node].id)
     }
     if suppliers.isEmpty, roster.nodes == before { suppliers = try recordPromotions(in: &roster, rows) }
-    guard roster.nodes != before || !suppliers.isEmpty else { return }
+    guard roster.nodes != before || !suppliers.isEmpty || roster.homeRules != rows.homeRules else { return }
     let losses = before.values.flatMap {
       [NamedLoss.node($0.node.id), .supplier($0.node.supplier), .nation($0.node.nation)]
     }
@@ -187,7 +203,8 @@ extension World {
       guard let leader = leader(of: group.group), let replicas = nodes[leader].replicas,
         let members = replicas.configuration(of: group.group)?.members
       else { return "nobody leads '\(group.keyspace)'" }
-      if members.allSatisfy(\.votes), members.map(\.store).sorted() == wanted { continue }
+      let voters = members.filter(\.votes).map(\.store).sorted()
+      if members.map(\.store).sorted() == wanted, voters == wantedVoters(of: group.keyspace, among: wanted) { continue }
       let wait = replicas.groupDetails(at: reading(leader))[slot].change
       return "the members of '\(group.keyspace)' are not the wanted ones: \(wait)"
     }

@@ -11,7 +11,7 @@ extension World {
     let supplier = plan.topology.places[node].supplier
     let own = plan.topology.nodes(of: supplier)
     guard let before = administrator, before.isolation == nil, own.allSatisfy({ before.wanted[$0] != nil }),
-      steady(without: own) > max(1, survival.lost.union(own).count)
+      mayLose(storesOf: own, keeping: 1)
     else { return false }
     note("\(supplier) is isolated")
     count(.supplierIsolated)

@@ -45,7 +45,7 @@ struct Relapse {
 extension World {
   /// Returns whether a relapse has begun. A world has at most one.
   func beginRelapse() -> Bool {
-    guard let after = plan.relapseAfter, !hasRelapsed, lived >= after, lived < options.faultyTime / 2,
+    guard let after = plan.relapseAfter, !plan.isPlaced, !hasRelapsed, lived >= after, lived < options.faultyTime / 2,
       [.core, .members].contains(options.profile), everyone.count >= 5, survival.lost.isEmpty, rotten.isEmpty,
       diverged.isEmpty, isCalm
     else { return false }

@@ -51,6 +51,7 @@ public final class World {
     case join(node: Int, incarnation: Int, ControlCopy)
     case copyIsLookedAt(node: Int)
     case relapseGoesOn
+    case siegeGoesOn
     case diskHasSpace(node: Int)
     case diskReport(node: Int, incarnation: Int)
     case diskFault
@@ -117,6 +118,7 @@ public final class World {
   /// They are all of one age.
   var backups: [Backup] = []
   var relapse: Relapse?
+  var siege: Siege?
   var hasRelapsed = false
   var earlierCluster: EarlierCluster?
   var impostures: [Imposture] = []
@@ -336,6 +338,7 @@ public final class World {
     case .holdEnds: endHold()
     case .copyIsLookedAt(let node): lookAtCopy(node)
     case .relapseGoesOn: continueRelapse()
+    case .siegeGoesOn: continueSiege()
     case .diskHasSpace(let node): giveSpace(node)
     case .diskReport(let node, let incarnation): reportDisk(node, incarnation)
     case .diskFault: injectDiskFault()

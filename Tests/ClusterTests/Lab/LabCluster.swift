@@ -26,6 +26,7 @@ final class LabCluster: Sendable {
     var usesTLS = false
     /// What the nodes run in place of the program under test.
     var program: String?
+    var nodes = LabCluster.table
 
     /// Logs are checkpointed and cut all the time, and who is away for long needs a snapshot.
     static let smallLogs = Options(
@@ -61,7 +62,7 @@ final class LabCluster: Sendable {
   }
 
   static let keyspaces = ["england", "scotland", "wales", "northern-ireland"]
-  private static let table: [(name: String, nation: String, supplier: String)] = [
+  static let table: [(name: String, nation: String, supplier: String)] = [
     ("england-1", "england", "A"), ("england-2", "england", "A"), ("scotland-1", "scotland", "B"),
     ("wales-1", "wales", "B"), ("northern-ireland-1", "northern-ireland", "C"),
   ]
@@ -127,8 +128,8 @@ final class LabCluster: Sendable {
     self.binary = binary
     directory = try LabFiles.temporaryDirectory()
     certificates = options.usesTLS ? try LabCertificates(in: "\(directory)/tls") : nil
-    var lines = ["data = \"\(directory)\"", "base-port = \(try Self.freeBasePort(nodes: Self.table.count))"]
-    for (name, nation, supplier) in Self.table {
+    var lines = ["data = \"\(directory)\"", "base-port = \(try Self.freeBasePort(nodes: options.nodes.count))"]
+    for (name, nation, supplier) in options.nodes {
       lines += ["[[node]]", "name = \"\(name)\"", "nation = \"\(nation)\"", "supplier = \"\(supplier)\""]
     }
     let topology = try TopologyFile(parsing: lines.joined(separator: "\n") + "\n")

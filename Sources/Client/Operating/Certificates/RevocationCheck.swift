@@ -1,6 +1,8 @@
+import QuartetAdministration
 package import QuartetBase
 package import QuartetClient
 package import QuartetNetwork
+import QuartetTopology
 import QuartetWire
 
 /// Refuses a revocation that could not be taken back: that needs a person who is accepted, and a majority of nodes.
@@ -48,7 +50,7 @@ package struct RevocationCheck {
     for address in staying.values {
       if let status = try? await client.status(at: "\(address)") { statuses.append(status) }
     }
-    if let loss = Self.lostMajority(among: statuses) {
+    if let loss = Self.lostMajority(among: statuses, leaves: out.contains) {
       let taken = out.isEmpty ? "" : "it takes out \(out.sorted().joined(separator: ", ")), and "
       throw OperatingError(
         .notApplied, "noMajority",
@@ -57,10 +59,18 @@ package struct RevocationCheck {
     return out.sorted()
   }
 
-  /// - Parameter resumes: whether a node's suspended replicas will vote again.
-  static func lostMajority(among staying: [NodeStatus], resumes: (NodeStatus) -> Bool = { _ in false }) -> String? {
+  /// - Parameters:
+  ///   - leaves: whether this act takes a node out. Of a ruled keyspace that is out of touch, all other members count.
+  ///   - resumes: whether a node's suspended replicas will vote again.
+  static func lostMajority(
+    among staying: [NodeStatus], leaves: (String) -> Bool, resumes: (NodeStatus) -> Bool = { _ in false }
+  ) -> String? {
     let groups = staying.flatMap(\.groups)
     guard !groups.isEmpty else { return "no node that answers would be left" }
+    // A ruled keyspace that has no leader on this side is cut off or down, and must not keep a thief in.
+    let ruled = Set(staying.flatMap(\.controlRows.homeRules).map(\.nation.description))
+    let away = ruled.subtracting(groups.filter { !$0.leader.isEmpty }.map(\.keyspace))
+    let gone = Set(staying.flatMap(\.controlRows.nodes.values).filter { $0.state != .member }.map(\.node.id.name))
     for group in groups {
       let serving = staying.filter { node in
         node.groups.contains {
@@ -68,7 +78,9 @@ package struct RevocationCheck {
         }
       }
       for voters in [group.voters, group.outgoing] where !voters.isEmpty {
-        let left = serving.count { voters.contains($0.node) }
+        let left =
+          away.contains(group.keyspace)
+          ? voters.count { !leaves($0) && !gone.contains($0) } : serving.count { voters.contains($0.node) }
         if left * 2 <= voters.count { return "'\(group.keyspace)' would have \(left) of \(voters.count) voters" }
       }
     }

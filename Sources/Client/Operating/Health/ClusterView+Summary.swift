@@ -24,8 +24,11 @@ extension ClusterView {
     let well = keyspaces.count { $0.problem == nil }
     if problems.isEmpty { return well == 1 ? "The keyspace takes writes." : "All \(well) keyspaces take writes." }
     if well == 0, problems.count == 1 { return Self.sentence("No keyspace takes writes", problems[0].problem) }
+    let cutOff = cutOffKeyspaces
     var sentences = problems.map { problem, names in
-      Self.sentence("\(WriteProblem.list(names)) \(names.count == 1 ? "takes" : "take") no writes", problem)
+      let start = "\(WriteProblem.list(names)) \(names.count == 1 ? "takes" : "take") no writes"
+      guard names.allSatisfy(cutOff.contains) else { return Self.sentence(start, problem) }
+      return "\(start) from here: \(problem.cause)."
     }
     if well > 0 { sentences.append("The other \(well == 1 ? "keyspace takes" : "\(well) keyspaces take") writes.") }
     return sentences.joined(separator: " ")
@@ -49,6 +52,10 @@ extension ClusterView {
   /// One sentence: what may be lost now, without harm to any keyspace.
   package var marginLine: String {
     guard let narrowest else { return "nothing: no node tells of a keyspace" }
+    if narrowest.problem == nil, keyspaces.contains(where: \.isRuledAtHome) {
+      // Their voters differ, so no single keyspace tells what all can bear.
+      return SurvivalMargin(ofAll: keyspaces.map { $0.standing() }).text
+    }
     let isAlike = keyspaces.allSatisfy { $0.marginText == narrowest.marginText }
     let text = narrowest.problem == nil ? narrowest.marginText : "nothing, while writes are refused"
     return text + (isAlike ? "" : " (in \(narrowest.name); see the keyspaces)")
@@ -56,9 +63,15 @@ extension ClusterView {
 
   /// Whether one more node may be lost after a supplier or nation, and whether the recorded goals are met.
   package var goalLines: [String] {
-    let roomy = [SurvivalDimension.supplier, .nation].filter { meets(SurvivalGoal($0, thenOneNodeMore: true)) }
+    let dimensions: [SurvivalDimension] =
+      keyspaces.contains(where: \.isRuledAtHome) ? [.supplier] : [.supplier, .nation]
+    let roomy = dimensions.filter { meets(SurvivalGoal($0, thenOneNodeMore: true)) }
     let domains = roomy.map(\.description).joined(separator: " or ")
-    let goals = rows.goals.map { "\($0.word) is \(meets($0) ? "met" : "NOT met now")" }
+    let ruled = keyspaces.filter(\.isRuledAtHome).map(\.name)
+    let goals = rows.goals.map { goal in
+      let exception = goal.dimension == .nation && !ruled.isEmpty ? " but for \(WriteProblem.list(ruled))" : ""
+      return "\(goal.word) is \(meets(goal) ? "met" + exception : "NOT met now")"
+    }
     return (roomy.isEmpty ? [] : ["After the loss of any one \(domains), one more node may be lost."])
       + (goals.isEmpty ? [] : ["Goals: \(goals.joined(separator: ", "))"])
   }

@@ -31,7 +31,14 @@ extension ClusterView {
           "\(name) \(drill.map { "\(UTCText.time($0.at)) (pause \(Quantities.text($0.pause)))" } ?? "never")")
       }
     }
-    return keyspaces.isEmpty ? lines : lines + ["Loss last proven by a drill: \(proofs.joined(separator: ", "))"]
+    guard !keyspaces.isEmpty else { return lines }
+    lines.append("Loss last proven by a drill: \(proofs.joined(separator: ", "))")
+    let cuts = Nation.allCases.compactMap { nation in
+      rows.drills[DrillRow.label(of: nation)].map {
+        "\(nation) \(UTCText.time($0.at)) (pause \(Quantities.text($0.pause)))"
+      }
+    }
+    return cuts.isEmpty ? lines : lines + ["Cut last drilled: \(cuts.joined(separator: ", "))"]
   }
 
   var accessWarnings: [String] {

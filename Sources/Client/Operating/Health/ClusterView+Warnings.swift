@@ -6,7 +6,7 @@ extension ClusterView {
   /// What an administrator should look at. Causes come before their effects.
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
-      + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings
+      + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
       + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" } + accessWarnings
   }
 

@@ -76,7 +76,7 @@ package struct ClusterView: Sendable {
     let standard = ClusterDescription.standardKeyspaces
     let wanted = Set(rows.nodes.values.filter { $0.state == .member }.map(\.node.id.name))
     return (standard.filter(names.contains) + names.subtracting(standard).sorted()).map {
-      KeyspaceHealth($0, of: nodes, wanted: wanted)
+      KeyspaceHealth($0, of: nodes, wanted: wanted, home: HomeWish(of: $0, in: rows))
     }
   }
 

@@ -26,6 +26,8 @@ package struct KeyspaceHealth {
   package let name: String
   /// In the order of the nodes. Nodes that did not answer are missing.
   package let replicas: [Replica]
+  /// It is nil unless the keyspace is to be ruled at home.
+  package let home: HomeWish?
   private let nodes: [NodeAnswer]
   /// The present voters, by name: one list, or both halves of a joint configuration.
   private var halves: [[String]] = []
@@ -42,8 +44,9 @@ package struct KeyspaceHealth {
   private(set) var dependable: Set<String> = []
 
   /// - Parameter wanted: the members by the control rows. It is empty if there are no rows.
-  package init(_ name: String, of nodes: [NodeAnswer], wanted: Set<String> = []) {
+  package init(_ name: String, of nodes: [NodeAnswer], wanted: Set<String> = [], home: HomeWish? = nil) {
     self.name = name
+    self.home = home
     self.nodes = nodes
     replicas = nodes.compactMap { node in
       guard let status = node.status, !node.hasOtherStore,
@@ -52,7 +55,7 @@ package struct KeyspaceHealth {
       else { return nil }
       return Replica(node: node.name, status: status, group: group, facts: facts)
     }
-    findLeader(wanted: wanted)
+    findLeader(wanted: home?.voters ?? wanted)
     problem = findProblem()
     guard let leader, hasMajority(leader) else { return }
     working = Set(replicas.filter { works($0, under: leader) }.map(\.node))
@@ -67,15 +70,21 @@ package struct KeyspaceHealth {
   package var margin: SurvivalMargin { margin(without: []) }
 
   /// What may be lost once these nodes are lost too.
-  package func margin(without lost: Set<String>) -> SurvivalMargin {
+  package func margin(without lost: Set<String>) -> SurvivalMargin { SurvivalMargin(ofAll: [standing(without: lost)]) }
+
+  func standing(without lost: Set<String> = []) -> (electorate: Electorate, healthy: Set<NodeID>) {
     let lists = halves.map { $0.compactMap(describe).map { Voter($0) } }
     let electorate = Electorate(voters: lists.first ?? [], outgoing: lists.dropFirst().first ?? [])
-    return SurvivalMargin(of: electorate, healthy: Set(dependable.subtracting(lost).compactMap { NodeID($0) }))
+    return (electorate, Set(dependable.subtracting(lost).compactMap { NodeID($0) }))
   }
 
-  /// Whether the losses that `goal` names could be borne now.
+  /// Whether the losses that `goal` names could be borne now. That of the nation which rules the keyspace is excepted.
   package func meets(_ goal: SurvivalGoal) -> Bool {
-    let domains = Dictionary(grouping: voters.compactMap(describe)) { goal.dimension.value(of: $0) }
+    var domains = Dictionary(grouping: voters.compactMap(describe)) { goal.dimension.value(of: $0) }
+    if goal.dimension == .nation, isRuledAtHome {
+      domains[name] = nil
+      if domains.isEmpty { return true }
+    }
     return !domains.isEmpty
       && domains.values.allSatisfy { domain in
         let left = margin(without: Set(domain.map(\.id.name)))

@@ -18,7 +18,8 @@ package struct ChangeVerdict {
       return old?.peerAddress != row.node.peerAddress || old?.clientAddress != row.node.clientAddress
     }
     outlook = ChangeOutlook(
-      view: change.record.view, members: change.roster.voters, arriving: Set((change.admitted + moved).map(\.store)))
+      view: change.record.view, members: change.roster.voters, arriving: Set((change.admitted + moved).map(\.store)),
+      placed: change.placedVoters)
     if let problem = ClusterDescription(nodes: members).problems.first { throw OperatingError.refused(problem) }
     for keyspace in change.record.view.keyspaces { try forecast(keyspace, change) }
     let before = Electorate(voters: change.before.voters.map { Voter($0.node) })
@@ -35,11 +36,17 @@ package struct ChangeVerdict {
   private mutating func forecast(_ keyspace: KeyspaceHealth, _ change: MembershipChange) throws {
     // Without a leader the group may need the very store that this change would shut out.
     guard let voters = keyspace.leader?.group.voters else {
+      let cause =
+        change.record.view.cutOffKeyspaces.contains(keyspace.name)
+        ? "is ruled at home and out of touch, and members change only when it is back" : "has no leader"
       throw OperatingError(
-        .unavailable, "unavailable", "\(keyspace.name) has no leader; see 'quartet cluster status', then repeat")
+        .unavailable, "unavailable", "\(keyspace.name) \(cause); see 'quartet cluster status', then repeat")
     }
     var present = try change.before.goal(of: keyspace.name).members
-    for place in present.indices where !voters.contains(present[place].node.name) { present[place].role = .learner }
+    for place in present.indices {
+      let votes = voters.contains(present[place].node.name)
+      if !votes || keyspace.home != nil { present[place].role = votes ? .voter : .learner }
+    }
     // Removed nodes may still vote. The rows lack their replica ids, and the forecast only needs distinct ones.
     for row in change.before.nodes.values where row.state != .member && voters.contains(row.node.id.name) {
       present.append(

@@ -11,6 +11,12 @@ struct ChangeWatch {
   let voters: [NodeRow]
   /// Of the write that recorded them.
   let revision: Revision
+  /// The voters of the keyspaces that are ruled at home.
+  var placed: [String: Set<String>] = [:]
+  /// The keyspaces that cannot hear of the change now.
+  var skipped: [String] = []
+
+  private func wanted(in keyspace: String) -> Set<String> { placed[keyspace] ?? Set(voters.map(\.node.id.name)) }
 
   func run(_ client: QuartetClient, _ first: ClusterView, say: (String) -> Void) async throws {
     _ = try await watch(client, first, say: say) { _ in false }
@@ -25,9 +31,9 @@ struct ChangeWatch {
   }
 
   func waitsOnlyForOthers(than leaving: Set<String>, in view: ClusterView) -> Bool {
-    let wanted = Set(voters.map(\.node.id.name))
-    return view.keyspaces.contains { $0.voters != wanted }
-      && view.keyspaces.allSatisfy { $0.leader != nil && $0.voters.isDisjoint(with: leaving) }
+    let keyspaces = view.keyspaces.filter { !skipped.contains($0.name) }
+    return keyspaces.contains { $0.voters != wanted(in: $0.name) }
+      && keyspaces.allSatisfy { $0.leader != nil && $0.voters.isDisjoint(with: leaving) }
   }
 
   private func watch(
@@ -47,18 +53,22 @@ struct ChangeWatch {
 
   private func waits(_ view: ClusterView) -> [String] {
     guard !view.keyspaces.isEmpty else { return ["no node answers"] }
-    let wanted = Set(voters.map(\.node.id.name))
     let lines = view.byKeyspace { keyspace in
+      if skipped.contains(keyspace.name) { return "" }
       guard let leader = keyspace.leader else { return "there is no leader" }
       if !keyspace.change.isEmpty { return keyspace.change }
       let known = leader.status.detail?.controlRevision ?? .zero
-      return known >= revision && Set(leader.group.voters) == wanted ? "" : "the leader has not begun"
+      return known >= revision && Set(leader.group.voters) == wanted(in: keyspace.name)
+        ? "" : "the leader has not begun"
     }
     guard lines.isEmpty else { return lines }
     // A new voter hears of its vote a moment after the leader.
     return view.nodes.filter { node in
-      voters.contains { $0.store == node.status?.store } && view.isHeard(node.name)
-        && node.status?.groups.allSatisfy { $0.voters.contains(node.file.name) } == false
+      let own = node.status?.groups.filter {
+        wanted(in: $0.keyspace).contains(node.name) && !skipped.contains($0.keyspace)
+      }
+      return voters.contains { $0.store == node.status?.store } && view.isHeard(node.name)
+        && own?.allSatisfy { $0.voters.contains(node.name) } == false
     }.map { "\($0.file.name) has yet to hear that it votes" }
   }
 

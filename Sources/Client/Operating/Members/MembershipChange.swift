@@ -13,7 +13,7 @@ package struct MembershipChange {
   package let record: ClusterRecord
   let before: Roster
   package var roster: Roster
-  package var goals: [SurvivalGoal]
+  package var goals: [SurvivalGoal] { roster.goals }
 
   /// Reads the cluster, lets `edit` say what is to change, and judges that. Nothing is written.
   /// - Parameter credentials: gives the caller's certificate, if the cluster has TLS. It is asked only when needed.
@@ -25,6 +25,7 @@ package struct MembershipChange {
       var change = try MembershipChange(client, try await ClusterRecord(client, file))
       try await edit(&change)
       try change.refuseNamesForOlderNodes()
+      try change.refuseUnmetRules()
       try await Newcomer.refuseRevoked(change.admitted.map(\.node), change.record.rows.revocations, credentials)
       return (change, try ChangeVerdict(change))
     } catch {
@@ -50,7 +51,7 @@ package struct MembershipChange {
       known.first { $0.name == id.name }.map { ($0.client, $0.peer, $0.http) } ?? ("", "", "")
     }
     roster = before
-    goals = record.rows.goals
+    roster.silent = record.view.silentNodes
   }
 
   /// The blank nodes that join.
@@ -119,7 +120,8 @@ package struct MembershipChange {
       }
     }
     for row in roster.members where file.cluster.node(row.node.id) == nil { try roster.remove(row.node.id) }
-    goals = file.goals ?? goals
+    roster.goals = file.goals ?? goals
+    roster.homeRules = file.homeRules ?? roster.homeRules
   }
 
   /// - Parameter isReturning: the node is of a supplier that is readmitted, and begins as a learner.
@@ -177,6 +179,7 @@ package struct MembershipChange {
         }
       }
     }
+    lines += placementSteps
     guard goals != record.rows.goals else { return lines }
     return lines + [goals.isEmpty ? "drop all goals" : "survive \(goals.map(\.description).joined(separator: "; "))"]
   }
@@ -211,7 +214,10 @@ package struct MembershipChange {
 
   /// Waits until the nodes have carried out what was written at `revision`. `say` gets lines about the progress.
   package func watch(_ revision: Revision, say: (String) -> Void) async throws {
-    try await ChangeWatch(members: roster.members, voters: roster.voters, revision: revision).run(
-      client, record.view, say: say)
+    try await watcher(of: revision).run(client, record.view, say: say)
+  }
+
+  func watcher(of revision: Revision) -> ChangeWatch {
+    ChangeWatch(members: roster.members, voters: roster.voters, revision: revision, placed: placedVoters)
   }
 }

@@ -72,7 +72,9 @@ package struct SupplierIsolation {
   /// of the supplier's word, and the isolation ends both.
   static func lostMajority(in view: ClusterView, without leftOut: [String] = []) -> String? {
     let staying = view.nodes.filter { !leftOut.contains($0.name) }.compactMap(\.status)
-    return RevocationCheck.lostMajority(among: staying) { node in
+    // The view holds only the members of the other suppliers.
+    let leaves = { (name: String) in view.node(name) == nil || leftOut.contains(name) || view.revoked[name] != nil }
+    return RevocationCheck.lostMajority(among: staying, leaves: leaves) { node in
       node.peers.allSatisfy { $0.refusal.isEmpty || view.node($0.node)?.status == nil }
     }
   }
@@ -109,10 +111,25 @@ package struct SupplierIsolation {
 
   private var electorate: Electorate { Electorate(voters: voters.map { Voter($0) }) }
 
+  /// The ruled keyspaces that will hear of the isolation only when their nation is back.
+  package var cutOff: [String] { view.cutOffKeyspaces }
+
+  /// Who is likely to vote in each ruled keyspace afterwards. It is nil where the rule cannot be met.
+  private var placements: [(nation: Nation, voters: [NodeDescription]?)] {
+    view.rows.homeRules.map { rule in
+      let present = view.rows.groups[rule.nation.description]?.voters ?? []
+      return (
+        rule.nation, rule.voters(among: voters, goals: view.rows.goals, present: present, silent: view.silentNodes)
+      )
+    }
+  }
+
   /// What may be lost afterwards.
   package var margin: String {
-    let serving = view.nodes.filter { $0.status?.notServing.isEmpty == true }.compactMap { NodeID($0.name) }
-    return SurvivalMargin(of: electorate, healthy: Set(serving)).text
+    let serving = Set(view.nodes.filter { $0.status?.notServing.isEmpty == true }.compactMap { NodeID($0.name) })
+    let placed = placements.filter { !cutOff.contains($0.nation.description) }.compactMap(\.voters)
+    let electorates = [electorate] + placed.map { Electorate(voters: $0.map { Voter($0) }) }
+    return SurvivalMargin(ofAll: electorates.map { ($0, serving) }).text
   }
 
   /// What changes, a line each.
@@ -121,6 +138,12 @@ package struct SupplierIsolation {
     var lines = caller == nil ? [] : ["refuse every certificate and token of supplier \(supplier), also its services'"]
     if !leaving.isEmpty { lines.append("cut off and remove \(WriteProblem.list(leaving))") }
     lines.append("keep \(voters.count) voters (\(shares.joined(separator: ", ")))")
+    for (nation, voters) in placements {
+      let home = voters?.count { $0.nation == nation } ?? 0
+      lines.append(
+        voters.map { "keep \(nation) ruled at home, with \(home) of \($0.count) voters" }
+          ?? "let every node vote in \(nation): it cannot be ruled at home without the supplier")
+    }
     if view.rows.level ?? genesis.featureLevel < 2 {
       lines.append("raise the feature level to 2, which ends the upgrade")
     }
@@ -139,7 +162,7 @@ package struct SupplierIsolation {
 
   /// - Parameter trusting: a client that still talks to the supplier's nodes, as services do.
   package func run(reason: String, trusting: QuartetClient, say: (String) -> Void) async throws -> Outcome {
-    try await PauseMeter.during(trusting, view.keyspaces.map(\.name)) { meter in
+    try await PauseMeter.during(trusting, view.keyspaces.map(\.name).filter { !cutOff.contains($0) }) { meter in
       await askForLeadership(trusting)
       let keys = try await cut()
       say("the other nodes have cut supplier \(supplier) off")
@@ -147,7 +170,8 @@ package struct SupplierIsolation {
       say("the isolation is recorded; the nodes finish it also if this command ends")
       // A repeat finds no node that leaves, but their votes may not be dropped yet.
       let gone = change.roster.nodes.values.filter { $0.node.supplier.label == supplier.label }.map(\.node.id.name)
-      let watch = ChangeWatch(members: change.roster.members, voters: change.roster.voters, revision: revision)
+      var watch = change.watcher(of: revision)
+      watch.skipped = cutOff
       let waiting = try await watch.run(client, view, untilGone: Set(gone), say: say)
       let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
       let pause = meter.longest
@@ -162,7 +186,7 @@ package struct SupplierIsolation {
   private func askForLeadership(_ trusting: QuartetClient) async {
     let deadline = Clock.now() + .milliseconds(300)
     await withTaskGroup(of: Void.self) { group in
-      for keyspace in view.keyspaces where keyspace.leader == nil {
+      for keyspace in view.keyspaces where keyspace.leader == nil && !cutOff.contains(keyspace.name) {
         let fit = keyspace.replicas.filter { $0.facts.serves && keyspace.voters.contains($0.node) }
         guard let target = (fit.first { $0.status.nation == keyspace.name } ?? fit.first)?.node else { continue }
         group.addTask { [client, name = keyspace.name] in

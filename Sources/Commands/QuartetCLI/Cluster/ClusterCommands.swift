@@ -113,8 +113,10 @@ enum ClusterCommands {
     try await checkRestored(invocation.has("--restored"), founder, client)
     let genesis = try await founder.found()
     if let path = invocation.text("--write") { try cluster.write(to: path) }
-    if let path = invocation.text("--topology"), (try? TopologyFile(reading: path))?.goals?.isEmpty == false {
-      invocation.console.say("The file's goals count after 'quartet cluster apply \(path)'.")
+    if let path = invocation.text("--topology"), let file = try? TopologyFile(reading: path) {
+      let apply = "after 'quartet cluster apply \(path)'."
+      if file.goals?.isEmpty == false { invocation.console.say("The file's goals count \(apply)") }
+      if file.homeRules?.isEmpty == false { invocation.console.say("Nations are ruled at home only \(apply)") }
     }
     if invocation.isJSON {
       invocation.console.json([

@@ -8,8 +8,8 @@ import QuartetWire
 extension ClusterView {
   /// For people.
   var text: String {
-    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + supplierLines + spaceLines
-    lines += backupLines + [""]
+    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + placementLines + supplierLines
+    lines += spaceLines + backupLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Members are being changed:"] + changes.map { "  \($0)" } + [""] }
@@ -163,7 +163,7 @@ extension ClusterView {
 
   private func json(_ keyspace: KeyspaceHealth) -> JSONValue {
     let margin = keyspace.margin
-    return [
+    var json: JSONValue = [
       "name": .string(keyspace.name),
       "leader": keyspace.leader.map { .string($0.node) } ?? .null,
       "term": .integer(keyspace.term),
@@ -178,8 +178,19 @@ extension ClusterView {
       "may_not_lose_suppliers": .array(margin.harmfulSuppliers.map { .string($0.name) }),
       "may_lose_nations": .array(margin.nations.map { .string($0.description) }),
       "may_not_lose_nations": .array(margin.harmfulNations.map { .string($0.description) }),
-      "replicas": .array(keyspace.replicas.map { json($0, keyspace) }),
+      "replicas": .array(keyspace.replicas.map { self.json($0, keyspace) }),
     ]
+    guard let home = keyspace.home else { return json }
+    json.setMember(
+      "ruled_at_home",
+      to: [
+        "rule": .string(home.rule.word), "met": .bool(keyspace.isRuledAtHome),
+        "voters_at_home": .array(keyspace.homeVoters.sorted().map { .string($0) }),
+        "writes_in_cut": .bool(keyspace.marginInCut.writesPossible),
+        "may_lose_nodes_in_cut": .integer(keyspace.marginInCut.nodes),
+        "cut_off": .bool(cutOffKeyspaces.contains(keyspace.name)), "text": .string(placementLine(of: keyspace)),
+      ])
+    return json
   }
 
   private func json(_ replica: KeyspaceHealth.Replica, _ keyspace: KeyspaceHealth) -> JSONValue {

@@ -51,6 +51,8 @@ struct DevLayout: Hashable, Sendable {
 struct DevPlan: Sendable {
   var layout: DevLayout
   var topology: TopologyFile
+  /// What the topology file says of nations that are ruled at home. It is nil if it names none.
+  var placement: (rules: [HomeRule], goals: [SurvivalGoal])?
   var encounters: Int
   /// Whether the page waits for the last encounter. Scripts that ask for a count or for JSON rely on that.
   var loadsAllFirst: Bool
@@ -107,6 +109,7 @@ struct DevPlan: Sendable {
       if invocation.has("--nodes") { throw CommandFailure.usage("--nodes and --topology exclude each other") }
       let given = try Self.read(path)
       description = given.cluster
+      if let rules = given.homeRules, !rules.isEmpty { placement = (rules, given.goals ?? []) }
       etcdKeyspace = etcdKeyspace ?? given.etcdKeyspace?.description
       directory = try data ?? LocalFiles.absolute(given.dataDirectory)
     } else {

@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetEncounters
 import QuartetBase
 import QuartetModel
@@ -5,6 +6,7 @@ import QuartetNetwork
 import QuartetClient
 import QuartetOperating
 import QuartetSystem
+import QuartetTopology
 import Synchronization
 import QuartetWire
 
@@ -48,6 +50,7 @@ struct DevStartup: Sendable {
     defer { client.close() }
     try await found(client)
     let keyspaces = try await waitForLeaders(client)
+    try await place(client)
     if plan.encrypts {
       _ = try await EncounterStore(client, secrets: plan.indexKeys).encrypt(timeout: .seconds(30))
       console.progress("the encounters are encrypted", isMilestone: true)
@@ -104,6 +107,18 @@ struct DevStartup: Sendable {
       guard isFounded else { throw error }
       console.say("\(unfounded.joined(separator: ", ")) belongs to no cluster; the others go on: \(CommandFailure(error).message)")
     }
+  }
+
+  /// Does what `cluster apply` does for `ruled-at-home`, unless the cluster has these rules already.
+  private func place(_ client: QuartetClient) async throws {
+    guard let (rules, goals) = plan.placement, try await ControlEditor(client).rows.homeRules != rules else { return }
+    let credentials = { [plan] in try plan.certificates.map { try TLSCredentials($0.person) } }
+    let (change, verdict) = try await MembershipChange.plan(client, ClusterFile(nodes: nodes), credentials: credentials) {
+      $0.roster.goals = goals
+      $0.roster.homeRules = rules
+    }
+    try await change.watch(try await change.write(accepting: try verdict.accepted(""))) { _ in }
+    console.progress("ruled at home: \(rules.map(\.word).joined(separator: ", "))", isMilestone: true)
   }
 
   private func waitForLeaders(_ client: QuartetClient) async throws -> [String] {

@@ -10,13 +10,13 @@ struct Confirmation {
   init(_ risk: String) { risks = [risk] }
 
   /// For `apply`. An outdated topology file would otherwise remove nodes for good.
-  init(removed: [String], goalsBefore: [SurvivalGoal], goalsAfter: [SurvivalGoal]) {
+  init(removed: [String], goalsBefore: [SurvivalGoal], goalsAfter: [SurvivalGoal], placement: [String] = []) {
     let lowered = goalsBefore.filter { old in
       !goalsAfter.contains { $0.dimension == old.dimension && ($0.thenOneNodeMore || !old.thenOneNodeMore) }
     }
     risks =
       (removed.isEmpty ? [] : ["This removes \(WriteProblem.list(removed)). Only an empty disk can come back."])
-      + lowered.map { "This gives up the goal '\($0.word)'." }
+      + lowered.map { "This gives up the goal '\($0.word)'." } + placement
   }
 
   /// Returns at once if there is nothing to agree to, or nobody to ask.

@@ -25,13 +25,17 @@ extension MembershipChange {
       let plan =
         steps.isEmpty
         ? ["Nothing new: the cluster has these nodes and their present stores on record."] : steps.map { "Plan: \($0)" }
-      for line in plan + verdict.lines { invocation.console.line(line) }
+      for line in plan + verdict.lines + price.map({ "Price: \($0)" }) { invocation.console.line(line) }
     }
     let losses = try verdict.accepted(invocation.text("--accept-loss-of") ?? "")
     var state = "planned"
     if !invocation.has("--plan") {
       if asksFirst {
-        try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals).obtain(invocation.console)
+        let placement =
+          (price.isEmpty ? [] : ["This rules a nation at home, at the price that the plan states."])
+          + nationsGivenUp.map { "Afterwards \($0) cannot write when it is cut off." }
+        try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals, placement: placement)
+          .obtain(invocation.console)
       }
       let revision = try await write(accepting: losses)
       state = "recorded"
@@ -41,11 +45,16 @@ extension MembershipChange {
       }
     }
     if invocation.isJSON {
-      invocation.console.json([
+      var json: JSONValue = [
         "state": .string(state), "steps": .array(steps.map { .string($0) }), "margin": .string(verdict.margin),
         "members": .array(roster.members.map { .string($0.node.id.name) }),
         "not_working": .array(verdict.lost.map { .string($0) }),
-      ])
+      ]
+      if !roster.homeRules.isEmpty {
+        json.setMember("ruled_at_home", to: .array(roster.homeRules.map { .string($0.word) }))
+        json.setMember("price", to: .array(price.map { .string($0) }))
+      }
+      invocation.console.json(json)
     } else if state == "recorded" {
       invocation.console.line("Recorded. 'quartet cluster status' shows how far the nodes are.")
     } else if state == "done" {
@@ -56,7 +65,12 @@ extension MembershipChange {
 
   private func closingLines(_ file: ClusterFile, lost: [String]) -> [String] {
     let working = roster.voters.map(\.node.id.name).filter { !lost.contains($0) }
-    var done = "Done: \(WriteProblem.list(working)) \(working.count == 1 ? "votes" : "vote") in every keyspace."
+    var done = "Done: \(WriteProblem.list(working)) \(working.count == 1 ? "votes" : "vote") in every keyspace"
+    let ruled = roster.placements.filter(\.isMet)
+    done += ruled.isEmpty ? "." : " that is not ruled at home."
+    for placement in ruled {
+      done += " In \(placement.keyspace), \(WriteProblem.list(placement.voters.map(\.id.name))) vote."
+    }
     if !lost.isEmpty {
       done += " \(WriteProblem.list(lost)) \(lost.count == 1 ? "is" : "are") still to be replaced or brought back."
     }

@@ -67,8 +67,9 @@ enum MembershipCommands {
     "apply", "Make the cluster what a topology file describes",
     discussion: """
       Adds the nodes that are new in the file, replaces those that answer with an empty disk, and removes those that the \
-      file lacks, as one change. It also records addresses, labels and the goals under 'survives'. On a terminal it \
-      asks before it removes a node or lowers a goal.
+      file lacks, as one change. It also records addresses, labels and the goals under 'survives', and places the \
+      voters as 'ruled-at-home' says. On a terminal it asks before it removes a node, lowers a goal or changes which \
+      nations are ruled at home.
 
       \(common)
       """,

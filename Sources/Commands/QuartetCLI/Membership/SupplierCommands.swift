@@ -26,7 +26,8 @@ enum SupplierCommands {
       leadership, refuse its certificates for good, and drop its votes in one change. The supplier's nodes need not \
       answer. Goals do not stand in the way.
 
-      It refuses if the other nodes that answer are no majority. It is safe to repeat. Only 'quartet cluster readmit' \
+      It refuses if the other nodes that answer are no majority. It ends with 75 if a nation that is ruled at home is \
+      cut off, and so cannot hear of it yet. It is safe to repeat. Only 'quartet cluster readmit' \
       takes the supplier back, with new keys and empty disks.
       """,
     arguments: arguments,
@@ -55,22 +56,31 @@ enum SupplierCommands {
     action: .asynchronous { try await runReadmission($0) })
 
   private static let drill = CommandSpec(
-    "drill", "Prove that a supplier may be lost, and measure the pause of writes",
+    "drill", "Prove that a supplier may be lost or a nation cut off, and measure the pause of writes",
     discussion: """
       Asks on a terminal. Then the other nodes stop talking to the supplier's nodes, while the command writes to every \
       keyspace. Its writes change no row. The supplier's services keep their connections.
+
+      A nation's drill cuts the links over its border in the same way. If the nation is ruled at home, its own nodes \
+      must go on writing to its keyspace.
 
       Each node ends the drill by itself after 30 s, and at once if a keyspace loses its majority. The command refuses \
       unless status says that the supplier may be lost. Exit code 0: proven, and status shows that from now on; 75: not \
       proven.
       """,
-    arguments: arguments,
+    arguments: [
+      ArgumentSpec("WHAT", "The word 'supplier' or 'nation'.", .one, .word(["supplier", "nation"])),
+      ArgumentSpec("NAME", "The supplier or nation."),
+    ],
     options: [
       OptionSpec(
         "--for", "TIME", "How long writes must go on without the supplier. Default 5s, at most 20s.", .duration),
       yes,
     ] + options,
-    examples: [.init("quartet cluster drill supplier B", "Writes pause as in an election.")],
+    examples: [
+      .init("quartet cluster drill supplier B", "Writes pause as in an election."),
+      .init("quartet cluster drill nation northern-ireland", "As if its sea cables were cut."),
+    ],
     action: .asynchronous { try await runDrill($0) })
 
   private static func runIsolation(_ invocation: Invocation) async throws -> ExitCode {
@@ -96,6 +106,13 @@ enum SupplierCommands {
         )
       }
       if let warning = isolation.backupWarning { console.say("warning: afterwards, \(warning)") }
+      let cutOff = isolation.cutOff
+      if !cutOff.isEmpty {
+        json.setMember("keyspaces_cut_off", to: .array(cutOff.map { .string($0) }))
+        console.say(
+          "warning: \(WriteProblem.list(cutOff)) is out of touch and ruled at home. There the supplier keeps its votes and "
+            + "its access until the network is back, unless somebody stops its machines")
+      }
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
         try Confirmation("Supplier \(isolation.supplier) can come back only with new keys and empty disks.").obtain(
@@ -116,7 +133,15 @@ enum SupplierCommands {
         console.say("warning: \(keyspace) takes no writes: see 'quartet cluster status'")
       }
       json.setMember("changes_waiting", to: .array(outcome.waiting.map { .string($0) }))
-      for line in outcome.waiting { console.say("warning: an earlier change of members has not ended: \(line)") }
+      for line in outcome.waiting { console.say("warning: a change of members has not ended: \(line)") }
+      guard cutOff.isEmpty else {
+        json.setMember("state", to: "partly")
+        let text =
+          "Partly done: supplier \(isolation.supplier) is shut out everywhere but in \(WriteProblem.list(cutOff)). "
+          + "The nodes finish it when they are in touch again."
+        if invocation.isJSON { console.json(json) } else { console.line(text) }
+        return .partly
+      }
       let left =
         credentials == nil || !outcome.unaware.isEmpty ? "no vote" : "no vote, no connection and no valid certificate"
       return finish(
@@ -155,20 +180,32 @@ enum SupplierCommands {
   private static func runDrill(_ invocation: Invocation) async throws -> ExitCode {
     let length = try invocation.interval("--for") ?? .seconds(5)
     guard length <= .seconds(20) else { throw CommandFailure.usage("--for takes 20s at most") }
+    let name = invocation.required(1).trimmed
+    let isOfNation = invocation.required(0).trimmed.lowercased() == "nation"
+    let nation = isOfNation ? HomeRule(word: name)?.nation : nil
+    guard nation != nil || !isOfNation else {
+      throw CommandFailure.usage("NAME takes england, scotland, wales or northern-ireland")
+    }
     return try await invocation.withClient { client, file in
-      let drill = try await SupplierDrill(invocation.required(1).trimmed, client, file)
+      let drill =
+        if let nation {
+          try await Drill(nation: nation, client, file)
+        } else {
+          try await Drill(supplier: name, client, file)
+        }
       let step = "silence the peer links of \(WriteProblem.list(drill.silenced)) for \(Quantities.text(length))"
       var json = show([step], [], invocation)
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
-        try Confirmation("Writes pause for about a second where supplier \(drill.supplier) leads.").obtain(
-          invocation.console)
+        try Confirmation("Writes pause for about a second where \(drill.subject) leads.").obtain(invocation.console)
       }
       let pause = try await drill.run(for: length) { invocation.console.say($0) }
       json.setMember("pause_ms", to: .integer(pause.milliseconds))
+      if isOfNation { json.setMember("ruled_at_home", to: .bool(drill.isRuledAtHome)) }
+      var proof = drill.isRuledAtHome ? "goes on writing when it is cut off, and so do the others." : "may be lost."
+      if isOfNation, !drill.isRuledAtHome { proof += " It is not ruled at home, so cut off it could not write." }
       return finish(
-        json, "Proven: supplier \(drill.supplier) may be lost. Writes paused for \(Quantities.text(pause)) at most.",
-        invocation)
+        json, "Proven: \(drill.subject) \(proof) Writes paused for \(Quantities.text(pause)) at most.", invocation)
     }
   }
 

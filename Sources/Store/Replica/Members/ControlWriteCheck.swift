@@ -1,6 +1,7 @@
 import QuartetAdministration
 import QuartetBase
 import QuartetModel
+import QuartetRaft
 import QuartetRights
 import QuartetWire
 
@@ -51,6 +52,14 @@ struct ControlWriteCheck {
     }
     // An older leader would ignore a role's share.
     for case .role(let name) in written where after.roles[name]?.share.isEmpty == false { needed = max(needed, 3) }
+    for case .group(let keyspace) in written {
+      guard let row = after.groups[keyspace], let home = row.home else { continue }
+      needed = max(needed, 3)
+      // An older command gives every new node a vote, which could take the majority abroad.
+      guard row.members.allSatisfy({ $0.role == .learner || home.voters.contains($0.replica) }) else {
+        return "'\(keyspace)' is ruled at home, and this would give another node a vote there: upgrade this program"
+      }
+    }
     guard needed <= max(level, after.level ?? 1) else {
       return "this needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'"
     }

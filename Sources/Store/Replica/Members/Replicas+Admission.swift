@@ -122,6 +122,11 @@ extension Replicas {
     let votes = groups[slot].raft.configuration.member(groups[slot].replica)?.votes ?? false
     guard !votes else { return nil }
     if own.state != .member { return "this node was removed from the cluster" }
+    // A learner of a ruled keyspace that is chosen to vote has served all along, and must go on.
+    let isLearner = groups[slot].raft.configuration.member(groups[slot].replica) != nil
+    let votesInSystem =
+      control.slot.flatMap { groups[$0].raft.configuration.member(groups[$0].replica)?.votes } ?? false
+    if isLearner, votesInSystem, groups[slot].absence == nil { return nil }
     let isToVote = groups[slot].goal?.members.contains { $0.store == store && $0.votes } ?? false
     return isToVote ? "this node is joining the cluster and has not caught up" : nil
   }

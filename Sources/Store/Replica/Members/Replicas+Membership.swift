@@ -170,7 +170,10 @@ extension Replicas {
 
   private func learners(_ slot: Int) -> [(Member, LearnerProgress)] {
     let raft = groups[slot].raft
-    return raft.configuration.members.filter { $0.role == .learner }.map { member in
+    // Those that stay learners of a ruled keyspace are no part of a change.
+    let row = control.rows.groups[groups[slot].keyspace]
+    let isAwaited = { (member: Member) in row?.home?.voters.contains(member.replica) ?? true }
+    return raft.configuration.members.filter { $0.role == .learner && isAwaited($0) }.map { member in
       if let sending = groups[slot].sending, let bytes = sending.description?.bytes,
         let peer = sending.peers.first(where: { $0.replica == member.replica })
       {

@@ -44,7 +44,7 @@ extension Replicas {
     cuts.cuts.removeAll { $0.order.purpose == .drill || $0.order == order }
     if order.purpose != .endOfDrill {
       let known = Set(control.rows.nodes.keys).union(groups.flatMap(\.raft.configuration.members).map(\.node))
-      let nodes = known.filter { placement(of: $0).map { Principal.label(ofSupplier: $0.supplier) } == order.supplier }
+      let nodes = known.filter { placement(of: $0).map { order.covers($0.nation, $0.supplier) } ?? false }
       cuts.cuts.append(
         SupplierCuts.Cut(
           order: order, nodes: nodes.sorted(), begun: now, isolatedBefore: control.rows.suppliers[order.supplier]?.at))
@@ -57,22 +57,25 @@ extension Replicas {
   }
 
   private func objection(to order: SupplierCut) -> String? {
-    guard Principal.isPart(order.supplier), order.supplier != Principal.label(ofSupplier: configuration.supplier) else {
-      return "a node cuts off other suppliers alone"
-    }
+    guard order.nation != nil || Principal.isPart(order.supplier),
+      !order.covers(configuration.nation, configuration.supplier)
+    else { return "a node cuts off other \(order.nation == nil ? "suppliers" : "nations") alone" }
     switch order.purpose {
     case .isolation: return nil
     // A repeat would begin anew after the node has healed, and the drill would seem unbroken.
     case .drill: return cuts.cuts.isEmpty ? nil : "a supplier is cut off already, by a drill or an isolation"
     case .endOfDrill:
-      return cuts.drill?.order.supplier == order.supplier ? nil : "\(configuration.node) has ended the drill by itself"
+      return cuts.drill?.order.subject == order.subject ? nil : "\(configuration.node) has ended the drill by itself"
     }
   }
 
   mutating func tendCuts(at now: Moment, into effects: inout [ReplicaEffect]) {
     for cut in cuts.cuts {
       let isDrill = cut.order.purpose == .drill
-      let lost = isDrill ? groups.indices.first { lacksMajority($0, since: cut.begun, at: now) } : nil
+      // The keyspace that a nation rules has its majority on the other side of the cut.
+      let ruled = cut.order.nation.flatMap { control.rows.groups[$0.description]?.home?.rule.nation.description }
+      let needed = isDrill ? groups.indices.filter { groups[$0].keyspace != ruled } : []
+      let lost = needed.first { lacksMajority($0, since: cut.begun, at: now) }
       guard lost != nil || now - cut.begun >= (isDrill ? SupplierCut.drillLength : SupplierCut.isolationLength) else {
         continue
       }
@@ -94,5 +97,11 @@ extension Replicas {
     let led = max(cuts.led[slot] ?? begun, heard, begun)
     cuts.led[slot] = led
     return now - led > configuration.timing.electionMax * 4
+  }
+}
+
+extension SupplierCut {
+  fileprivate func covers(_ nation: Nation, _ supplier: String) -> Bool {
+    self.nation.map { $0 == nation } ?? (Principal.label(ofSupplier: supplier) == self.supplier)
   }
 }

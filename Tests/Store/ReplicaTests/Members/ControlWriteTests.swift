@@ -1,6 +1,7 @@
 import QuartetAdministration
 import QuartetBase
 import QuartetModel
+import QuartetRaft
 import QuartetRights
 import QuartetWire
 import Testing
@@ -38,6 +39,22 @@ struct ControlWriteTests {
     let role = ControlRows.Change.role(Role("bulk", [], share: ResourceAmounts([.sessions: 5])))
     #expect(try refusal([role], level: 2)?.contains("needs feature level 3") == true)
     #expect(try refusal([role], level: 3) == nil)
+  }
+
+  @Test("A keyspace is ruled at home only at level 3, and an older command cannot give a node a vote there")
+  func homeRule() throws {
+    let members = (1...2).map {
+      #"{"replica":\#($0),"node":"n-\#($0)","store":"\#(Identifier(high: 1, low: UInt64($0)))","role":"voter"}"#
+    }
+    func row(chosen: String, keyspace: String = "wales") throws -> [ControlRows.Change] {
+      let text = #"{"members":[\#(members.joined(separator: ","))],"home":{"rule":"wales","voters":[\#(chosen)]}}"#
+      return [.group(keyspace: keyspace, try GroupRow(from: Array(text.utf8)))]
+    }
+    #expect(try refusal(row(chosen: "1,2"), level: 2)?.contains("needs feature level 3") == true)
+    #expect(try refusal(row(chosen: "1,2,3"), level: 3) == nil)
+    #expect(try refusal(row(chosen: "1"), level: 3)?.contains("upgrade this program") == true)
+    let misplaced = try row(chosen: "1,2", keyspace: "system")
+    #expect(try refusal(misplaced, after: [.level(3)], level: 3)?.contains("damage") == true)
   }
 
   @Test("No change locks its writer out")

@@ -28,7 +28,8 @@ function headline(status) {
 
 function sections(status) {
   const section = (title, ...content) => element("section", {}, element("h2", {}, title), ...content);
-  const lines = [`May be lost now without harm: ${status.margin}`, ...status.warnings.map((warning) => `⚠ ${warning}`)];
+  const placements = status.keyspaces.flatMap((keyspace) => keyspace.ruled_at_home?.text ?? []);
+  const lines = [`May be lost now without harm: ${status.margin}`, ...placements, ...status.warnings.map((warning) => `⚠ ${warning}`)];
   if (!status.nodes.some((node) => node.backup)) lines.push("⚠ No node that answers writes backups.");
   const nations = [...Map.groupBy(status.nodes, (node) => node.nation)].map(([nation, nodes]) => element("div", {}, element("h3", {}, words(nation)), ...nodes.map(nodeCard)));
   const [className, lead] = headline(status);

@@ -2,39 +2,64 @@ import QuartetAdministration
 package import QuartetBase
 package import QuartetClient
 import QuartetNetwork
-package import QuartetTopology
+import QuartetTopology
 import QuartetWire
 
-/// Proves on a running cluster that a supplier may be lost: the other nodes stop talking to its nodes for a while.
-package struct SupplierDrill {
-  package let supplier: Supplier
+/// Proves on a running cluster that a supplier may be lost, or a nation cut off: the other nodes stop talking to its
+/// nodes for a while.
+package struct Drill {
+  /// "supplier B" or "nation wales".
+  package let subject: String
   package let silenced: [String]
+  /// Whether the nation must go on writing to its own keyspace.
+  package let isRuledAtHome: Bool
+  private let order: SupplierCut
   private let client: QuartetClient
   private let view: ClusterView
 
   /// Changes nothing. It throws unless status says that the supplier may be lost.
-  package init(_ name: String, _ client: QuartetClient, _ file: ClusterFile) async throws {
+  package init(supplier name: String, _ client: QuartetClient, _ file: ClusterFile) async throws {
     let record = try await ClusterRecord(client, file)
     let known = record.view.nodes.compactMap { Supplier($0.file.supplier) }
     guard let supplier = known.first(where: { $0.label == Principal.label(ofSupplier: name) }) else {
       throw OperatingError.noSupplier(name, known)
     }
-    self.supplier = supplier
+    let nodes = record.view.nodes.filter { $0.file.supplier == supplier.name }
+    try self.init("supplier \(supplier)", SupplierCut(supplier: supplier.label, purpose: .drill), nodes, client, record)
+  }
+
+  /// Changes nothing. It throws unless status says that every keyspace would take writes on one side of the cut.
+  package init(nation: Nation, _ client: QuartetClient, _ file: ClusterFile) async throws {
+    let record = try await ClusterRecord(client, file)
+    let nodes = record.view.nodes.filter { $0.file.nation == nation.description }
+    guard !nodes.isEmpty else { throw OperatingError.refused("no node stands in \(nation)") }
+    try self.init("nation \(nation)", SupplierCut(nation: nation, purpose: .drill), nodes, client, record)
+  }
+
+  private init(
+    _ subject: String, _ order: SupplierCut, _ nodes: [NodeAnswer], _ client: QuartetClient, _ record: ClusterRecord
+  ) throws {
+    self.subject = subject
+    self.order = order
     self.client = client
     view = record.view
-    silenced = view.nodes.filter { $0.file.supplier == supplier.name }.map(\.name)
-    guard record.level >= 2 else {
-      throw OperatingError.refused("a drill needs feature level 2: run 'quartet cluster upgrade --finish' first")
+    silenced = nodes.map(\.name)
+    let own = view.keyspaces.first { $0.name == order.nation?.description && $0.isRuledAtHome }
+    isRuledAtHome = own != nil
+    let level: UInt16 = order.nation == nil ? 2 : 3
+    guard record.level >= level else {
+      throw OperatingError.refused("a drill needs feature level \(level): run 'quartet cluster upgrade --finish' first")
     }
     guard view.changes.isEmpty else {
       throw OperatingError.refused("members are being changed: wait until that has ended")
     }
     let lost = Set(silenced)
-    guard view.writesPossible, view.keyspaces.allSatisfy({ $0.margin(without: lost).writesPossible }) else {
+    let margins = view.keyspaces.map { $0.name == own?.name ? $0.marginInCut : $0.margin(without: lost) }
+    guard view.writesPossible, margins.allSatisfy(\.writesPossible) else {
+      let event = order.nation == nil ? "loss" : "cut"
       throw OperatingError(
         .notApplied, "mayNotBeLost",
-        "there is no drill, because the loss of supplier \(supplier) would stop writes. May be lost now: \(view.marginLine)"
-      )
+        "there is no drill, because the \(event) of \(subject) would stop writes. May be lost now: \(view.marginLine)")
     }
   }
 
@@ -55,7 +80,7 @@ package struct SupplierDrill {
       say("the other nodes do not talk to \(WriteProblem.list(silenced))")
       var stuck = try await meter.keyspacesWithoutWrites(within: .seconds(5))
       if stuck.isEmpty {
-        say("every keyspace takes writes without supplier \(supplier)")
+        say("every keyspace takes writes \(isRuledAtHome ? "despite the cut of" : "without") \(subject)")
         try await Task.sleep(nanoseconds: UInt64(length.nanoseconds))
         stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
       }
@@ -66,10 +91,12 @@ package struct SupplierDrill {
       }
       throw OperatingError(
         .partly, "drillFailed",
-        "the loss of supplier \(supplier) is NOT proven: \(reason). The drill is over; see 'quartet cluster status'")
+        "the \(order.nation == nil ? "loss" : "cut") of \(subject) is NOT proven: \(reason). The drill is over; see 'quartet cluster status'"
+      )
     }
     let editor = try await ControlEditor(client)
-    let revision = try await editor.write([.drill(supplier: supplier.label, DrillRow(at: Clock.wall(), pause: pause))])
+    let label = order.nation.map(DrillRow.label) ?? order.supplier
+    let revision = try await editor.write([.drill(supplier: label, DrillRow(at: Clock.wall(), pause: pause))])
     _ = try await editor.nodesBehind(revision)
     return pause
   }
@@ -78,6 +105,8 @@ package struct SupplierDrill {
     node: String, error: QuartetError
   )] {
     let others = view.nodes.filter { !(silenced + skipped).contains($0.name) }
-    return await SupplierCut(supplier: supplier.label, purpose: purpose).send(to: others, client).failures
+    var order = order
+    order.purpose = purpose
+    return await order.send(to: others, client).failures
   }
 }

@@ -1,0 +1,70 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetTopology
+
+/// What a change of members does to the keyspaces that are ruled at home.
+extension MembershipChange {
+  /// Who is to vote in each ruled keyspace.
+  var placedVoters: [String: Set<String>] {
+    Dictionary(uniqueKeysWithValues: roster.placements.map { ($0.keyspace, Set($0.voters.map(\.id.name))) })
+  }
+
+  /// The rules that the cluster does not have yet.
+  private var newRules: [HomeRule] { roster.homeRules.filter { !before.homeRules.contains($0) } }
+
+  /// The nations that are ruled at home now, and not afterwards.
+  package var nationsGivenUp: [String] {
+    before.homeRules.map(\.nation).filter { old in !roster.homeRules.contains { $0.nation == old } }.map(\.description)
+  }
+
+  /// Only an isolation may end a rule unasked.
+  func refuseUnmetRules() throws(OperatingError) {
+    guard newRules.isEmpty || record.level >= 3 else {
+      throw .refused(
+        "'ruled-at-home' needs feature level 3: upgrade every node, then run 'quartet cluster upgrade --finish'")
+    }
+    let known = before.placements.filter { !$0.isMet }.map(\.rule)
+    guard let rule = roster.placements.first(where: { !$0.isMet && !known.contains($0.rule) })?.rule else { return }
+    let isForGoals = rule.voters(among: roster.voters.map(\.node), goals: [], present: []) != nil
+    let cause =
+      isForGoals
+      ? "no three or five voters with a majority there meet the goals. Lower 'survives' in the topology file"
+      : "it needs \(rule.sparesNode ? "three" : "two") nodes there, and three suppliers among its voters. "
+        + "Add or replace a node"
+    throw .refused(
+      "\(rule.word) could not be ruled at home: \(cause), or give the rule up. For that, leave it out of "
+        + "'ruled-at-home' or write \"none\" there, and run 'quartet cluster apply'")
+  }
+
+  var placementSteps: [String] {
+    let moves = roster.placements.compactMap { placement -> String? in
+      let old = record.rows.groups[placement.keyspace]
+      guard old?.home?.rule != placement.rule || old?.voters != Set(placement.voters.map(\.id)) else { return nil }
+      guard placement.isMet else {
+        return "let every node vote in \(placement.keyspace): it cannot be ruled at home now"
+      }
+      let names = WriteProblem.list(placement.voters.map(\.id.name))
+      return "rule \(placement.keyspace) at home: \(names) vote in its keyspace, and the other nodes learn"
+    }
+    return moves + nationsGivenUp.map { "let every node vote in \($0) again" }
+  }
+
+  /// What it costs to rule the new nations at home, a line each.
+  package var price: [String] {
+    let nations = newRules.map(\.nation).filter { new in !before.homeRules.contains { $0.nation == new } }
+    var lines = nations.flatMap { nation in
+      [
+        "If \(nation) loses a majority of its keyspace's voters for good, as with all its nodes, the whole cluster must "
+          + "be restored. Writes that had not left the nation are then lost, so give it a backup writer.",
+        "While \(nation) is cut off, nobody outside can write to its keyspace, so there is no mutual aid. It hears "
+          + "of no revocation meanwhile.",
+      ]
+    }
+    if nations.contains(.england) {
+      lines.append(
+        "Ruling england at home harms the other three nations. It registers all NHS numbers and electronic "
+          + "prescriptions, so its cut would stop both everywhere.")
+    }
+    return lines
+  }
+}

@@ -1,0 +1,93 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetReplica
+import QuartetTopology
+import QuartetWire
+
+/// A ruled nation that is cut off while nothing else goes wrong, until it has committed an entry.
+struct Siege {
+  let slot: Int
+  let inside: [Int]
+  let cut: Int
+  /// No log went further when the cut began.
+  let lastIndex: UInt64
+  let deadline: Moment
+}
+
+/// Profile `members`, in placed worlds: the administrator rules nations at home, and gives that up again.
+extension World {
+  /// Whether the rows say what the administrator wants, and every group has carried them out.
+  ///
+  /// A ruled keyspace may have three voters, and any node may become one. So a placed world loses stores only then.
+  var isPlacedAsWanted: Bool { survival.lost.isEmpty && administrator?.isolation == nil && unfinishedChange.isEmpty }
+
+  func changeHomeRules() {
+    guard isPlacedAsWanted else { return }
+    let nations = plan.topology.nations.filter { plan.topology.nodes(in: $0).count >= 2 && !random.oneIn(4) }
+    let rules = nations.sorted { $0.rawValue < $1.rawValue }.map {
+      HomeRule($0, sparesNode: plan.topology.nodes(in: $0).count >= 3 && random.oneIn(2))
+    }
+    guard rules != administrator?.homeRules else { return }
+    note("ruled at home: \(rules.map(\.word).joined(separator: ", "))")
+    count(.homeRulesChanged)
+    administrator?.homeRules = rules
+  }
+
+  /// The stores that are to vote in a keyspace. It is nil while the rows are not as the administrator wants them.
+  func wantedVoters(of keyspace: String, among wanted: [Identifier]) -> [Identifier]? {
+    guard plan.isPlaced else { return wanted }
+    guard let rows = (try? controlRows())?.rows, rows.homeRules == administrator?.homeRules else { return nil }
+    guard let row = rows.groups[keyspace], row.home != nil else { return wanted }
+    return row.members.filter { $0.role == .voter }.map(\.store).sorted()
+  }
+
+  // MARK: Sieges
+
+  /// Returns whether one has begun.
+  func beginSiege() -> Bool {
+    guard let rules = administrator?.homeRules, !rules.isEmpty, isCalm, isPlacedAsWanted else { return false }
+    let nation = rules[random.below(rules.count)].nation
+    let inside = plan.topology.nodes(in: nation)
+    guard let slot = genesis.groups.firstIndex(where: { $0.keyspace == nation.description }),
+      let leader = leader(of: genesis.groups[slot].group),
+      let voters = nodes[leader].replicas?.configuration(of: genesis.groups[slot].group)?.members.filter(\.votes),
+      voters.count(where: { $0.nation == nation }) > voters.count / 2,
+      inside.allSatisfy({ nodes[$0].replicas?.notServing(at: reading($0)).isEmpty ?? false }),
+      inside.allSatisfy({ status(of: slot, at: $0)?.voters.sorted() == voters.map(\.node.name).sorted() })
+    else { return false }
+    calmDown()
+    note("\(nation) is cut off, and must go on")
+    count(.ruledNationCut)
+    siege = Siege(
+      slot: slot, inside: inside, cut: network.cut(World.between(inside, others(than: inside)), .nationCut),
+      lastIndex: everyone.compactMap { status(of: slot, at: $0)?.lastIndex }.max() ?? 0,
+      deadline: now + plan.timing.electionMax * 6 + plan.timing.patience)
+    queue.schedule(.siegeGoesOn, at: now + plan.timing.electionMax)
+    return true
+  }
+
+  func continueSiege() {
+    guard let known = siege, !isHealing else { return siege = nil }
+    let keyspace = genesis.groups[known.slot].keyspace
+    if known.inside.contains(where: { status(of: known.slot, at: $0)?.commit ?? 0 > known.lastIndex }) {
+      network.mend(known.cut)
+      return siege = nil
+    }
+    guard now < known.deadline else {
+      return violation =
+        violation ?? "placement: '\(keyspace)' is ruled at home, and commits nothing when it is cut off"
+    }
+    for node in known.inside where status(of: known.slot, at: node)?.role == "leader" {
+      let command = Command(envelope: Envelope(), body: .transaction(Transaction(success: [])))
+      let token = ClientToken(connection: World.noConnection, number: eventCount)
+      arrive(node, .client(token, .propose(keyspace: keyspace, command: command.bytes)))
+    }
+    queue.schedule(.siegeGoesOn, at: now + .milliseconds(200))
+  }
+
+  private func status(of slot: Int, at node: Int) -> NodeStatus.Group? {
+    nodes[node].replicas?.groupStatus(at: reading(node)).dropFirst(slot).first
+  }
+}

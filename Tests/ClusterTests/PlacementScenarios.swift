@@ -1,0 +1,183 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+import QuartetTopology
+import QuartetWire
+import Testing
+
+extension ClusterScenarios {
+  @Suite("Northern Ireland is ruled at home", .serialized, .timeLimit(.minutes(10)))
+  struct Placement {
+    private static let ruled = "northern-ireland"
+    private let home = (1...3).map { "northern-ireland-\($0)" }
+    private let abroad = ["england", "scotland", "wales"].flatMap { ["\($0)-1", "\($0)-2"] }
+
+    /// Runs `body` on the nine nodes, and gives it their topology file.
+    private func placed(_ body: (LabCluster, String) async throws -> Void) async throws {
+      let example = try TopologyFile(parsing: LabFiles.bytes(of: Lab.package + "/cluster/nine-nodes.topology"))
+      var options = LabCluster.Options()
+      options.nodes = example.cluster.nodes.map { ($0.id.name, "\($0.nation)", $0.supplier.name) }
+      try await LabCluster.with(options) { lab in
+        try await lab.untilCaughtUp()
+        let file = try topology(lab, "survives = \"supplier, nation\"\nruled-at-home = \"\(Self.ruled)\"")
+        let plan = try await lab.does("cluster", "apply", file, "--plan")
+        #expect(plan.contains("whole cluster must be restored") && plan.contains("(not northern-ireland)"), "\(plan)")
+        try await lab.does("cluster", "apply", file)
+        try await body(lab, file)
+      }
+    }
+
+    private func topology(_ lab: LabCluster, _ head: String) throws -> String {
+      let path = "\(lab.directory)/\(Identifier.random().hex).topology"
+      try LabFiles.write(([head] + lab.nodes.map(\.table)).joined(separator: "\n"), to: path)
+      return path
+    }
+
+    private func voters(_ lab: LabCluster, of keyspace: String = ruled) async -> [String] {
+      await lab.status(home[0])?.groups.first { $0.keyspace == keyspace }?.voters.sorted() ?? []
+    }
+
+    private func untilStatus(_ lab: LabCluster, says text: String) async throws {
+      _ = try await eventually("status says '\(text)'", within: .seconds(60), every: .milliseconds(200)) {
+        try await lab.quartet("cluster", "status").text.contains(text) ? true : nil
+      }
+    }
+
+    @Test("It works on through a cut, a supplier is isolated during another, and the rule can be given up")
+    func cuts() async throws {
+      try await placed { lab, file in
+        #expect(await voters(lab) == ["england-1", "england-2"] + home)
+        #expect(await voters(lab, of: "wales").count == 9)
+        #expect(try await lab.does("cluster", "apply", file).contains("Nothing new"))
+        try await untilStatus(lab, says: "Goals: supplier is met, nation is met but for northern-ireland")
+        try await lab.refuses(
+          "cluster", "apply", topology(lab, "survives = \"supplier+node\""), saying: "Lower 'survives'")
+        let england = try topology(lab, "ruled-at-home = \"england, \(Self.ruled)\"")
+        #expect(try await lab.does("cluster", "apply", england, "--plan").contains("harms the other three"))
+        #expect(try await lab.does("cluster", "drill", "nation", Self.ruled, "--for", "1s").contains("goes on writing"))
+        try await untilStatus(lab, says: "Cut last drilled: northern-ireland 2")
+
+        var desk = try await CutOffDesk(EncounterStore(lab.client))
+        try await lab.untilCaughtUp()
+        for name in abroad { try lab.pause(name) }
+        try await desk.work(localNumber: "3200000015")
+        try await untilStatus(lab, says: "it seems to be cut off. It goes on writing")
+        for name in abroad { try lab.resume(name) }
+        try await lab.untilCaughtUp()
+        try await lab.does("encounters", "check")
+
+        try await isolateDuringCut(lab)
+        try await lab.does("cluster", "verify")
+        try await lab.does("cluster", "apply", giveUp(lab))
+        #expect(await voters(lab).count == 7)
+      }
+    }
+
+    private func isolateDuringCut(_ lab: LabCluster) async throws {
+      for name in home { try lab.pause(name) }
+      try await untilStatus(lab, says: "Restore nothing until you know")
+      let partly = try await lab.quartet("cluster", "isolate", "supplier", "D", "--reason", "ransomware")
+      #expect(partly.code == 75 && partly.text.contains("everywhere but in northern-ireland"), "\(partly.errors)")
+      for name in home { try lab.resume(name) }
+      _ = try await eventually("the nation has followed", within: .seconds(60)) {
+        await voters(lab) == ["england-2", home[0], home[2]] ? true : nil
+      }
+      try await untilStatus(lab, says: "ruled at home, with 2 of 3 voters. Cut off, it goes on writing")
+      try await lab.refuses("cluster", "remove", home[2], saying: "it needs two nodes there")
+    }
+
+    @Test("During a cut, learners that are to vote go on serving, and isolations leave the nation its majority")
+    func threeAtHome() async throws {
+      try await placed { lab, _ in
+        try await lab.does("cluster", "apply", topology(lab, "ruled-at-home = \"\(Self.ruled)+node\""))
+        try await lab.untilCaughtUp()
+        for name in home { try lab.pause(name) }
+        try await untilStatus(lab, says: "Restore nothing until you know")
+        #expect(try await lab.quartet("cluster", "isolate", "supplier", "C", "--reason", "practice").code == 75)
+        for node in lab.nodes where node.supplier != "C" && !home.contains(node.name) {
+          #expect(await lab.status(node.name)?.notServing == "", "\(node.name)")
+        }
+        try await lab.refuses("cluster", "isolate", "supplier", "D", "--reason", "practice", saying: "1 of 3 voters")
+        for name in home { try lab.resume(name) }
+        try await untilStatus(lab, says: "chooses its voters anew")
+      }
+    }
+
+    private func giveUp(_ lab: LabCluster) throws -> String {
+      let path = "\(lab.directory)/plain.topology"
+      let tables = lab.nodes.filter { $0.supplier != "D" }.map(\.table)
+      try LabFiles.write((["ruled-at-home = \"none\""] + tables).joined(separator: "\n"), to: path)
+      return path
+    }
+
+    @Test("Each supplier is drilled, isolated and readmitted", .enabled(if: Lab.isLong))
+    func suppliers() async throws {
+      try await placed { lab, _ in
+        for supplier in ["A", "B", "C", "D"] {
+          let own = lab.nodes.filter { $0.supplier == supplier }.map(\.name)
+          try await untilStatus(lab, says: "any one supplier")
+          try await lab.does("cluster", "drill", "supplier", supplier, "--for", "1s")
+          try await lab.untilCaughtUp()
+          try await lab.does("cluster", "isolate", "supplier", supplier, "--reason", "practice")
+          try await untilStatus(lab, says: "Cut off, it goes on writing")
+          try await lab.kill(own)
+          for name in own {
+            try LabFiles.remove(lab.data(name))
+            try lab.start(name)
+            _ = try await eventually("the blank node answers") { await lab.status(name) }
+          }
+          try await lab.does("cluster", "readmit", "supplier", supplier)
+          try await untilStatus(lab, says: "with 3 of 5 voters")
+        }
+      }
+    }
+
+    @Test("After the nation's loss, the learners' disks found a working cluster")
+    func lostNation() async throws {
+      try await placed { lab, _ in
+        _ = try await lab.client.keyspace(Self.ruled).put("kept", [1])
+        try await lab.untilCaughtUp()
+        try await lab.kill(home + abroad)
+        let restored = "\(lab.directory)/restored"
+        let learners = abroad.dropFirst(2).map(lab.data)
+        let result = try await lab.quartet(words: ["restore", "--into", restored, "--from-node"] + learners)
+        #expect(result.code == 0, "\(result.errors)")
+        let client = try await lab.refound(on: restored, holders: 9)
+        defer { client.close() }
+        #expect(try await client.keyspace(Self.ruled).get("kept").value?.value?.bytes == [1])
+        _ = try await client.keyspace(Self.ruled).put("new", [2])
+        #expect(await voters(lab).count == 9)
+      }
+    }
+
+    @Test(
+      "On eight machines with TLS and dropped packets, also after a restart",
+      .enabled("needs network namespaces") { try Lab.isLong && Machines.arePossible() })
+    func machines() async throws {
+      try await Machines.with { machines in
+        try await machines.start()
+        try await machines.manual("Describe another node")
+        for step in ["Prepare a machine", "Start a node"] { try await machines.manual(step, node: home[1]) }
+        try await machines.manual("Add it")
+        #expect(try await machines.manual("Rule a nation at home", of: "PLACEMENT").contains("Proven:"))
+        try await machines.shell("quartet grant a/service/calls records")
+        let keys = try IndexKeys(file: LabFiles.bytes(of: machines.directory + "/index-keys.json"))
+        let client = try await machines.client(on: home[0])
+        defer { client.close() }
+        var desk = try await CutOffDesk(EncounterStore(client, secrets: keys))
+        try await machines.shell("quartet cluster verify")
+        try await machines.network("cut", Array(home[..<2]))
+        try await desk.work(localNumber: "3200000015")
+
+        try await machines.shell("ssh \(home[1]) systemctl restart quartet")
+        _ = try await client.keyspace(Self.ruled).put("probe", [1], options: WriteOptions(timeout: .seconds(60)))
+        try await desk.work(localNumber: "3200000023")
+        try await machines.network("heal")
+        try await machines.untilStatus()
+        try await machines.shell("quartet cluster verify && quartet encounters check --index-keys index-keys.json")
+      }
+    }
+  }
+}
