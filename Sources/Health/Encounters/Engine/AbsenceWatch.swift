@@ -28,11 +28,9 @@ package final class AbsenceWatch: Sendable {
 
   private let hasSeenAbsence: Atomic<Bool> = Atomic(false)
 
-  private let recent: RecentAbsences?
+  private let recent: RecentContacts
 
-  package init() { recent = nil }
-
-  init(remembering recent: RecentAbsences) { self.recent = recent }
+  package init(_ recent: RecentContacts) { self.recent = recent }
 
   /// Whether some answer was an old one. The caller must then not take any of them for the truth.
   package var isAway: Bool { hasSeenAbsence.load(ordering: .relaxed) }
@@ -42,14 +40,18 @@ package final class AbsenceWatch: Sendable {
   {
     let bound = StaleBound(maxAge: Self.staleAgeMax)
     if isAway { return try await store.readStale(query, within: bound, options: options) }
-    guard options.timeout ?? .zero <= Self.timeoutMax else { return try await Self.fresh(query, store, options).get() }
+    guard options.timeout ?? .zero <= Self.timeoutMax, recent.finding(of: store.name) != .heard else {
+      return try await Self.fresh(query, store, options).get()
+    }
     let result = await withTaskGroup(of: Arrival.self, returning: Result<Answer, QuartetError>.self) { group in
       group.addTask { .fresh(await Self.fresh(query, store, options)) }
       group.addTask { await self.oldAnswer(query, store, options).map(Arrival.old) ?? .nothing }
       defer { group.cancelAll() }
       while true {
         switch await group.next() {
-        case .fresh(let result): return result
+        case .fresh(let result):
+          if case .success = result { recent.note(.heard, of: store.name) }
+          return result
         case .old(let answer):
           hasSeenAbsence.store(true, ordering: .relaxed)
           return .success(answer)
@@ -65,7 +67,7 @@ package final class AbsenceWatch: Sendable {
   private func oldAnswer(_ query: ReadRequest.Query, _ store: some KeyValueStore, _ options: ReadOptions) async
     -> Answer?
   {
-    let isKnown = recent?.contains(store.name) ?? false
+    let isKnown = recent.finding(of: store.name) == .away
     if !isKnown, (try? await Swift.Task.sleep(nanoseconds: UInt64(Self.lateAfter.nanoseconds))) == nil { return nil }
     guard
       let answer = try? await store.readStale(query, within: StaleBound(maxAge: Self.staleAgeMax), options: options),
@@ -76,7 +78,7 @@ package final class AbsenceWatch: Sendable {
     let young = try? await store.readStale(
       query, within: StaleBound(maxAge: Self.awayAfter), options: ReadOptions(timeout: Self.othersPatience))
     guard young == nil, !Swift.Task.isCancelled else { return nil }
-    recent?.insert(store.name)
+    recent.note(.away, of: store.name)
     return answer
   }
 
@@ -92,14 +94,21 @@ package final class AbsenceWatch: Sendable {
   }
 }
 
-/// The keyspaces that were found away in the last second. An operation asks several times, and should wait only once.
-final class RecentAbsences: Sendable {
-  private let foundAt: Mutex<[String: ContinuousClock.Instant]> = Mutex([:])
+/// What was found out about each keyspace in the last second.
+///
+/// An operation asks several times, and should wait only once for a nation that is away. A nation that has just
+/// answered cannot count as away yet, so a busy desk pays nothing for the watch.
+package final class RecentContacts: Sendable {
+  enum Finding {
+    case heard, away
+  }
 
-  func insert(_ keyspace: String) { foundAt.withLock { $0[keyspace] = .now } }
+  private let findings: Mutex<[String: (finding: Finding, at: ContinuousClock.Instant)]> = Mutex([:])
 
-  func contains(_ keyspace: String) -> Bool {
-    foundAt.withLock { $0[keyspace] }.map { .now - $0 < .seconds(1) } ?? false
+  func note(_ finding: Finding, of keyspace: String) { findings.withLock { $0[keyspace] = (finding, .now) } }
+
+  func finding(of keyspace: String) -> Finding? {
+    findings.withLock { $0[keyspace] }.flatMap { .now - $0.at < .seconds(1) ? $0.finding : nil }
   }
 }
 
@@ -109,7 +118,7 @@ extension EncounterStore {
     _ nation: Nation, _ question: (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
   ) async throws(QuartetError) -> (value: Value, isAway: Bool) {
     var keyspace = store(of: nation)
-    keyspace.absence = watchesAbsence ? AbsenceWatch(remembering: absences) : nil
+    keyspace.absence = watchesAbsence ? AbsenceWatch(contacts) : nil
     return (try await question(keyspace), keyspace.absence?.isAway ?? false)
   }
 

@@ -20,7 +20,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   let clock: @Sendable () -> Instant
   let sealed: SealedKeyspaces
   let times: ClusterTimes
-  let absences: RecentAbsences
+  package let contacts: RecentContacts
   let knownQueues: KnownQueues
   let recent: RecentRows
   private(set) var longRows: LongRows
@@ -39,7 +39,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
     sealed = SealedKeyspaces()
     times = ClusterTimes()
-    absences = RecentAbsences()
+    contacts = RecentContacts()
     knownQueues = KnownQueues()
     recent = RecentRows()
     longRows = LongRows()
@@ -70,7 +70,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     clock = other.clock
     sealed = other.sealed
     times = other.times
-    absences = other.absences
+    contacts = other.contacts
     knownQueues = other.knownQueues
     recent = other.recent.of(caller)
     longRows = other.longRows

@@ -41,7 +41,7 @@ final class Ledger: Sendable {
 
   func guarding<Store: KeyValueStore>(_ store: EncounterStore<Store>) -> GuardedStore {
     var guarded = store.sharing(as: pass?.caller.principal) {
-      GuardedKeyspace(store: $1, ledger: self, watchesAbsence: store.watchesAbsence)
+      GuardedKeyspace(store: $1, ledger: self, contacts: store.watchesAbsence ? store.contacts : nil)
     }
     // An answer of one moment takes nothing old, so the guard itself watches for a nation that is away.
     if isPinning { guarded.watchesAbsence = false }
@@ -66,7 +66,8 @@ final class Ledger: Sendable {
 struct GuardedKeyspace: KeyValueStore {
   let store: any KeyValueStore
   let ledger: Ledger
-  let watchesAbsence: Bool
+  /// It is nil if all answers are old, so that their age shows no nation to be away.
+  let contacts: RecentContacts?
 
   var name: String { store.name }
 
@@ -77,7 +78,7 @@ struct GuardedKeyspace: KeyValueStore {
     let reply: Reply<ReadResult.Value>
     do {
       reply =
-        pin == nil && watchesAbsence
+        pin == nil
         ? try await readUnlessAway(query, options: options)
         : try await store.read(query.pinned(at: pin), options: options)
     } catch {
@@ -97,8 +98,9 @@ struct GuardedKeyspace: KeyValueStore {
   private func readUnlessAway(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
     -> Reply<ReadResult.Value>
   {
+    guard let contacts else { return try await store.read(query, options: options) }
     if !ledger.facts.withLock({ $0.away.contains(name) }) {
-      let watch = AbsenceWatch()
+      let watch = AbsenceWatch(contacts)
       let answer = try await watch.read(query, from: store, options: options)
       guard watch.isAway else { return Reply(answer.staleValue, origin: answer.origin) }
       ledger.facts.withLock { _ = $0.away.insert(name) }
