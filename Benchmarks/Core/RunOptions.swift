@@ -101,7 +101,7 @@ public struct RunOptions: Hashable, Sendable {
     ),
     ("--tls", nil, "run and failover: Quartet with mutual TLS between nodes and to clients"),
     ("--roles", nil, "run: as --tls, and the clients are a service whose rights are checked"),
-    ("--encrypt", nil, "run: the encounters of calls and of --protocol fhir are encrypted"),
+    ("--encrypt", nil, "the encounters of calls and of --protocol fhir are encrypted"),
     ("--nodes", "3|5|7", "nodes of a cluster of its own (default 5; PostgreSQL always has a primary and two standbys)"),
     ("--workload", "NAME", (Workload.names + ["calls", "winter-weekend"]).joined(separator: ", ")),
     ("--clients", "N", "operations that may be under way at once (default 64)"),
@@ -258,7 +258,9 @@ public struct RunOptions: Hashable, Sendable {
           + "no --target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
     }
     guard !usesTLS else { throw UsageError("'strain' uses TLS only where the strain needs it: no --tls") }
-    guard workload != "calls" || strain == .largeStore else { throw UsageError("of the strains only large-store takes --workload calls") }
+    guard workload != "calls" || strain == .largeStore || strain == .upkeep else {
+      throw UsageError("of the strains only large-store and upkeep take --workload calls")
+    }
     return strain
   }
 

@@ -217,11 +217,13 @@ public final class QuartetClient: Sendable {
     _ id: CallID, _ call: Call, _ ticket: Ticket,
     _ waiter: CheckedContinuation<Result<ClientReply, CallFailure>, Never>
   ) -> CallFailure? {
-    isClosed.withLock { isClosed in
+    // The woken thread often takes this one's processor. Under the lock, that would make all other callers spin.
+    defer { mailbox.wake() }
+    return isClosed.withLock { isClosed in
       guard !isClosed else {
         return CallFailure(code: .cancelled, outcome: .notApplied, message: "the client is closed")
       }
-      let isSubmitted = ticket.submit { _ = mailbox.put(.call(id, call, waiter)) }
+      let isSubmitted = ticket.submit { mailbox.putQuietly(.call(id, call, waiter)) }
       guard isSubmitted else {
         return CallFailure(code: .cancelled, outcome: .notApplied, message: "cancelled before it was sent")
       }

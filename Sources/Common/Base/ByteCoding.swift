@@ -38,7 +38,7 @@ public struct StaticText: Hashable, Sendable, ExpressibleByStringLiteral, Custom
 /// once and a field is one store into it.
 public struct ByteWriter: Sendable {
   /// What was written, and room for more behind it. Invariant: `count <= room.count`.
-  private var room: [UInt8]
+  private(set) var room: [UInt8]
   /// How many bytes were written.
   public private(set) var count = 0
 
@@ -57,7 +57,9 @@ public struct ByteWriter: Sendable {
 
   private mutating func makeRoom(_ needed: Int) {
     guard room.count - count < needed else { return }
-    room.append(contentsOf: repeatElement(0, count: max(needed, room.count, 64)))
+    // Each long value drops the spare room. If that grew with the array, many long values would take quadratic time.
+    let spare = min(room.count, Self.shortBytesMax)
+    room.append(contentsOf: repeatElement(0, count: max(needed, spare, 64)))
   }
 
   @inline(__always)

@@ -231,6 +231,8 @@ struct JSONParser {
   }
 
   private func text(_ slice: ArraySlice<UInt8>, at start: Int) throws(JSONError) -> String {
+    // The validating initialiser is not specialised, and looks up its types for each text.
+    if slice.allSatisfy({ $0 < 0x80 }) { return String(decoding: slice, as: UTF8.self) }
     guard let text = String(validating: slice, as: UTF8.self) else {
       throw error(.badUTF8, at: start + validPrefix(slice))
     }

@@ -75,7 +75,10 @@ extension JSONValue: CustomStringConvertible, CustomDebugStringConvertible {
   public var debugDescription: String { description }
 }
 
-/// Equality of the bytes. `==` comes first: it is fast for ASCII, and whatever has the same bytes is also equal to it.
+/// Compares the bytes, because `==` takes different spellings of one letter for equal.
 func sameBytes(_ left: String, _ right: String) -> Bool {
-  left == right && left.utf8.elementsEqual(right.utf8)
+  guard left.utf8.count == right.utf8.count else { return false }
+  var left = left
+  var right = right
+  return left.withUTF8 { one in right.withUTF8 { one.elementsEqual($0) } }
 }

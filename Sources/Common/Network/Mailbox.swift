@@ -26,6 +26,11 @@ public final class Mailbox<Message: Sendable>: Sendable {
     return kept
   }
 
+  /// Adds `message` to a mailbox without a capacity. The caller calls ``wake()`` when it has released its own locks.
+  package func putQuietly(_ message: Message) { messages.withLock { $0.append(message) } }
+
+  package func wake() { waker.wake() }
+
   /// Adds all of `batch` at the cost of one; all or none.
   @discardableResult
   public func put(contentsOf batch: [Message]) -> Bool {

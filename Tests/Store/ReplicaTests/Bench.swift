@@ -46,12 +46,14 @@ final class Bench {
   let lowSpaceBytes: UInt64
 
   private let followerRest: Interval
+  private let trustsClock: Bool
 
   /// - Parameter followerRest: unless a test is about it, entries are applied at once.
   init(
     lowSpaceBytes: UInt64 = 0, followerRest: Interval = .zero, level: UInt16 = Versions.featureLevel,
-    suppliers: [String] = ["S1", "S2", "S3"]
+    suppliers: [String] = ["S1", "S2", "S3"], trustsClock: Bool = true
   ) throws {
+    self.trustsClock = trustsClock
     self.lowSpaceBytes = lowSpaceBytes
     self.followerRest = followerRest
     var random = SplitMix64(seed: 7)
@@ -73,7 +75,7 @@ final class Bench {
           ]))
       ])
     try Self.found(store, genesis)
-    (replicas, worker) = try Self.start(store, lowSpaceBytes, followerRest, at: now)
+    (replicas, worker) = try Self.start(store, lowSpaceBytes, followerRest, trustsClock, at: now)
     greetPeers()
     answerQuestions()
   }
@@ -86,7 +88,7 @@ final class Bench {
   }
 
   private static func start(
-    _ store: MemoryNodeStore, _ lowSpaceBytes: UInt64, _ followerRest: Interval, at now: Moment
+    _ store: MemoryNodeStore, _ lowSpaceBytes: UInt64, _ followerRest: Interval, _ trustsClock: Bool, at now: Moment
   ) throws -> (Replicas, StateWorker) {
     var random = SplitMix64(seed: 9)
     let record = store.open(random: &random)
@@ -94,6 +96,7 @@ final class Bench {
     var configuration = ReplicaConfiguration(
       node: nodes[0], nation: .england, supplier: "S1", lowSpaceBytes: lowSpaceBytes, nodes: [])
     configuration.scrubPause = nil
+    configuration.timing.trustsClock = trustsClock
     configuration.followerRest = followerRest
     let replicas = Replicas(
       record, states: states.map(\.store.header), damage: states.map(\.store.damage), configuration: configuration,
@@ -111,7 +114,7 @@ final class Bench {
   ) throws {
     store.powerLoss()
     logDone = []
-    (replicas, worker) = try Self.start(store, lowSpaceBytes, followerRest, at: now)
+    (replicas, worker) = try Self.start(store, lowSpaceBytes, followerRest, trustsClock, at: now)
     for number in UInt64(2)...3 { greet(number, last: last, versions: versions) }
     if isAnswered { answerQuestions() }
   }

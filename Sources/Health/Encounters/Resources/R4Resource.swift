@@ -125,7 +125,9 @@ struct LocalReference: Hashable {
 
   /// Nil for what points elsewhere: an absolute URL, a contained resource, `urn:uuid:`.
   init?(_ text: String) {
-    let parts = text.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
+    let parts = text.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
+      String(Substring($0))
+    }
     guard parts.count == 2 || (parts.count == 4 && parts[2] == "_history"), let first = parts[0].utf8.first,
       (0x41...0x5A).contains(first), keyPart(parts[0]) != nil, let id = ResourceID(parts[1])
     else { return nil }

@@ -20,6 +20,7 @@ extension Replicas {
     }
     var pending = ReadTable.Pending(client: token, request: request, arrived: now)
     (pending.caller, pending.changes) = (caller, changes)
+    if isSettled(slot, pending, at: now) { return run(slot, pending, into: &effects) }
     if case .stale(let maxAge, let notBefore) = request.consistency, knowsAges(slot), let basis = basis(slot, at: now),
       now - basis <= maxAge, groups[slot].revision >= notBefore
     {
@@ -31,6 +32,15 @@ extension Replicas {
       return run(slot, dated, into: &effects)
     }
     groups[slot].reads.queued.append(pending)
+  }
+
+  /// What an applied revision holds never changes, so a read of it needs no round of its own. But a replica that is out
+  /// of touch may hold a rival history. So only a leader answers at once, and only if a majority has just confirmed it.
+  private func isSettled(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> Bool {
+    guard read.isPinned, !read.mayBeStale, read.changes == nil, read.request.query.revision <= groups[slot].revision,
+      groups[slot].raft.role == .leader, let age = groups[slot].raft.quorumAge(at: now)
+    else { return false }
+    return age <= configuration.timing.heartbeat * 2
   }
 
   private func inadmissible(_ request: ReadRequest) -> Failure? {

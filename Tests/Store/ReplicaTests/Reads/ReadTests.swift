@@ -29,6 +29,26 @@ struct ReadTests {
     #expect(bench.replies.count { if case .read = $0.body { true } else { false } } == 1)
   }
 
+  @Test("Only a leader that was just confirmed reads an applied revision without a round")
+  func appliedRevision() throws {
+    func readsAtOnce(revision: UInt64, after silence: Interval) throws -> Bool {
+      let bench = try Bench(trustsClock: false)
+      bench.elect()
+      let raft = bench.replicas.groups[0].raft
+      let reply = AppendReply(round: raft.newestRound, result: .matched(raft.lastIndex), fsyncAge: .zero)
+      bench.receive(from: 3, term: 2, .appendReply(reply))
+      bench.wait(silence)
+      try #require(bench.replicas.groups[0].revision == Revision(2) && bench.replicas.groups[0].raft.role == .leader)
+      let request = ReadRequest(consistency: .linearizable, query: .rows(["key"], revision: Revision(revision)))
+      bench.feed(.client(ClientToken(connection: 1, number: 1), .read(keyspace: "england", request)))
+      return !bench.reads.isEmpty
+    }
+    #expect(try readsAtOnce(revision: 2, after: .milliseconds(10)))
+    #expect(try !readsAtOnce(revision: 2, after: .milliseconds(150)))
+    #expect(try !readsAtOnce(revision: 3, after: .milliseconds(10)))
+    #expect(try !readsAtOnce(revision: 0, after: .milliseconds(10)))
+  }
+
   /// A range takes many read transactions. The file that it began on may be found wrong and be replaced before it ends.
   @Test(
     "What a read says that was begun on a replaced state file is not given, and no damage of the new one",
