@@ -6,7 +6,7 @@ import QuartetNetwork
 
 /// What `strain backup` does to a cluster that was started with backups. These functions block.
 extension QuartetCluster {
-  var repository: String { "\(directory)/backups" }
+  private var repository: String { "\(directory)/backups" }
 
   /// Nodes write nothing while their repository is away. When it is back, they catch up before this returns.
   func setBackups(running: Bool) throws {

@@ -59,7 +59,6 @@ struct Upkeep {
   mutating func verifyBackUpAndRestore() async throws {
     try await time("verifying") { [cluster] in try await onItsOwnThread { try cluster.command("cluster", "verify") } }
     try await time("backing up") { [cluster] in try await onItsOwnThread { try cluster.setBackups(running: true) } }
-    figures.append(("the backups of two writers, MB", Double(System.blocks(under: cluster.repository)) / 1e6))
     var restore: [StrainReport.Limit] = []
     try await time("restoring") { [cluster] in restore = try await onItsOwnThread { try cluster.measureRestore() } }
     limits += restore

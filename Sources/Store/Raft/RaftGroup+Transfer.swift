@@ -104,9 +104,12 @@ extension RaftGroup {
       resolve = last
     }
     let age = fsyncAge
+    // After so long, the peers' earlier stalls are no reason to keep the writes waiting.
+    let isOverdue = age >= timing.electionMin * 5
     guard
       let target = bestTarget(where: { peer in
-        peer.match >= commit && peer.slowestWrite.age <= age / 4 && !resolve.tried.contains(peer.replica)
+        let peerAge = isOverdue ? peer.fsyncAge : peer.slowestWrite.age
+        return peer.match >= commit && peerAge <= age / 4 && !resolve.tried.contains(peer.replica)
       })
     else { return }
     resolve.tried.append(target)

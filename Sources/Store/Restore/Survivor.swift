@@ -95,7 +95,7 @@ extension Survivor.Replica {
     let names = [group.stateFile, group.stateFile + "-wal", group.stateFile + ".held"]
     try node.files.copy(from: node.path, to: node.copy) { names.contains($0) }
     let state = try node.store.openState(group.group, file: group.stateFile)
-    state.recoverHeldBatches(of: group, from: node.store.log)
+    state.recoverHeldBatches(of: group, from: node.store)
     return state
   }
 

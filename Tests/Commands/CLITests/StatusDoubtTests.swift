@@ -60,6 +60,14 @@ struct StatusDoubtTests {
     #expect(view.keyspaces.allSatisfy { $0.voters == Set(today) && $0.problem == .noLeader })
   }
 
+  @Test("Voters that are out of service count for writes only while they take the leader's entries")
+  func otherHistories() {
+    var cluster = MadeUpCluster(sick: ["england-2": "england", "scotland-1": "england", "wales-1": "england"])
+    #expect(cluster.view.writesPossible)
+    cluster.lag = cluster.sick.mapValues { _ in 120_000 }
+    #expect(cluster.view.summary.hasPrefix("england takes no writes"), "\(cluster.view.summary)")
+  }
+
   @Test("A silent node gets more time if it may be slow, and either decides about writes or is heard by a leader")
   func slowNodes() {
     func waits(for down: Set<String>, mayBeSlow: Bool = true, silence: Interval = .seconds(75)) -> Bool {

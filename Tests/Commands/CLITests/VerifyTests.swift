@@ -112,6 +112,17 @@ private struct TableCheckingSource: DigestSource {
     #expect(steps.withLock { $0 } == [10, 20, 30, 40].map { .keysCompared($0) } + [.historyChecked(Revision(7))])
   }
 
+  @Test("The history counts as checked only as far as the slowest node has come")
+  func slowestNode() {
+    let told = Mutex<[UInt64]>([])
+    let history = HistoryProgress(of: ["quick", "slow"]) { revision in told.withLock { $0.append(revision.rawValue) } }
+    history.note(Revision(9), of: "quick")
+    history.note(Revision(2), of: "slow")
+    history.note(nil, of: "quick")
+    history.note(Revision(5), of: "slow")
+    #expect(told.withLock { $0 } == [2, 5])
+  }
+
   @Test("An empty keyspace is verified too")
   func empty() async {
     let report = await compare(sources().map { FakeSource(name: $0.name, rows: []) })

@@ -169,7 +169,10 @@ package struct KeyspaceHealth {
   }
 
   private func takesEntries(_ name: String, from leader: Replica) -> Bool {
-    follows(name, leader) && node(name)?.status?.fsyncAge ?? .zero <= Self.delayMax
+    // A replica with another history answers heartbeats, but takes no entry before it is rebuilt.
+    let hasOtherHistory =
+      replica(name)?.group.role == "quarantined" && leader.group.followers.contains { $0.node == name && $0.match == 0 }
+    return !hasOtherHistory && follows(name, leader) && node(name)?.status?.fsyncAge ?? .zero <= Self.delayMax
   }
 
   // MARK: What stands in the way of writes

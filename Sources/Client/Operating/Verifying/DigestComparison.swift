@@ -40,7 +40,7 @@ package struct DigestComparison: Sendable {
   /// How far a comparison is.
   package enum Step: Hashable, Sendable {
     case keysCompared(UInt64)
-    /// After the keys, each node checks every row that it keeps. One of them has come to this revision.
+    /// After the keys, each node checks every row that it keeps. The slowest has come to this revision.
     case historyChecked(Revision)
   }
 
@@ -179,13 +179,16 @@ package struct DigestComparison: Sendable {
   private func askAll(
     _ range: KeyRange, after pacer: Pacer, _ progress: Progress
   ) async -> [(position: Int, result: Result<Sum, QuartetError>)] {
-    await withTaskGroup(of: (Int, Result<Sum, QuartetError>).self) { group in
-      for position in sources.indices where position != pacer.position && progress.isAsked(position) {
-        group.addTask { (position, await sum(range, at: sources[position])) }
+    let others = sources.indices.filter { $0 != pacer.position && progress.isAsked($0) }
+    let working = others + (pacer.rest == nil ? [] : [pacer.position])
+    let history = HistoryProgress(of: working.map { sources[$0].name }) { tell(.historyChecked($0)) }
+    return await withTaskGroup(of: (Int, Result<Sum, QuartetError>).self) { group in
+      for position in others {
+        group.addTask { (position, await sum(range, at: sources[position], telling: history)) }
       }
       group.addTask {
         guard let rest = pacer.rest else { return (pacer.position, .success(pacer.sum)) }
-        return (pacer.position, await sum(rest, at: sources[pacer.position], addedTo: pacer.sum, tellsProgress: true))
+        return (pacer.position, await sum(rest, at: sources[pacer.position], addedTo: pacer.sum, telling: history))
       }
       var sums: [(position: Int, result: Result<Sum, QuartetError>)] = []
       for await (position, result) in group { sums.append((position, result)) }
@@ -195,8 +198,9 @@ package struct DigestComparison: Sendable {
 
   /// The whole of a range, in as many slices as the node makes of it.
   private func sum(
-    _ range: KeyRange, at source: any DigestSource, addedTo earlier: Sum = Sum(), tellsProgress: Bool = false
+    _ range: KeyRange, at source: any DigestSource, addedTo earlier: Sum = Sum(), telling history: HistoryProgress
   ) async -> Result<Sum, QuartetError> {
+    defer { history.note(nil, of: source.name) }
     var sum = earlier
     var left = range
     do throws(QuartetError) {
@@ -206,7 +210,7 @@ package struct DigestComparison: Sendable {
         sum.add(result)
         guard let rest = try Self.rest(of: left, after: result) else { return .success(sum) }
         left = rest
-        if tellsProgress, let checked = ScrubCursor(rest.start).checkedRevision { tell(.historyChecked(checked)) }
+        if let checked = ScrubCursor(rest.start).checkedRevision { history.note(checked, of: source.name) }
       }
     } catch {
       // A node that was found damaged by the last slice leaves service and answers no further one.

@@ -56,7 +56,7 @@ extension NodeStore {
     for record in groups {
       do throws(StorageError) {
         let state = try openState(record.group, file: record.stateFile)
-        state.recoverHeldBatches(of: record, from: log)
+        state.recoverHeldBatches(of: record, from: self)
         states.append((record.group, record.stateFile, state))
       } catch {
         switch error {

@@ -121,9 +121,9 @@ struct SQLiteNodeStoreTests {
     store.close()
   }
 
-  @Test("applies the held batches of a dead process again, and no other entries", arguments: [false, true])
-  func heldBatches(isReplaced: Bool) throws {
-    let (files, group) = (MemoryFiles(), LogScript.group1)
+  @Test("applies the held batches of a dead process again, and no other entries", arguments: [false, true], [false, true])
+  func heldBatches(isReplaced: Bool, isFull: Bool) throws {
+    let (files, group) = (MemoryFiles(.init(capacity: 8 << 20)), LogScript.group1)
     var (record, store) = try open(files)
     try found(store)
     var script = LogScript()
@@ -147,7 +147,13 @@ struct SQLiteNodeStoreTests {
     store.close()
 
     (record, store) = try open(files)
+    if isFull {
+      let filler = try files.open(path("filler"), .create)
+      try filler.write([UInt8](repeating: 1, count: Int(files.freeSpace(Self.directory))), at: 0)
+      filler.close()
+    }
     let states = try store.openStates(of: record.groups)
+    #expect(try files.exists(path("reserve")) == (isReplaced || !isFull))
     #expect(states[0].store.header.applied == (isReplaced ? 1 : 4))
     for state in states { state.store.close() }
     store.close()
