@@ -94,8 +94,6 @@ extension ClusterScenarios {
         desk.cancel()
         _ = await desk.result
         try lab.start(leader)
-        try await lab.refuses(
-          "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already left")
         let newest = try keyFile("b", in: place)
         try await lab.does("encounters", "check", "--index-keys", newest.path)
         try await lab.does("kv", "put", "r/Patient/forged", "a ransom note")
@@ -139,6 +137,13 @@ extension ClusterScenarios {
       let restored = EncounterStore(client, secrets: try keyFile("b", in: place).keys)
       #expect(
         await #expect(throws: EncounterError.self) { try await restored.settle(asking, as: request) }?.code == .undone)
+
+      for nation in Nation.allCases {
+        try await lab.does("kv", "compact", "newest", "--keyspace", "\(nation)")
+        #expect(try await client.keyspace("\(nation)").history("meta/index-keys").value.items.count == 1)
+      }
+      try await lab.refuses(
+        "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already left")
     }
 
     @Test("An older client gets a refusal in the place of encrypted values, and only of those")

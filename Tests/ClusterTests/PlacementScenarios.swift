@@ -5,7 +5,10 @@ import QuartetJSON
 import QuartetModel
 import QuartetTopology
 import QuartetWire
+import Synchronization
 import Testing
+
+@testable import QuartetOperating
 
 extension ClusterScenarios {
   @Suite("Northern Ireland is ruled at home", .serialized, .timeLimit(.minutes(10)))
@@ -64,6 +67,8 @@ extension ClusterScenarios {
         for name in abroad { try lab.pause(name) }
         try await desk.work(localNumber: "3200000015")
         try await untilStatus(lab, says: "it seems to be cut off. It goes on writing")
+        let inside = try await lab.quartet("cluster", "status", "--json").text.filter { !$0.isWhitespace }
+        #expect(inside.contains("\"cut_off\":true") && inside.contains("northern-irelandtakeswrites."), "\(inside)")
         for name in abroad { try lab.resume(name) }
         try await lab.untilCaughtUp()
         try await lab.does("encounters", "check")
@@ -105,6 +110,41 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("With a voter down at home, a drill ends early, and no isolation takes the majority")
+    func voterDown() async throws {
+      try await placed { lab, _ in
+        try await lab.untilCaughtUp()
+        let log = "\(lab.directory)/drill.log"
+        let drill = try LabProcess(
+          [try #require(Lab.binary), "cluster", "drill", "nation", Self.ruled, "--for", "20s"], output: log,
+          errors: log, environment: ["QUARTET_CLUSTER": lab.clusterFile])
+        defer { drill.destroy() }
+        func untilDrill(says text: String) async throws {
+          _ = try await eventually("the drill says '\(text)'", within: .seconds(18)) {
+            LabFiles.text(of: log).contains(text) ? true : nil
+          }
+        }
+        try await untilDrill(says: "despite the cut")
+        try await lab.kill(home[1])
+        try await untilDrill(says: "NOT proven")
+
+        // The dead node must not take the time in which the others are asked again.
+        let asked = Mutex<Set<String>>([])
+        let behind = try await ClusterView.stragglers(among: lab.nodes.map { .init($0.mapNode) }, lab.client) { node in
+          asked.withLock { !$0.insert(node.node).inserted }
+        }
+        #expect(behind == [home[1]])
+
+        try await lab.kill(lab.nodes.filter { $0.supplier == "A" }.map(\.name))
+        for name in lab.nodes.map(\.name).filter(lab.isRunning) {
+          _ = try await eventually("\(name) knows no leader of the nation", within: .seconds(30)) {
+            await lab.status(name)?.groups.first { $0.keyspace == Self.ruled }?.leader == "" ? true : nil
+          }
+        }
+        try await lab.refuses("cluster", "isolate", "supplier", "A", "--reason", "practice", saying: "2 of 5 voters")
+      }
+    }
+
     private func giveUp(_ lab: LabCluster) throws -> String {
       let path = "\(lab.directory)/plain.topology"
       let tables = lab.nodes.filter { $0.supplier != "D" }.map(\.table)
@@ -139,16 +179,31 @@ extension ClusterScenarios {
       try await placed { lab, _ in
         _ = try await lab.client.keyspace(Self.ruled).put("kept", [1])
         try await lab.untilCaughtUp()
+        try await lab.kill(home)
+        for name in home {
+          try LabFiles.remove(lab.data(name))
+          try lab.start(name)
+          _ = try await eventually("the blank node answers") { await lab.status(name) }
+        }
+        try await untilStatus(lab, says: "A lost majority")
         try await lab.kill(home + abroad)
         let restored = "\(lab.directory)/restored"
         let learners = abroad.dropFirst(2).map(lab.data)
         let result = try await lab.quartet(words: ["restore", "--into", restored, "--from-node"] + learners)
         #expect(result.code == 0, "\(result.errors)")
-        let client = try await lab.refound(on: restored, holders: 9)
+        for name in abroad {
+          try LabFiles.remove(lab.data(name))
+          try LabFiles.copy(restored, to: lab.data(name))
+          try lab.start(name)
+        }
+        let survivors = lab.nodes.filter { abroad.contains($0.name) }.map(\.client)
+        try await lab.does("cluster", "init", "--restored", "--nodes", survivors.joined(separator: ","))
+        let client = try QuartetClient(nodes: survivors)
         defer { client.close() }
         #expect(try await client.keyspace(Self.ruled).get("kept").value?.value?.bytes == [1])
         _ = try await client.keyspace(Self.ruled).put("new", [2])
-        #expect(await voters(lab).count == 9)
+        // The survivors' settings still list the lost nodes.
+        #expect(try await client.cluster().nodes.map(\.name).sorted() == abroad)
       }
     }
 

@@ -54,14 +54,20 @@ package struct ControlEditor {
 
 extension ClusterView {
   /// Asks for a second at most, and returns the nodes that have given no status that `isDone` accepts.
-  static func stragglers(among nodes: [ClusterFile.Node], _ client: QuartetClient, isDone: (NodeStatus) -> Bool)
-    async throws -> [String]
-  {
-    var behind = nodes
-    try await Polling.wait(until: Clock.now() + .seconds(1), every: .milliseconds(30)) {
-      behind = await answers(client, behind).filter { $0.status.map(isDone) != true }.map(\.file)
-      return behind.isEmpty
+  static func stragglers(
+    among nodes: [ClusterFile.Node], _ client: QuartetClient, isDone: @escaping @Sendable (NodeStatus) -> Bool
+  ) async throws -> [String] {
+    // Each node is asked by itself, so that a dead one does not use up the others' time.
+    let done = try await withThrowingTaskGroup(of: String?.self) { group in
+      for node in nodes {
+        group.addTask {
+          try await Polling.first(until: Clock.now() + .seconds(1), every: .milliseconds(30)) {
+            await answers(client, [node])[0].status.map(isDone) == true ? node.name : nil
+          }
+        }
+      }
+      return try await group.reduce(into: Set<String?>()) { $0.insert($1) }
     }
-    return behind.map(\.name)
+    return nodes.map(\.name).filter { !done.contains($0) }
   }
 }

@@ -40,20 +40,30 @@ public struct HomeRule: Hashable, Sendable {
   /// - Parameters:
   ///   - present: who votes now.
   ///   - otherVotes: in how many other ruled keyspaces each node votes.
-  ///   - silent: the nodes that do not answer. They get a new vote only if nothing else meets the wish.
+  ///   - silent: the nodes that do not answer. They get a new vote only if nothing else meets the wish. They lose
+  ///     theirs only if the voters must change anyway.
   public func voters(
     among candidates: [NodeDescription], goals: [SurvivalGoal], present: Set<NodeID>, otherVotes: [NodeID: Int] = [:],
     silent: Set<NodeID> = []
   ) -> [NodeDescription]? {
     let fit = candidates.filter { present.contains($0.id) || !silent.contains($0.id) }
-    if fit.count < candidates.count,
-      let chosen = voters(among: fit, goals: goals, present: present, otherVotes: otherVotes)
-    {
-      return chosen
+    func seats(_ nodes: [NodeDescription], avoiding avoided: Set<NodeID>) -> [Seat] {
+      nodes.sorted { $0.id < $1.id }.map { node in
+        // One silent voter is worse than a change of all five.
+        let changes = (present.contains(node.id) ? 0 : 1) + (avoided.contains(node.id) ? 6 : 0)
+        return Seat(node: node, changes: changes, otherVotes: otherVotes[node.id] ?? 0)
+      }
     }
-    let seats = candidates.sorted { $0.id < $1.id }.map {
-      Seat(node: $0, changes: present.contains($0.id) ? 0 : 1, otherVotes: otherVotes[$0.id] ?? 0)
+    for nodes in fit.count < candidates.count ? [fit, candidates] : [candidates] {
+      guard let chosen = cheapest(of: seats(nodes, avoiding: []), goals: goals) else { continue }
+      let ids = Set(chosen.map(\.id))
+      if ids == present || ids.isDisjoint(with: silent) { return chosen }
+      return cheapest(of: seats(nodes, avoiding: silent), goals: goals)
     }
+    return nil
+  }
+
+  private func cheapest(of seats: [Seat], goals: [SurvivalGoal]) -> [NodeDescription]? {
     for count in [5, 3] {
       var search = Search(rule: self, goals: goals, count: count)
       search.extend([], with: seats[...], cost: (0, 0))

@@ -3,6 +3,7 @@ import QuartetClient
 import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
+import QuartetNetwork
 import QuartetRights
 import QuartetTesting
 import Testing
@@ -51,6 +52,17 @@ struct BoardTests {
     var view = BoardView()
     await view.refresh(service ?? self.service, from: store)
     return try JSONValue(parsing: Array(view.event(for: try pass(role)).dropFirst("data: ".count)))
+  }
+
+  @Test("A hand-over that was left half done holds its task for a minute only", arguments: [0, 3_600])
+  func abandonedHandOver(age: Int64) async throws {
+    var moving = request
+    moving.at = try #require(Instant(milliseconds: Clock.wall().milliseconds - age * 1_000))
+    let aid = MutualAid(try await call(), to: try #require(Service(.wales, "RT4")), reason: "nearer")
+    silence(.wales)
+    await #expect(throws: EncounterError.self) { try await store.mutualAid(aid, as: moving) }
+    #expect(try await store.dispatchQueue(of: service).map(\.isBeingHandedOver) == [true])
+    #expect(try await event()["tasks"]?[0]?["handed_over"] == .bool(age == 0))
   }
 
   private func allergic(_ patient: JSONValue) async throws -> String {

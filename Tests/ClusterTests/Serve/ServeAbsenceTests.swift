@@ -88,6 +88,17 @@ struct ServeAbsenceTests {
     #expect(old.status == 200 && old.text.contains(visitor.text) && old.text.contains("stale"), "\(old)")
   }
 
+  @Test("A conditional create says that the record which it has found is an old copy")
+  func conditionalCreate() async throws {
+    let patient = R4.Patient(try PatientNumber("9434765919"), isVerified: true)
+    let request = HTTPRequest(
+      method: .post, path: "/Patient",
+      headers: ["content-type": "application/json", "if-none-exist": search, "prefer": "return=OperationOutcome"],
+      body: patient.json.serialized())
+    let found = await answer(request, isAway: true)
+    #expect(found.status == 200 && found.text.contains("unchecked"), "\(found)")
+  }
+
   @Test("A call is opened for a visitor by the number, with a warning")
   func opening() async {
     let encounter: JSONValue = [

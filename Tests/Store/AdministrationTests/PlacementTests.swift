@@ -98,6 +98,19 @@ struct PlacementTests {
     #expect(try voters() == ["ulster-1", "ulster-2", "ulster-3"])
   }
 
+  @Test("A silent voter loses its vote when the voters must change anyway")
+  mutating func silentVoter() throws {
+    let spare = try node("wales-1", .wales, "B")
+    try change { try $0.admit(spare, store: Identifier(high: 2, low: 1)) }
+    try change { $0.homeRules = [HomeRule(.northernIreland)] }
+    try #require(try voters().contains("england-2"))
+    try change { roster in
+      roster.silent = [try #require(NodeID("england-2"))]
+      try roster.isolate(supplier: "d")
+    }
+    #expect(try voters() == ["ulster-1", "ulster-3", "wales-1"])
+  }
+
   @Test("Each of two ruled nations gets its own majority")
   mutating func twoNations() throws {
     try change { $0.homeRules = [HomeRule(.scotland), HomeRule(.northernIreland)] }

@@ -35,7 +35,11 @@ import Testing
       guard let violation = report.violation else { continue }
       Issue.record("seed \(report.seed): \(violation)\nreplay: \(Seeds.replay(report.seed)) --profile members")
     }
-    for kind in [FaultKind.memberReplaced, .memberRemoved, .changeChanged, .changeInterrupted, .oldDiskStarted] {
+    let kinds: [FaultKind] = [
+      .memberReplaced, .memberRemoved, .changeChanged, .changeInterrupted, .oldDiskStarted, .homeRulesChanged,
+      .ruledNationCut,
+    ]
+    for kind in kinds {
       #expect(reports.contains { $0.faults.contains { $0.kind == kind && $0.count > 0 } }, "no \(kind) took effect")
     }
   }

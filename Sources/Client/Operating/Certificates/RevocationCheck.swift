@@ -60,7 +60,7 @@ package struct RevocationCheck {
   }
 
   /// - Parameters:
-  ///   - leaves: whether this act takes a node out. Of a ruled keyspace that is out of touch, all other members count.
+  ///   - leaves: whether this act takes a node out.
   ///   - resumes: whether a node's suspended replicas will vote again.
   static func lostMajority(
     among staying: [NodeStatus], leaves: (String) -> Bool, resumes: (NodeStatus) -> Bool = { _ in false }
@@ -70,7 +70,8 @@ package struct RevocationCheck {
     // A ruled keyspace that has no leader on this side is cut off or down, and must not keep a thief in.
     let ruled = Set(staying.flatMap(\.controlRows.homeRules).map(\.nation.description))
     let away = ruled.subtracting(groups.filter { !$0.leader.isEmpty }.map(\.keyspace))
-    let gone = Set(staying.flatMap(\.controlRows.nodes.values).filter { $0.state != .member }.map(\.node.id.name))
+    let rows = staying.flatMap(\.controlRows.nodes.values)
+    let gone = Set(rows.filter { $0.state != .member }.map(\.node.id.name))
     for group in groups {
       let serving = staying.filter { node in
         node.groups.contains {
@@ -78,9 +79,16 @@ package struct RevocationCheck {
         }
       }
       for voters in [group.voters, group.outgoing] where !voters.isEmpty {
-        let left =
-          away.contains(group.keyspace)
-          ? voters.count { !leaves($0) && !gone.contains($0) } : serving.count { voters.contains($0.node) }
+        var left = serving.count { voters.contains($0.node) }
+        if away.contains(group.keyspace) {
+          let members = Set(voters).subtracting(gone)
+          let kept = members.filter { !leaves($0) }
+          let home = kept.intersection(rows.filter { "\($0.node.nation)" == group.keyspace }.map(\.node.id.name))
+          // Silent voters at home may work behind a cut. If one of them answers, there is no cut.
+          if !staying.contains(where: { home.contains($0.node) }) { left += home.count }
+          let isDownAnyway = (left + members.count - kept.count) * 2 <= voters.count
+          if isDownAnyway { left = kept.count }
+        }
         if left * 2 <= voters.count { return "'\(group.keyspace)' would have \(left) of \(voters.count) voters" }
       }
     }

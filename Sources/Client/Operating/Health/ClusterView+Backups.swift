@@ -42,6 +42,11 @@ extension ClusterView {
     writers.compactMap { node, backup in
       if !backup.problem.isEmpty { return "\(node.name) cannot write its backups: \(backup.problem)" }
       guard backup.lag > Self.lagMax else { return nil }
+      let late = backup.keyspaces.filter { $0.lag > Self.lagMax }.map(\.name)
+      if late.allSatisfy(cutOffKeyspaces.contains) {
+        return "the backups of \(node.name) are \(Quantities.text(backup.lag)) behind, but only in "
+          + "\(WriteProblem.list(late)), which is out of touch"
+      }
       let cause = backup.keyspaces.contains(where: \.isCopying) ? "a full copy is being written, or " : ""
       return
         "the backups of \(node.name) are \(Quantities.text(backup.lag)) behind: \(cause)its storage is slow or hangs, "

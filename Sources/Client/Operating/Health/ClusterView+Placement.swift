@@ -6,15 +6,19 @@ import QuartetWire
 /// What the control rows say of a keyspace that is to be ruled at home.
 package struct HomeWish {
   package let rule: HomeRule
-  /// The members in that nation, whether they vote or not.
+  /// The nodes in that nation. Removed ones count too, because they may still vote.
   let nodes: Set<String>
+  /// Those of them that are members.
+  let members: Set<String>
   /// Who is to vote.
   let voters: Set<String>
 
   init?(of keyspace: String, in rows: ControlRows) {
     guard let row = rows.groups[keyspace], let rule = row.home?.rule else { return nil }
     self.rule = rule
-    nodes = Set(rows.nodes.values.filter { $0.node.nation == rule.nation }.map(\.node.id.name))
+    let atHome = rows.nodes.values.filter { $0.node.nation == rule.nation }
+    nodes = Set(atHome.map(\.node.id.name))
+    members = Set(atHome.filter { $0.state == .member }.map(\.node.id.name))
     voters = Set(row.voters.map(\.name))
   }
 }
@@ -36,10 +40,17 @@ extension ClusterView {
   package var cutOffKeyspaces: [String] {
     let system = keyspaces.first { $0.name == ControlKey.keyspace }
     return keyspaces.filter { keyspace in
-      let home = keyspace.homeVoters
-      return keyspace.isRuledAtHome && home.allSatisfy { node($0)?.status == nil || system?.isCutOff($0) == true }
+      // A voter that answers with another store is lost, and writes nowhere.
+      let home = keyspace.homeVoters.filter { node($0)?.hasOtherStore != true }
+      return home.count >= Electorate.quorum(of: keyspace.voters.count)
+        && home.allSatisfy { node($0)?.status == nil || system?.isCutOff($0) == true }
         && keyspace.replicas.allSatisfy { home.contains($0.node) || $0.group.leader.isEmpty }
     }.map(\.name)
+  }
+
+  /// Whether only the nodes of that ruled nation answer.
+  package func isInsideCut(of keyspace: KeyspaceHealth) -> Bool {
+    keyspace.isRuledAtHome && nodes.allSatisfy { $0.status == nil || keyspace.home?.nodes.contains($0.name) == true }
   }
 
   var silentNodes: Set<NodeID> { Set(nodes.filter { $0.status == nil }.compactMap { NodeID($0.name) }) }
@@ -51,8 +62,8 @@ extension ClusterView {
         return "\(keyspace.name) is not ruled at home as wished. Bring its nodes back if it has too few. "
           + "'quartet cluster apply' with this program chooses its voters anew"
       }
-      let isKnown = home.nodes.allSatisfy { node($0)?.status != nil }
-      guard isKnown, !writers.isEmpty, !writers.contains(where: { home.nodes.contains($0.node.name) }) else {
+      let isKnown = home.members.allSatisfy { node($0)?.status != nil }
+      guard isKnown, !writers.isEmpty, !writers.contains(where: { home.members.contains($0.node.name) }) else {
         return nil
       }
       return "no node in \(keyspace.name) writes backups, so none would hold what is written there during a cut"
@@ -76,8 +87,7 @@ extension ClusterView {
         "It is out of touch, and may be taking writes there. Restore nothing until you know that its nodes are lost."
     }
     let margin = keyspace.marginInCut
-    let isInsideCut = nodes.allSatisfy { $0.status == nil || keyspace.home?.nodes.contains($0.name) == true }
-    if isInsideCut {
+    if isInsideCut(of: keyspace) {
       return "Only its own nodes answer, so it seems to be cut off. "
         + (margin.writesPossible ? "It goes on writing." : "It writes again when all its voters there work.")
         + " Restore nothing, and restart no voter there."

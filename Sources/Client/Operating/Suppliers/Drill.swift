@@ -81,8 +81,11 @@ package struct Drill {
       var stuck = try await meter.keyspacesWithoutWrites(within: .seconds(5))
       if stuck.isEmpty {
         say("every keyspace takes writes \(isRuledAtHome ? "despite the cut of" : "without") \(subject)")
-        try await Task.sleep(nanoseconds: UInt64(length.nanoseconds))
-        stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
+        // The nodes outside cannot see whether a ruled nation keeps its majority, so only this command can end that drill.
+        let end = Clock.now() + length
+        repeat {
+          stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
+        } while stuck.isEmpty && Clock.now() < end
       }
       let (pause, failures) = (meter.longest, await tell(.endOfDrill))
       guard let reason = stuck.isEmpty ? failures.first?.error.message : "\(WriteProblem.list(stuck)) took no writes"

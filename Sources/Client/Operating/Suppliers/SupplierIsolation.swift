@@ -176,7 +176,8 @@ package struct SupplierIsolation {
       let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))
       let pause = meter.longest
       let unaware = try await ClusterView.stragglers(among: view.nodes.map(\.file), client) {
-        $0.controlRows.suppliers[supplier.label]?.state == .isolated
+        [label = supplier.label] in
+        $0.controlRows.suppliers[label]?.state == .isolated
       }
       return Outcome(pause: pause, unaware: unaware, stuck: stuck, waiting: waiting)
     }

@@ -181,14 +181,16 @@ extension ClusterView {
       "replicas": .array(keyspace.replicas.map { self.json($0, keyspace) }),
     ]
     guard let home = keyspace.home else { return json }
+    // From outside a cut, nobody knows how the nation's voters are.
+    let isOutOfTouch = cutOffKeyspaces.contains(keyspace.name)
     json.setMember(
       "ruled_at_home",
       to: [
         "rule": .string(home.rule.word), "met": .bool(keyspace.isRuledAtHome),
         "voters_at_home": .array(keyspace.homeVoters.sorted().map { .string($0) }),
-        "writes_in_cut": .bool(keyspace.marginInCut.writesPossible),
-        "may_lose_nodes_in_cut": .integer(keyspace.marginInCut.nodes),
-        "cut_off": .bool(cutOffKeyspaces.contains(keyspace.name)), "text": .string(placementLine(of: keyspace)),
+        "writes_in_cut": isOutOfTouch ? .null : .bool(keyspace.marginInCut.writesPossible),
+        "may_lose_nodes_in_cut": isOutOfTouch ? .null : .integer(keyspace.marginInCut.nodes),
+        "cut_off": .bool(isOutOfTouch || isInsideCut(of: keyspace)), "text": .string(placementLine(of: keyspace)),
       ])
     return json
   }

@@ -170,7 +170,8 @@ enum KVCommands {
       Live rows stay; histories and reads as of older revisions go. This cannot be undone, and 'quartet kv revert' \
       cannot put back what is compacted. So revert any damage first.
       """,
-    arguments: [ArgumentSpec("REVISION", "The newest revision whose superseded rows go.", .one, .wholeNumber)], options: writing,
+    arguments: [ArgumentSpec("REVISION", "The newest revision whose superseded rows go, or the word 'newest'.")],
+    options: writing,
     examples: [.init("quartet kv compact 12000 --keyspace england", "Keep only what happened after.")],
     action: .asynchronous { try await KVWrites(invocation: $0).compact() })
 }

@@ -148,10 +148,19 @@ struct KVWrites {
     }
   }
 
-  func compact() async throws -> ExitCode {
-    guard let number = UInt64(invocation.required(0)), number > 0 else {
-      throw CommandFailure.usage("REVISION is a whole number above 0")
+  private func compactionTarget() async throws -> UInt64 {
+    let word = invocation.required(0)
+    if let digits = try? ValueKind.wholeNumber.reading(word), let number = UInt64(digits), number > 0 { return number }
+    guard word.trimmed.lowercased() == "newest" else {
+      throw CommandFailure.usage("REVISION is a whole number above 0, or 'newest'")
     }
+    return try await invocation.withKeyspace {
+      try await $0.range(RangeQuery(range: .all, countOnly: true)).revision.rawValue
+    }
+  }
+
+  func compact() async throws -> ExitCode {
+    let number = try await compactionTarget()
     let options = try options()
     let reply = try await write(options) { store in
       try await store.compact(Revision(number), options: options)

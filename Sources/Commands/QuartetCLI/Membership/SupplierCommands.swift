@@ -62,7 +62,7 @@ enum SupplierCommands {
       keyspace. Its writes change no row. The supplier's services keep their connections.
 
       A nation's drill cuts the links over its border in the same way. If the nation is ruled at home, its own nodes \
-      must go on writing to its keyspace.
+      must go on writing to its keyspace. If they stop for 2 s, the command ends the drill.
 
       Each node ends the drill by itself after 30 s, and at once if a keyspace loses its majority. The command refuses \
       unless status says that the supplier may be lost. Exit code 0: proven, and status shows that from now on; 75: not \

@@ -15,6 +15,7 @@ extension Access.Subject {
 
 extension EncounterStore {
   private static var mergesMax: Int { 8 }
+  private static var oldCopyPatience: Interval { .milliseconds(250) }
 
   /// Tells whose records are restricted. A subject is missing if its record could not be read in time.
   package func restrictions(of subjects: Set<Access.Subject>, timeout: Interval) async -> [Access.Subject: Bool] {
@@ -28,8 +29,13 @@ extension EncounterStore {
   private func verdict(on subject: Access.Subject, _ clock: Deadline) async -> Bool? {
     do { return try await isRestricted(subject, clock) } catch {
       // A damaged record counts as restricted, so that damaging it cannot lift the guard.
-      return [.unavailable, .deadline].contains(error.code) ? nil : true
+      guard error.mayPass else { return true }
     }
+    // An outage must not lift the guard either. An old copy can show a restriction, but not that there is none.
+    let known = try? await lastKnown(maxAge: AbsenceWatch.staleAgeMax) {
+      try await $0.isRestricted(subject, Deadline(Self.oldCopyPatience))
+    }
+    return known?.staleValue == true ? true : nil
   }
 
   private func isRestricted(_ subject: Access.Subject, _ clock: Deadline) async throws(EncounterError) -> Bool {

@@ -98,8 +98,16 @@ struct BorderCrossing: Sendable {
   /// What was made elsewhere; nil while it is not known whether it was.
   private var made: Step?
 
-  /// Whether the demand is the first step in the other nation.
-  var isPreparing: Bool { if case .preparing = phase { true } else { false } }
+  /// The nation that the request leads to.
+  var destination: Nation { plan.nation }
+
+  /// Whether the demand is in vain without that nation. A mark would hold the origin, and be carried out much later.
+  var needsDestination: Bool {
+    switch phase {
+    case .marking, .preparing, .freeing, .forgoing, .undoing: true
+    case .ending, .endingAgain, .givingUp: false
+    }
+  }
 
   init(_ plan: BorderPlan, as request: Request, from beginning: Beginning = .new) {
     self.plan = plan

@@ -42,13 +42,21 @@ extension EncounterStore {
   func carry(
     _ crossing: BorderCrossing, within clock: Deadline
   ) async throws(EncounterError) -> BorderCrossing.Decided {
+    let isAway = await isAway(crossing.destination, before: clock.rest)
+    return try await carry(crossing, isDestinationAway: isAway, within: clock)
+  }
+
+  func carry(
+    _ crossing: BorderCrossing, isDestinationAway: Bool, within clock: Deadline
+  ) async throws(EncounterError) -> BorderCrossing.Decided {
     var crossing = crossing
     while true {
       switch crossing.demand {
       case .done(let result): return try result.get()
       case .perform(let operation, let request):
-        if crossing.isPreparing, let abroad = operation.home, await isAway(abroad, before: clock.rest) {
-          crossing.learn(.failure(EncounterError(.unavailable, "'\(abroad)' does not answer").told(of: request)))
+        if isDestinationAway, crossing.needsDestination {
+          let message = "'\(crossing.destination)' does not answer: ring its service, or ask again when it is back"
+          crossing.learn(.failure(EncounterError(.unavailable, message).told(of: request)))
           continue
         }
         crossing.learn(await step(operation, as: request.within(clock)))

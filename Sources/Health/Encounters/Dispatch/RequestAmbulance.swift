@@ -188,18 +188,28 @@ extension RequestAmbulance: FollowedUp {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
     guard let task = performed.result.task else { return }
+    // If that nation is away, a desk at home must be able to send a unit at once, and the task must not leave later.
+    let isAway = await store.isAway(service.nation, before: clock.rest)
     let crossing = BorderCrossing(
-      .task(task, to: service, reason: Self.handOverReason), as: Self.handOver(of: request), from: .marked)
+      .task(task, to: service, reason: Self.handOverReason), as: Self.handOver(of: request),
+      from: isAway ? .takingBack : .marked)
     do throws(EncounterError) {
       // A silent nation must leave time to say where the task waits.
-      performed.result.made["task"] = try await store.carry(crossing, within: Deadline(clock.rest * 2 / 3)).made
-      await store.warnOfFirstTask(of: service, clock, &performed)
+      performed.result.made["task"] = try await store.carry(
+        crossing, isDestinationAway: isAway, within: Deadline(clock.rest * 2 / 3)
+      ).made
+      if !isAway { await store.warnOfFirstTask(of: service, clock, &performed) }
     } catch {
-      let waiting = try? await store.read(R4.Task.self, task, timeout: clock.rest / 2).resource
+      let stored = try? await store.read(R4.Task.self, task, timeout: clock.rest / 2)
+      if isAway, let stored { performed.result.made["task"]?.version = stored.version }
+      let waiting = stored?.resource
       let queue = waiting?.service.flatMap { Service(performed.nation, $0) }?.description ?? "\(performed.nation)"
       let cause = error.mayPass ? "did not answer" : "has not got the task, because its hand-over was given up"
       let place = waiting?.status?.isOpen == false ? "The task has ended at home" : "The task is with \(queue)"
-      let advice = error.mayPass ? ": ring \(service), or move the task to a service that can send" : ""
+      var advice = error.mayPass ? ": ring \(service), or move the task to a service that can send" : ""
+      if error.mayPass, waiting == nil || waiting?.intent != nil {
+        advice += ". Unless it is moved or claimed, it may still be handed over later"
+      }
       performed.warnings.append(
         EncounterWarning(
           .notHandedOver, "\(service) \(cause). \(place)\(advice)",

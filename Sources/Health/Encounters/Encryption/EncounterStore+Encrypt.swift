@@ -60,17 +60,14 @@ extension EncounterStore {
   private func requireNotRetired(_ form: DataKeys.Form, in nation: Nation, _ timeout: Interval)
     async throws(EncounterError)
   {
-    let seals: [Value]
     do {
-      let history = try await rawStore(of: nation).history(Keys.indexKeys, options: ReadOptions(timeout: timeout))
-      seals = history.value.items.compactMap(\.item.value)
+      let mark = try await rawStore(of: nation).get(Keys.retiredKey(form.keyID), options: ReadOptions(timeout: timeout))
+      if mark.value == nil { return }
     } catch {
-      // A keyspace in memory has no history.
-      guard error.code == .unsupported else { throw EncounterError(reading: error) }
-      return
+      var failure = EncounterError(reading: error)
+      failure.message = "all four nations are needed, and '\(nation)' cannot be read: \(failure.message)"
+      throw failure
     }
-    let ids = seals.filter(\.isEncrypted).map(\.keyID)
-    guard ids.first != form.keyID, ids.contains(form.keyID) else { return }
     throw .invalid(
       "data", "'\(nation)' has already left the last key of the list: the oldest key comes first, and a new one last")
   }
@@ -88,6 +85,10 @@ extension EncounterStore {
       if let stored = row?.value {
         let plain = cipher.opened(stored, at: Keys.indexKeys).bytes
         guard plain == secrets.seal else { throw .otherSeal(plain, in: nation) }
+        if stored.isEncrypted, stored.keyID != form.keyID {
+          let key = Keys.retiredKey(stored.keyID)
+          puts.append(.put(key: key, value: cipher.stored(Value([]), at: key, in: form), wantsPrevious: false))
+        }
       } else {
         let mark = cipher.stored(Value([]), at: Keys.fullyIndexed, in: form)
         puts.append(.put(key: Keys.fullyIndexed, value: mark, wantsPrevious: false))

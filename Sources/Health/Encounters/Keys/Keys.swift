@@ -35,6 +35,8 @@ enum Keys {
 
   /// Says that the keyspace has the index rows of 0.3.0: it began with that version, or was rebuilt by it.
   static let fullyIndexed = Key("quartet/indexed")
+  /// Marks a data key that the keyspace has left. The seal's history would not tell that after a compaction.
+  static func retiredKey(_ id: UInt32) -> Key { Key("quartet/retired/\(DataKeys.text(ofKeyID: id))") }
   /// The last completed dispense of an item that an import has brought.
   static func importedDispense(of item: ResourceID) -> Key { Key("quartet/dispensed/\(item)") }
 

@@ -98,6 +98,13 @@ extension EncounterWarning {
     }
   }
 
+  package static func staleRecord(_ id: ResourceID) -> EncounterWarning {
+    EncounterWarning(
+      .unchecked,
+      "the patient's nation has no majority, so the record is an old copy, which may lack a death or restriction",
+      about: ["\(R4.Patient.type)/\(id)"])
+  }
+
   static func gained(_ alert: PatientAlert, _ id: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .alertChanged, "the record now says '\(alert)', as the other record does", about: ["\(R4.Patient.type)/\(id)"])
@@ -114,7 +121,7 @@ extension DecisionView {
     if patient.alerts.contains(.restricted) {
       warnings.append(EncounterWarning(.restricted, "the record is restricted: read out no details", about: about))
     }
-    if isStale(R4.Patient.type, id) { warnUnchecked(id, because: "the patient's nation has no majority") }
+    if isStale(R4.Patient.type, id), !warnings.contains(.staleRecord(id)) { warnings.append(.staleRecord(id)) }
   }
 
   mutating func warnUnchecked(_ patient: ResourceID?, because reason: String) {

@@ -4,9 +4,17 @@ import QuartetModel
 
 extension EncounterStore {
   /// Returns the nation that has carried a request out, among those that answer.
+  ///
+  /// - Throws: `unavailable` if the last copy of a nation that is away has the request.
   package func home(ofRequest id: Identifier, timeout: Interval) async throws(EncounterError) -> Nation? {
-    try await everywhereInReach { (store) async throws(QuartetError) in
+    let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       try await store.get(Keys.request(id), options: ReadOptions(timeout: timeout)).value != nil
-    }.heard.first(where: \.value)?.nation
+    }
+    if let home = answers.heard.first(where: \.value) { return home.nation }
+    guard let away = answers.stale.first(where: \.value) else { return nil }
+    var error = EncounterError(
+      .unavailable, "'\(away.nation)' has a record of this request, and does not answer: repeat it when that is back")
+    error.outcome = .unknown
+    throw error
   }
 }

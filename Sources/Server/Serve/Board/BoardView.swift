@@ -98,10 +98,11 @@ struct BoardView: Sendable {
     try await texts.readPlaces(of: waiting, units, in: service.nation, from: store, ledger, timeout: patience)
     await texts.readComplaints(of: waiting + due, units, in: service.nation, from: cluster)
     let categories = Self.categories.compactMap { Priority(service.nation, $0) }
+    let now = ledger.facts.withLock { $0.clusterTime } ?? Clock.wall()
     var json: JSONValue = [
-      "tasks": .array(waiting.map { Self.row($0, at: texts.place(of: $0.task)) }),
+      "tasks": .array(waiting.map { Self.row($0, at: texts.place(of: $0.task), now: now) }),
       "more_tasks": .bool(tasks.count > rowsMax),
-      "callbacks": .array(due.map { Self.row($0, at: nil) }),
+      "callbacks": .array(due.map { Self.row($0, at: nil, now: now) }),
       "more_callbacks": .bool(callbacks.count > rowsMax),
       "units": .array(units.map { Self.row($0, at: texts.place(of: $0.task), in: service.nation) }),
       "categories": .array(categories.map { ["priority": .string($0.code), "rank": .integer($0.rank)] }),
@@ -112,7 +113,7 @@ struct BoardView: Sendable {
     }
     json.setMember("damaged", to: .list(ledger.damage.rows.map { .string("\($0)") }))
     let facts = ledger.facts.withLock { $0 }
-    json.setMember("now", to: .integer((facts.clusterTime ?? Clock.wall()).milliseconds))
+    json.setMember("now", to: .integer(now.milliseconds))
     // A call from over a border must not shut out a desk whose roles cover only its own nation.
     let reads = facts.reads.filter { $0.keyspace == "\(service.nation)" }
     let queues = facts.pins["\(service.nation)"].map {
@@ -121,7 +122,9 @@ struct BoardView: Sendable {
     return BoardView(json: json, reads: reads, readAt: Clock.now(), texts: texts, queues: queues)
   }
 
-  private static func row(_ item: QueueItem, at place: String?) -> JSONValue {
+  private static func row(_ item: QueueItem, at place: String?, now: WallTime) -> JSONValue {
+    // After its minute, a claim settles the hand-over. So the desks must be offered one.
+    let isHandedOver = item.isBeingHandedOver && item.lease?.until.milliseconds ?? 0 > now.milliseconds
     let claim = item.lease.flatMap { lease -> JSONValue? in
       guard lease.isHeld else { return nil }
       return [
@@ -132,7 +135,7 @@ struct BoardView: Sendable {
       "task": .string(item.task.text), "priority": .string(item.priorityCode), "rank": .integer(item.rank),
       "start": item.isStartKnown ? .integer(item.clockStart.milliseconds) : nil,
       "deadline": item.deadline.map { .integer($0.milliseconds) }, "place": place.map { .string($0) }, "claim": claim,
-      "handed_over": .bool(item.isBeingHandedOver), "damaged": item.isDamaged ? true : nil,
+      "handed_over": .bool(isHandedOver), "damaged": item.isDamaged ? true : nil,
     ])
   }
 

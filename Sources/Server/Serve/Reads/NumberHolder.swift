@@ -10,9 +10,10 @@ extension EncounterStore {
   /// Only one person can have a number as a verified one. With `prefersVerified`, that record is returned even if
   /// unverified records have the number too, or a nation is silent.
   ///
-  /// - Returns: also what the person's records say of the person together.
+  /// - Returns: also what the person's records say of the person together, and whether the record is from the last
+  ///   copy of a nation that is away.
   func person(with number: PatientNumber, prefersVerified: Bool = true, timeout: Interval) async throws
-    -> (record: StoredVersion, identity: PersonIdentity)?
+    -> (record: StoredVersion, identity: PersonIdentity, isStale: Bool)?
   {
     let damage = DamageLog()
     let store = reportingDamage { damage.note($0) }
@@ -21,7 +22,9 @@ extension EncounterStore {
     if prefersVerified, people.contains(where: { $0.identity.verified.contains(number) }) {
       people.removeAll { !$0.identity.verified.contains(number) }
     } else if let nation = found.silent.first {
-      throw Problem.unavailable("'\(nation)' does not answer, and may know the patient")
+      throw Problem.unavailable(
+        "'\(nation)' does not answer, and may know the patient. Find the record with '_partial=true', and name it by its id"
+      )
     }
     guard people.count <= 1 else {
       throw Problem(
@@ -29,15 +32,15 @@ extension EncounterStore {
     }
     let names = people.map { (R4.Patient.type, $0.id) }
     if let person = people.first, let nation = person.id.home, found.silent.contains(nation) {
-      // The operation says itself that a record from a nation that is away was not checked.
       guard let old = try await store.without([], lastKnown: [nation]).current(names, timeout: timeout).first else {
         throw Problem.unavailable("'\(nation)' does not answer, and knows the patient")
       }
-      return (old, person.identity)
+      return (old, person.identity, true)
     }
     let records = try await store.current(names, timeout: timeout)
     // The patient may be the one whose record cannot be read, and must not be registered a second time.
     if records.isEmpty, let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
-    return Array(zip(records, people.map(\.identity))).first
+    guard let record = records.first, let person = people.first else { return nil }
+    return (record, person.identity, false)
   }
 }

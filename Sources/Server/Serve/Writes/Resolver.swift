@@ -87,7 +87,7 @@ struct Resolver: Sendable {
 
   private mutating func existingPatient(_ submission: Submission) async throws -> StoredVersion? {
     guard case .number(let number) = submission.condition,
-      let (record, identity) = try await writer.store.person(with: number, timeout: timeout)
+      let (record, identity, isStale) = try await writer.store.person(with: number, timeout: timeout)
     else { return nil }
     // A record that is word for word what was sent is that person's, however little it says.
     var stored = record.json
@@ -102,6 +102,7 @@ struct Resolver: Sendable {
     if let stated = R4.Patient(json: submission.json), let stored = R4.Patient(json: record.json) {
       warnings = stated.warnings(ofAlertsNotIn: stored, record.name)
     }
+    if isStale { warnings.append(.staleRecord(record.name.id)) }
     return record
   }
 

@@ -102,7 +102,13 @@ extension Replicas {
 
   /// The nodes as clients are told them. Where a row and the settings differ, the address that answered decides.
   public var knownNodes: [ClusterMap.Node] {
-    guard !control.rows.nodes.isEmpty else { return configuration.nodes }
+    guard !control.rows.nodes.isEmpty else {
+      // After a restore, the settings may still list nodes that were lost.
+      guard let founders = genesis?.groups.first?.configuration.members, !control.hasJoined else {
+        return configuration.nodes
+      }
+      return configuration.nodes.filter { node in founders.contains { $0.node.name == node.name } }
+    }
     return control.rows.nodes.values.filter { $0.state == .member || isStillNeeded($0) }.map(\.node).map { node in
       if let set = configuration.nodes.first(where: { $0.name == node.id.name }), set.peer != node.peerAddress,
         node.id == configuration.node ? !set.isWildcard : control.reached[node.id] == set.peer

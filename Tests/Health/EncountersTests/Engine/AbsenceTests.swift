@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetIdentifiers
+import QuartetJSON
 import QuartetModel
 import QuartetTesting
 import QuartetWire
@@ -107,12 +108,60 @@ struct AbsenceTests {
     #expect(try await desk().active(patient, timeout: .seconds(600)) == patient)
   }
 
-  @Test("An ambulance of a nation that is away is not waited for, and the task stays at home")
-  func border() async throws {
+  private func askingWales() async throws -> RequestAmbulance {
     let call = try await ward.openCall(at: belfast).encounter.id
-    let asking = RequestAmbulance(
+    return RequestAmbulance(
       for: call, from: Ward.welsh, try #require(Priority(.wales, "red")), at: R4.Location("the ferry"))
-    #expect(try await desk().perform(asking, as: request()).warnings.contains { $0.code == .notHandedOver })
+  }
+
+  @Test("A task for a nation that is away stays at home, is free at once, and does not leave later")
+  func border() async throws {
+    let (asking, first) = (try await askingWales(), request())
+    let asked = try await desk().perform(asking, as: first)
+    #expect(asked.warnings.contains { $0.code == .notHandedOver })
+    let task = try #require(asked.result.made["task"])
+    #expect(try await ward.store.read(R4.Task.self, task.id).version == task.version)
+
+    let aid = MutualAid(task.id, to: Ward.welsh, reason: "nearer")
+    let refusal = await #expect(throws: EncounterError.self) { try await desk().mutualAid(aid, as: request()) }
+    #expect(refusal?.code == .unavailable)
+    #expect(try await ward.store.dispatchQueue(of: belfast).map { $0.isFree(at: Ward.morning) } == [true])
+
+    #expect(try await ward.store.perform(asking, as: first).warnings.contains { $0.code == .notHandedOver })
+    try await ward.settleAll(at: Ward.morning.minutes(2))
+    #expect(try await ward.store.dispatchQueue(of: Ward.welsh) == [])
+    #expect(try await ward.store.dispatchQueue(of: belfast).map(\.task) == [task.id])
+    #expect(try await ward.store.check().faults == [])
+  }
+
+  @Test("A repeat names the task that the other nation received before it went away")
+  func handedOverBefore() async throws {
+    let (asking, first) = (try await askingWales(), request())
+    let task = try await ward.store.perform(asking, as: first).result.task
+    let again = try await desk().perform(asking, as: first)
+    #expect(again.result.task == task && !again.warnings.contains { $0.code == .notHandedOver })
+  }
+
+  @Test("A request that the last copy knows does not count as new")
+  func repeatedRequest() async throws {
+    let first = request()
+    try await ward.store.perform(RegisterPatient(at: .wales, R4.Patient(unknown: nil)), as: first)
+    let refusal = await #expect(throws: EncounterError.self) {
+      try await desk().home(ofRequest: first.id, timeout: .seconds(10))
+    }
+    #expect(refusal?.code == .unavailable && refusal?.outcome == .unknown)
+    #expect(try await desk().home(ofRequest: .random(), timeout: .seconds(10)) == nil)
+  }
+
+  @Test("The last copy shows a restriction, but cannot show that there is none", arguments: [true, false])
+  func restriction(isRestricted: Bool) async throws {
+    var patient = R4.Patient(unknown: nil)
+    let label: JSONValue = ["system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"]
+    if isRestricted { patient.json.setMember("meta", to: ["security": [label]]) }
+    let id = try await ward.store.perform(RegisterPatient(at: .wales, patient), as: request()).result.id
+    let subject = Access.Subject.patient(id, near: .wales)
+    let found = await ward.desk(withoutMajority: .wales).restrictions(of: [subject], timeout: .seconds(10))
+    #expect(found[subject] == (isRestricted ? true : nil))
   }
 
   @Test("One node that is out of touch does not make its nation count as away")
