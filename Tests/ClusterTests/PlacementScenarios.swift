@@ -85,6 +85,7 @@ extension ClusterScenarios {
       try await untilStatus(lab, says: "Restore nothing until you know")
       let partly = try await lab.quartet("cluster", "isolate", "supplier", "D", "--reason", "ransomware")
       #expect(partly.code == 75 && partly.text.contains("everywhere but in northern-ireland"), "\(partly.errors)")
+      #expect(partly.errors.contains("only a restore helps"))
       for name in home { try lab.resume(name) }
       _ = try await eventually("the nation has followed", within: .seconds(60)) {
         await voters(lab) == ["england-2", home[0], home[2]] ? true : nil

@@ -203,6 +203,11 @@ extension RequestAmbulance: FollowedUp {
       let stored = try? await store.read(R4.Task.self, task, timeout: clock.rest / 2)
       if isAway, let stored { performed.result.made["task"]?.version = stored.version }
       let waiting = stored?.resource
+      if let successor = waiting?.successor {
+        let warning = EncounterWarning(
+          .handedOver, "the task has been handed over since", about: ["\(R4.Task.type)/\(successor)"])
+        return performed.warnings.append(warning)
+      }
       let queue = waiting?.service.flatMap { Service(performed.nation, $0) }?.description ?? "\(performed.nation)"
       let cause = error.mayPass ? "did not answer" : "has not got the task, because its hand-over was given up"
       let place = waiting?.status?.isOpen == false ? "The task has ended at home" : "The task is with \(queue)"

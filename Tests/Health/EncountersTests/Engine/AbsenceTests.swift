@@ -134,6 +134,22 @@ struct AbsenceTests {
     #expect(try await ward.store.check().faults == [])
   }
 
+  @Test("A claim takes back a hand-over that the cut has interrupted, and a repeat tells of a later one")
+  func interruptedHandOver() async throws {
+    let (asking, first) = (try await askingWales(), request())
+    ward.silence(.wales)
+    let task = try #require(try await ward.store.perform(asking, as: first).result.task)
+    ward.keyspace(.wales).intercept(nil)
+    await ward.store.settleHandOver(of: task, by: Ward.agent, at: Ward.morning)
+    #expect(try await ward.store.dispatchQueue(of: belfast).map(\.isBeingHandedOver) == [true])
+    await desk().settleHandOver(of: task, by: Ward.agent, at: Ward.morning)
+    #expect(try await ward.store.dispatchQueue(of: belfast).map(\.isBeingHandedOver) == [false])
+
+    let moved = try await ward.store.mutualAid(MutualAid(task, to: Ward.welsh, reason: "back"), as: request())
+    let warnings = try await ward.store.perform(asking, as: first).warnings
+    #expect(warnings.map(\.code) == [.handedOver] && warnings[0].about == ["Task/\(moved.result.id)"])
+  }
+
   @Test("A repeat names the task that the other nation received before it went away")
   func handedOverBefore() async throws {
     let (asking, first) = (try await askingWales(), request())

@@ -67,12 +67,13 @@ extension EncounterDesk {
         JSONMember("merged", .bool(asked.result.wasMerged)),
         JSONMember("location", asked.result.made["location"]?.json ?? .null),
       ],
-      ["\(task?.id.text ?? "")"] + (asked.result.wasMerged ? [Self.merged(asked.result)] : []))
+      ["\(task?.id.text ?? "")"] + (asked.result.wasMerged ? [Self.merged(asked)] : []))
     return asked.exit
   }
 
-  private static func merged(_ asked: Arranged) -> String {
-    let place = asked.made["location"].map { "; the desk is told of the new place, \($0.reference)" } ?? ""
+  private static func merged(_ asked: Performed<Arranged>) -> String {
+    let news = asked.warnings.contains { $0.code == .notPassedOn } ? "NOT told" : "told"
+    let place = asked.result.made["location"].map { "; the desk is \(news) of the new place, \($0.reference)" } ?? ""
     return "merged into the open request for the same" + place
   }
 
