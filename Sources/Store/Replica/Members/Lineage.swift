@@ -110,8 +110,8 @@ struct Lineage: Sendable {
   }
 
   /// Whether those of the voters that are not known as rivals could elect a leader.
-  func canLead(_ voters: [ReplicaID]) -> Bool {
-    voters.isEmpty || voters.count { self[$0]?.kinship?.isRival != true } > voters.count / 2
+  func canLead(_ voters: [ReplicaID], without lost: [ReplicaID] = []) -> Bool {
+    voters.isEmpty || voters.count { !lost.contains($0) && self[$0]?.kinship?.isRival != true } > voters.count / 2
   }
 
   subscript(replica: ReplicaID) -> Peer? { peers.first { $0.replica == replica } }

@@ -151,12 +151,20 @@ extension Replicas {
   /// Whether this history is not in force, because it could elect no leader without its rivals.
   private func yields(_ slot: Int, to standing: Standing, _ kinship: Lineage.Kinship) -> Bool {
     let (lineage, present) = (groups[slot].lineage, groups[slot].raft.configuration)
-    guard lineage.canLead(present.incoming), lineage.canLead(present.outgoing) else { return true }
+    // A replaced store never votes again, and its successor votes only after a leader has brought it up to date.
+    let lost = kinship == .keepsDeparted ? present.members.filter(isReplaced).map(\.replica) : []
+    guard lineage.canLead(present.incoming, without: lost), lineage.canLead(present.outgoing, without: lost) else {
+      return true
+    }
     // Restored copies are a minority of the desired voters too. If most of those keep a departed voter, this replica
     // has missed that voter's time. If most have ended the change in another history, this replica is a copy.
     let desired = (groups[slot].goal?.members ?? []).filter(\.votes).map(\.replica)
     guard !lineage.canLead(desired) else { return false }
     return kinship == .keepsDeparted || hasEndedChange(slot, standing, to: desired)
+  }
+
+  private func isReplaced(_ member: Member) -> Bool {
+    control.rows.nodes[member.node]?.replaced.contains(member.store) ?? false
   }
 
   /// Whether a peer has committed these voters by an entry that this replica's history is known to lack.

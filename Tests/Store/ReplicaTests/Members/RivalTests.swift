@@ -55,12 +55,18 @@ struct RivalTests {
   }
 
   /// Gives the node control rows with these members, and with the other founders removed.
-  private func tellRows(_ bench: Bench, _ members: [Member], removed: [Member] = [], revision: UInt64) throws {
+  private func tellRows(
+    _ bench: Bench, _ members: [Member], removed: [Member] = [], replaced: [Member] = [], revision: UInt64
+  ) throws {
     let all = members + removed + founders(bench).members.filter { !members.contains($0) }
     var roster = try Roster(ControlRows(), founded: ["england": Configuration(members: all)]) { _ in
       ("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3")
     }
     for gone in all.dropFirst(members.count) { try roster.remove(gone.node) }
+    for lost in replaced {
+      let node = try #require(roster.members.first { $0.node.id == lost.node }).node
+      try roster.admit(node, store: Bench.storeID(lost.replica.rawValue + 100))
+    }
     let rows = ControlRows().transaction(try roster.changes()).success.compactMap { operation -> ControlCopy.Row? in
       if case .put(let key, let value, _) = operation { ControlCopy.Row(key: key, value: value.bytes) } else { nil }
     }
@@ -207,6 +213,18 @@ struct RivalTests {
     bench.receive(from: 2, term: 9, beat)
     answer(bench, from: 2, term: 9, [(30, later)])
     #expect(raft(bench).leader == ReplicaID(2))
+  }
+
+  @Test("It also follows when its own voters lack a majority because disks were replaced", arguments: [true, false])
+  func missedVoterBesideLostDisks(isLost: Bool) throws {
+    let bench = try grown()
+    let (present, other) = (raft(bench).configuration.members, try member(6))
+    try tellRows(bench, present, removed: [other], replaced: isLost ? [try member(5)] : [], revision: 5)
+    let later = Configuration(members: present + [other])
+    answer(bench, from: 3, term: 9, [(30, later)])
+    bench.receive(from: 2, term: 9, beat)
+    answer(bench, from: 2, term: 9, [(30, later)])
+    #expect(raft(bench).term == Term(isLost ? 9 : 2))
   }
 
   @Test(
