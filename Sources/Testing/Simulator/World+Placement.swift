@@ -43,6 +43,50 @@ extension World {
     return row.members.filter { $0.role == .voter }.map(\.store).sorted()
   }
 
+  // MARK: Old copies
+
+  /// Begins a ``Relapse`` whose copies are the home voters of a ruled keyspace, from before all nodes voted there again.
+  func beginRelapseAtHome() -> Bool {
+    let nations = plan.topology.nations.filter { plan.topology.nodes(in: $0).count >= 2 }
+    guard let nation = nations.min(by: { $0.rawValue < $1.rawValue }), siege == nil, isPlacedAsWanted,
+      administrator?.wanted.contains(nil) == false
+    else { return false }
+    hasRelapsed = true
+    calmDown()
+    note("the voters of \(nation) are to be restored from a time at which it was ruled at home")
+    administrator?.homeRules = [HomeRule(nation, sparesNode: false)]
+    relapse = Relapse(
+      restored: [], oldVoters: [], grown: Array(everyone), isOfWaitingChange: false, stage: .rules(nation),
+      stageEnds: now + .seconds(10), crashesLeft: random.below(5))
+    queue.schedule(.relapseGoesOn, at: now)
+    return true
+  }
+
+  /// Whether every node has applied the wanted placement.
+  var isPlacedEverywhere: Bool {
+    isPlacedAsWanted
+      && genesis.groups.indices.allSatisfy { slot in
+        guard let leader = leader(of: genesis.groups[slot].group), let newest = nodes[leader].inspection(of: slot),
+          !newest.configuration.isJoint
+        else { return false }
+        return everyone.allSatisfy {
+          nodes[$0].replicas?.applied(of: newest.group) ?? .zero >= newest.configurationIndex
+        }
+      }
+  }
+
+  func backUpHomeVoters(of nation: Nation) {
+    let voters = wantedVoters(of: nation.description, among: []) ?? []
+    let restored = plan.topology.nodes(in: nation).filter { administrator?.wanted[$0].map(voters.contains) == true }
+    // The copies must be a majority of these voters, and a minority of all nodes.
+    guard restored.count > voters.count / 2, restored.count * 2 < everyone.count else { return relapse = nil }
+    count(.homeRulesChanged)
+    relapse?.restored = restored
+    relapse?.oldDisks = restored.map { nodes[$0].disk.copy() }
+    administrator?.homeRules = []
+    enter(.unrules, for: .seconds(15))
+  }
+
   // MARK: Sieges
 
   /// Returns whether one has begun.

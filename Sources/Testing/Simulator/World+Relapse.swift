@@ -16,6 +16,10 @@ struct Relapse {
     case grows
     /// Of a relapse with a ``Shrinking``: it is under way.
     case waits(Shrinking)
+    /// In a placed world, a nation is being ruled at home. Then the backups of its voters are made.
+    case rules(Nation)
+    /// The rule is being given up.
+    case unrules
     /// The change is on every disk soon.
     case settles
     /// The copies run behind a cut.
@@ -25,7 +29,7 @@ struct Relapse {
   }
 
   /// The nodes that are restored, and the voters at the time of their backups.
-  let restored: [Int]
+  var restored: [Int]
   let oldVoters: [Int]
   /// The voters after the cluster has grown.
   let grown: [Int]
@@ -45,10 +49,11 @@ struct Relapse {
 extension World {
   /// Returns whether a relapse has begun. A world has at most one.
   func beginRelapse() -> Bool {
-    guard let after = plan.relapseAfter, !plan.isPlaced, !hasRelapsed, lived >= after, lived < options.faultyTime / 2,
+    guard let after = plan.relapseAfter, !hasRelapsed, lived >= after, lived < options.faultyTime / 2,
       [.core, .members].contains(options.profile), everyone.count >= 5, survival.lost.isEmpty, rotten.isEmpty,
       diverged.isEmpty, isCalm
     else { return false }
+    if plan.isPlaced { return beginRelapseAtHome() }
     let order = shuffled(Array(everyone))
     let count = 2 + random.below((everyone.count - 1) / 2 - 1)
     hasRelapsed = true
@@ -80,7 +85,9 @@ extension World {
     case .grows where steer(to: known.grown):
       if known.isOfWaitingChange { return beginShrinking(known) }
       enter(.settles, for: .milliseconds(500))
-    case .shrinks, .grows: if isOver { relapse = nil }
+    case .rules(let nation) where isPlacedEverywhere: backUpHomeVoters(of: nation)
+    case .unrules where isPlacedEverywhere: enter(.settles, for: .milliseconds(500))
+    case .shrinks, .grows, .rules, .unrules: if isOver { relapse = nil }
     case .waits(let step): continueShrinking(known, step, isOver: isOver)
     case .settles: if isOver { startOldDisks(known) }
     case .rivals(let cut):
