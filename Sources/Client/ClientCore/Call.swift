@@ -21,7 +21,8 @@ public struct Call: Sendable {
     self.timeout = timeout
   }
 
-  public enum Body: Sendable {
+  /// It is boxed, because the machine copies a call at each of its steps.
+  public indirect enum Body: Sendable {
     case write(keyspace: String, Write)
     /// `node`: only there, whatever it answers; else wherever it is answered soonest.
     case read(keyspace: String, ReadRequest, node: String?)

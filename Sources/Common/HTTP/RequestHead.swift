@@ -89,7 +89,7 @@ struct RequestHead {
       if request.isHTTP11 { throw HTTPRefusal(.badRequest, "Host is missing") }
       return
     }
-    let forbidden = Set(" \t/\\?#@,<>\"".utf8)
+    let forbidden = " \t/\\?#@,<>\"".utf8
     guard !host.utf8.contains(where: { forbidden.contains($0) || $0 >= 0x80 }) else {
       throw HTTPRefusal(.badRequest, "Host is malformed")
     }

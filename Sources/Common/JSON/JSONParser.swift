@@ -138,23 +138,26 @@ struct JSONParser {
 
   private mutating func object() throws(JSONError) -> JSONValue {
     var members: [JSONMember] = []
+    // Only members after the first few are noted here.
     var offsets: [Int] = []
     if try peek() == UInt8(ascii: "}") {
       position += 1
       return .object(members)
     }
+    // A resource has many members, and most of its elements have two.
+    members.reserveCapacity(depth == 1 ? 8 : 2)
     while true {
       guard try peek() == UInt8(ascii: "\"") else { throw error(.expectedMemberName) }
       let offset = position
       let name = try string()
       if members.count < Self.fewMembers {
         // A linear look back beats any table for the handful of members that FHIR's elements have.
-        guard !members.contains(where: { sameBytes($0.name, name) }) else { throw error(.duplicateMember, at: offset) }
+        guard members.place(of: name) == nil else { throw error(.duplicateMember, at: offset) }
       }
       guard try peek() == UInt8(ascii: ":") else { throw error(.expectedColon) }
       position += 1
       members.append(JSONMember(name, try value()))
-      offsets.append(offset)
+      if members.count > Self.fewMembers { offsets.append(offset) }
       if try endOfList(UInt8(ascii: "}")) { break }
     }
     if members.count > Self.fewMembers { try refuseDuplicates(members, offsets) }
@@ -175,7 +178,7 @@ struct JSONParser {
     for (one, next) in zip(order, order.dropFirst()) where sameBytes(members[one].name, members[next].name) {
       first = min(first ?? next, next)
     }
-    if let first { throw error(.duplicateMember, at: offsets[first]) }
+    if let first { throw error(.duplicateMember, at: offsets[first - Self.fewMembers]) }
   }
 
   /// Takes a comma (false) or `end` (true).

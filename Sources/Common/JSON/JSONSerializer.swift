@@ -23,7 +23,10 @@ struct JSONSerializer {
   private let style: JSONStyle
   private(set) var bytes: [UInt8] = []
 
-  init(style: JSONStyle) { self.style = style }
+  init(style: JSONStyle) {
+    self.style = style
+    bytes.reserveCapacity(256)
+  }
 
   mutating func write(_ value: JSONValue, depth: Int) {
     switch value {

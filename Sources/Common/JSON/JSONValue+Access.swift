@@ -4,7 +4,7 @@ extension JSONValue {
   /// The member of this name; nil when there is none, or this is no object.
   public subscript(name: String) -> JSONValue? {
     guard case .object(let members) = self else { return nil }
-    return members.first { sameBytes($0.name, name) }?.value
+    return members.place(of: name).map { members[$0].value }
   }
 
   /// The element at this place, from 0; nil when there is none, or this is no array.
@@ -59,7 +59,7 @@ extension JSONValue {
     var built: [JSONMember] = []
     for (name, value) in members {
       guard let value else { continue }
-      precondition(!built.contains { sameBytes($0.name, name) }, "two members of one name in an object")
+      precondition(built.place(of: name) == nil, "two members of one name in an object")
       built.append(JSONMember(name, value))
     }
     return .object(built)
@@ -71,7 +71,7 @@ extension JSONValue {
   public mutating func setMember(_ name: String, to value: JSONValue?) -> Bool {
     guard case .object(var members) = self else { return false }
     self = .null  // so that the array is changed in place
-    let place = members.firstIndex { sameBytes($0.name, name) }
+    let place = members.place(of: name)
     switch (place, value) {
     case (let place?, let value?): members[place].value = value
     case (let place?, nil): members.remove(at: place)
@@ -97,9 +97,17 @@ extension JSONValue: ExpressibleByNilLiteral, ExpressibleByBooleanLiteral, Expre
     var built: [JSONMember] = []
     built.reserveCapacity(elements.count)
     for (name, value) in elements {
-      precondition(!built.contains { sameBytes($0.name, name) }, "two members of one name in a literal")
+      precondition(built.place(of: name) == nil, "two members of one name in a literal")
       built.append(JSONMember(name, value))
     }
     self = .object(built)
+  }
+}
+
+extension [JSONMember] {
+  /// A loop over the members themselves would copy each value on the way.
+  func place(of name: String) -> Int? {
+    let length = name.utf8.count
+    return indices.first { self[$0].name.utf8.count == length && sameBytes(self[$0].name, name) }
   }
 }

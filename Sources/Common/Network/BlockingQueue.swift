@@ -41,8 +41,7 @@ public final class BlockingQueue<Message: Sendable>: @unchecked Sendable {
   /// - Parameter isUrgent: before all that wait, instead of behind them.
   @discardableResult
   public func put(_ message: Message, isUrgent: Bool = false) -> Bool {
-    withLock {
-      guard !hasClosed, waiting < capacity else { return false }
+    adding(1) {
       if !isUrgent {
         messages.append(message)
       } else if head > 0 {
@@ -51,9 +50,24 @@ public final class BlockingQueue<Message: Sendable>: @unchecked Sendable {
       } else {
         messages.insert(message, at: 0)
       }
-      if waiting == 1 { pthread_cond_signal(condition) }
-      return true
     }
+  }
+
+  /// Adds all of `batch` with one wake-up, or none of it.
+  @discardableResult
+  package func put(contentsOf batch: [Message]) -> Bool {
+    batch.isEmpty || adding(batch.count) { messages.append(contentsOf: batch) }
+  }
+
+  private func adding(_ count: Int, _ add: () -> Void) -> Bool {
+    let (isKept, wasEmpty) = withLock {
+      guard !hasClosed, waiting <= capacity - count else { return (false, false) }
+      add()
+      return (true, waiting == count)
+    }
+    // The woken thread often takes this one's processor. Under the lock, it would only go to sleep again.
+    if wasEmpty { pthread_cond_signal(condition) }
+    return isKept
   }
 
   /// Waits until something is there and takes everything out into `batch`, whose old content is forgotten.
@@ -73,7 +87,9 @@ public final class BlockingQueue<Message: Sendable>: @unchecked Sendable {
 
   /// Waits for one message, for queues that several threads serve; nil once the queue is closed and empty.
   public func takeFirst() -> Message? {
-    withLock {
+    var isMoreWaiting = false
+    defer { if isMoreWaiting { pthread_cond_signal(condition) } }
+    return withLock {
       while waiting == 0 {
         if hasClosed { return nil }
         pthread_cond_wait(condition, mutex)
@@ -82,7 +98,7 @@ public final class BlockingQueue<Message: Sendable>: @unchecked Sendable {
       head += 1
       // Moves less than was taken since the last time: constant cost per message, however many wait.
       if head > messages.count / 2 { forgetTaken() }
-      if waiting > 0 { pthread_cond_signal(condition) }
+      isMoreWaiting = waiting > 0
       return first
     }
   }

@@ -9,6 +9,7 @@ final class Poller {
     static let readable = Interest(rawValue: EPOLLIN.rawValue)
     static let writable = Interest(rawValue: EPOLLOUT.rawValue)
     static let peerEnded = Interest(rawValue: EPOLLRDHUP.rawValue)
+    static let edgeTriggered = Interest(rawValue: EPOLLET.rawValue)
     /// Always reported, whether asked for or not.
     static let error = Interest(rawValue: EPOLLERR.rawValue)
     static let hangUp = Interest(rawValue: EPOLLHUP.rawValue)

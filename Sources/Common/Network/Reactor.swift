@@ -67,7 +67,8 @@ public final class Reactor {
     poller = try Poller()
     waker = try Waker()
     resolver = Resolver(waking: waker)
-    let code = poller.add(waker.descriptor, .readable, tag: Self.wakerTag)
+    // Each write is then reported once, so nobody has to read the counter. Its 64 bits never run full.
+    let code = poller.add(waker.descriptor, [.readable, .edgeTriggered], tag: Self.wakerTag)
     guard code == 0 else { throw .system(call: "epoll_ctl", code: code) }
   }
 
@@ -138,10 +139,7 @@ public final class Reactor {
 
   /// Returns true if the same socket may have more.
   private func handle(_ tag: UInt64, _ interest: Poller.Interest, mayReadOn: Bool) -> Bool {
-    if tag == Self.wakerTag {
-      waker.drain()
-      return false
-    }
+    if tag == Self.wakerTag { return false }
     if tag & Self.listenerTag != 0 { return acceptAll(ListenerID(raw: tag & ~Self.listenerTag)) }
     if tag & Self.attemptTag != 0 {
       finishAttempt(tag)

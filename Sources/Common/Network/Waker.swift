@@ -24,7 +24,6 @@ public final class Waker: Sendable {
   public func wake() {
     guard state.exchange(Self.notified, ordering: .sequentiallyConsistent) == Self.asleep else { return }
     var one: UInt64 = 1
-    // Fails only when the counter is full: then the reactor is being woken already.
     _ = write(descriptor, &one, MemoryLayout<UInt64>.size)
   }
 
@@ -43,10 +42,4 @@ public final class Waker: Sendable {
 
   /// Says that the reactor looks at everything from here on: a wake-up until now needs no further turn.
   func noteAwake() { _ = state.exchange(Self.awake, ordering: .sequentiallyConsistent) }
-
-  /// Takes the signal off the descriptor.
-  func drain() {
-    var count: UInt64 = 0
-    _ = read(descriptor, &count, MemoryLayout<UInt64>.size)
-  }
 }

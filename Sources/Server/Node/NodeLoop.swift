@@ -33,6 +33,7 @@ final class NodeLoop: ReactorHandler {
   var events: [ReplicaEvent] = []
   private var effects: [ReplicaEffect] = []
   private var messages: [ReactorMessage] = []
+  private var reads: [ReaderPool.Request] = []
   private var lastTurn: Moment
   private var lastDisk: Moment
   private var stopBy: Moment?
@@ -236,7 +237,8 @@ final class NodeLoop: ReactorHandler {
     stopIfDone(at: now)
     relieve(at: now)
     // The first of them had its turn, and the others may have had none.
-    for connection in crowded.dropFirst() + crowded.prefix(1) + clients.takeRested(at: now)
+    if !crowded.isEmpty { crowded.append(crowded.removeFirst()) }
+    for connection in crowded + clients.takeRested(at: now)
     where reactor.bufferedOutput(of: connection) <= RangeTurns.unreadMax && !clients.isResting(connection) {
       reactor.resumeReading(connection)
     }
@@ -361,7 +363,7 @@ final class NodeLoop: ReactorHandler {
       case .log(let sequence, let operations):
         context.logQueue.put(.perform(sequence: sequence, operations))
       case .state(let operation): context.stateQueue.put(.operation(operation))
-      case .read(let job): context.readers.queue.put(.read(job))
+      case .read(let job): reads.append(.read(job))
       case .load(let group, let load):
         // Before all queries: a follower that lags, or this replica, can do nothing without these entries.
         context.readers.queue.put(.load(group, load), isUrgent: true)
@@ -375,6 +377,8 @@ final class NodeLoop: ReactorHandler {
       }
     }
     effects.removeAll(keepingCapacity: true)
+    context.readers.queue.put(contentsOf: reads)
+    reads.removeAll(keepingCapacity: true)
   }
 
   private func send(_ frame: PeerFrame, to node: NodeID) {

@@ -61,13 +61,13 @@ struct Call: Sendable {
   func reading(
     pins: [String: Revision] = [:], without silent: [Nation] = [], _ read: (Reader) async throws -> Reader.Answer
   ) async throws -> HTTPResponse {
-    func answer(_ store: EncounterStore<some KeyValueStore>, within timeout: Interval) async throws -> Reader.Answer {
+    func answer(_ store: GuardedStore, within timeout: Interval) async throws -> Reader.Answer {
       let ledger = Ledger(pass, pins: pins)
-      let guarded = silent.isEmpty ? ledger.guarding(store) : ledger.guarding(store.without(silent))
+      let guarded = ledger.guarding(silent.isEmpty ? store : store.without(silent).erased)
       let reader = Reader(store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
       var answer = try await ledger.whole { try await read(reader) }
       let disclosure = ledger.facts.withLock { $0.disclosure }
-      answer.json = try await disclosure.apply(to: answer.json, of: self, in: store.erased)
+      answer.json = try await disclosure.apply(to: answer.json, of: self, in: store)
       return answer
     }
     guard let header = request.headers["x-max-age-ms"] else {
@@ -78,7 +78,7 @@ struct Call: Sendable {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
     var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(maxAge))) {
-      try await answer($0, within: timeout)
+      try await answer($0.erased, within: timeout)
     }
     let age = "\(known.isAgeLeast ? "at least" : "at most") \(known.age.milliseconds) ms"
     known.staleValue.json.tag("stale", "No majority answered. This is what one node knew last. It is \(age) old.")

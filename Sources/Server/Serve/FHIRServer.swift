@@ -40,7 +40,7 @@ package final class FHIRServer: Sendable {
   private static let unfinishedBytesMax: Int = 128 << 20
 
   private let settings: Settings
-  private let cluster: EncounterStore<Keyspace>
+  private let cluster: GuardedStore
   private let callers: Callers?
   private let board: Board
   private let oversight: Oversight
@@ -62,12 +62,13 @@ package final class FHIRServer: Sendable {
   ) {
     self.settings = settings
     self.log = log
-    cluster = EncounterStore(client, secrets: settings.indexKeys)
+    let store = EncounterStore(client, secrets: settings.indexKeys)
+    cluster = store.erased
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     self.lackOfRoom = lackOfRoom
-    oversight = Oversight(cluster.erased, guardsRestricted: settings.guardsRestricted)
-    troubles = StoreTroubles(cluster: cluster.erased)
-    board = Board(cluster: cluster, troubles: troubles, status: status) { [callers] in
+    oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted)
+    troubles = StoreTroubles(cluster: cluster)
+    board = Board(cluster: store, troubles: troubles, status: status) { [callers] in
       callers?.isolatedSuppliers ?? []
     }
   }
@@ -168,7 +169,7 @@ package final class FHIRServer: Sendable {
     let base = try settings.address(seenBy: request) + "/fhir/R4"
     func call() throws -> Call {
       Call(
-        request: request, pass: try callers?.admit(request), base: base, cluster: cluster.erased,
+        request: request, pass: try callers?.admit(request), base: base, cluster: cluster,
         timeout: settings.timeout, oversight: oversight)
     }
     let isGet = request.method == .get || request.method == .head

@@ -57,6 +57,15 @@ extension ClusterView {
     return view
   }
 
+  /// A FHIR server asks this every few seconds, so it judges the whole cluster only if some disk may lack room.
+  package static func askForLackOfRoom(_ client: QuartetClient, _ cluster: ClusterFile) async -> [String: String] {
+    let addresses = cluster.nodes.map(\.client)
+    let mayLackRoom = await answers(client, cluster.nodes).contains { node in
+      node.lacksRoom || node.status?.detail?.members.allSatisfy { addresses.contains($0.client) } == false
+    }
+    return mayLackRoom ? await ask(client, cluster).lackOfRoom : [:]
+  }
+
   /// Asks every node at once.
   package static func answers(
     _ client: QuartetClient, _ nodes: [ClusterFile.Node], timeout: Interval = quickTimeout

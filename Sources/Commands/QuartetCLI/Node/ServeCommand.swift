@@ -88,7 +88,7 @@ enum ServeCommand {
     defer { client.close() }
     let server = FHIRServer(
       settings, client: client, status: { await ClusterView.ask(client, found.cluster).json },
-      lackOfRoom: { await ClusterView.ask(client, found.cluster).lackOfRoom }, log: { console.say($0) })
+      lackOfRoom: { await ClusterView.askForLackOfRoom(client, found.cluster) }, log: { console.say($0) })
     let address: Address
     do { address = try server.start() } catch {
       throw CommandFailure(

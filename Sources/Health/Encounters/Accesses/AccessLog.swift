@@ -4,38 +4,38 @@ import QuartetJSON
 import QuartetModel
 import Synchronization
 
+private struct Waiting {
+  let access: Access
+  let at: ContinuousClock.Instant
+}
+
+/// What one nation has not stored yet.
+private struct Queue {
+  var waiting: ArraySlice<Waiting> = []
+  var unreportedDrops: Int = 0
+  /// So many accesses have left `waiting`, and their records are being made.
+  var takenCount: Int = 0
+  /// The same rows are sent until they are known to be stored, so that nothing is listed twice.
+  var batch: [RequestRecord] = []
+  var writing: Task<EncounterError?, Never>?
+  var isFailing: Bool = false
+
+  var count: Int { waiting.count + takenCount + batch.count }
+}
+
+private struct State {
+  var queues: [Nation: Queue] = [:]
+  /// The accesses of this and of the last period, with their times.
+  var young: [Access: ContinuousClock.Instant] = [:]
+  var old: [Access: ContinuousClock.Instant] = [:]
+  var youngSince: ContinuousClock.Instant = .now
+  var dropped: Int = 0
+}
+
 /// Writes the record of reads. To note an access never waits for the cluster.
 ///
 /// Each access leaves the two rows of a request: its record, and a line in its patient's audit trail.
 public final class AccessLog<Store: KeyValueStore>: Sendable {
-  private struct Waiting {
-    let access: Access
-    let at: ContinuousClock.Instant
-  }
-
-  /// What one nation has not stored yet.
-  private struct Queue {
-    var waiting: ArraySlice<Waiting> = []
-    var unreportedDrops: Int = 0
-    /// So many accesses have left `waiting`, and their records are being made.
-    var takenCount: Int = 0
-    /// The same rows are sent until they are known to be stored, so that nothing is listed twice.
-    var batch: [RequestRecord] = []
-    var writing: Task<EncounterError?, Never>?
-    var isFailing: Bool = false
-
-    var count: Int { waiting.count + takenCount + batch.count }
-  }
-
-  private struct State {
-    var queues: [Nation: Queue] = [:]
-    /// The accesses of this and of the last period, with their times.
-    var young: [Access: ContinuousClock.Instant] = [:]
-    var old: [Access: ContinuousClock.Instant] = [:]
-    var youngSince: ContinuousClock.Instant = .now
-    var dropped: Int = 0
-  }
-
   private static var repeatPeriod: Duration { .seconds(600) }
   private static var batchMax: Int { Limits.transactionOperationsMax / 2 }
 

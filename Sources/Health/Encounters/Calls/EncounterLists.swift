@@ -85,10 +85,9 @@ extension EncounterStore {
   ) async -> [Listed<EncounterFound>] {
     let clock = Deadline(timeout)
     for age in [Interval.seconds(1), .seconds(7 * 24 * 3_600)] {
-      let reader = ListReader(
-        keyspace: LastKnownKeyspace(store(of: nation), maxAge: age), nation: nation, longRows: longRows,
-        clock: Deadline(min(clock.rest, .seconds(1))))
-      if let items = try? await list(EncounterFound.self, range, by: reader, limit: limit) { return items }
+      let reader = listReader(
+        of: nation, through: LastKnownKeyspace(store(of: nation), maxAge: age), Deadline(min(clock.rest, .seconds(1))))
+      if let items = try? await reader.list(EncounterFound.self, range, limit: limit) { return items }
     }
     return []
   }

@@ -10,21 +10,22 @@ public import QuartetClient
 /// however often, from wherever and whenever the same request is sent; an error says whether it was applied.
 /// A value: as many copies as there are tasks may use it at once.
 public struct EncounterStore<Store: KeyValueStore>: Sendable {
-  let stores: [Store]
-  package let secrets: IndexKeys
-  private let ciphers: [KeyspaceCipher]
+  package let stores: [Store]
+  private let shared: SharedByCopies
   /// See ``EncryptedKeyspace/keepsBadRows``.
   var keepsBadRows = false
   /// Whether a nation that is away may answer from an old state. It is false where all answers are old, or none may be.
   package var watchesAbsence = true
-  let clock: @Sendable () -> Instant
-  let sealed: SealedKeyspaces
-  let times: ClusterTimes
-  package let contacts: RecentContacts
-  let knownQueues: KnownQueues
   let recent: RecentRows
   private(set) var longRows: LongRows
   var damageReport: (@Sendable (DamagedRow) -> Void)?
+
+  package var secrets: IndexKeys { shared.secrets }
+  var clock: @Sendable () -> Instant { shared.clock }
+  var sealed: SealedKeyspaces { shared.sealed }
+  var times: ClusterTimes { shared.times }
+  package var contacts: RecentContacts { shared.contacts }
+  var knownQueues: KnownQueues { shared.knownQueues }
 
   /// - Parameters:
   ///   - secrets: the same for every process that works with the store, for ever.
@@ -35,15 +36,9 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     secrets: IndexKeys = .development, clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store
   ) {
     stores = Nation.allCases.map(keyspace)
-    self.secrets = secrets
-    ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
-    sealed = SealedKeyspaces()
-    times = ClusterTimes()
-    contacts = RecentContacts()
-    knownQueues = KnownQueues()
+    shared = SharedByCopies(secrets, clock: clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch })
     recent = RecentRows()
     longRows = LongRows()
-    self.clock = clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch }
   }
 
   /// The same store over other keyspaces, which `wrap` makes of these.
@@ -58,20 +53,14 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   /// The same, but it shares what this store remembers. So the other keyspaces must hold the same rows.
   ///
   /// - Parameter caller: decides only on rows that it has read or written itself.
-  package func sharing<Other: KeyValueStore>(as caller: Principal?, _ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
-    EncounterStore<Other>(Nation.allCases.map { wrap($0, rawStore(of: $0)) }, sharingWith: self, as: caller)
+  package func sharing<Other: KeyValueStore>(_ keyspaces: [Other], as caller: Principal?) -> EncounterStore<Other> {
+    EncounterStore<Other>(keyspaces, sharingWith: self, as: caller)
   }
 
   /// A server calls this for each request, so it makes no memory that it would throw away.
   private init(_ stores: [Store], sharingWith other: EncounterStore<some KeyValueStore>, as caller: Principal?) {
     self.stores = stores
-    secrets = other.secrets
-    ciphers = other.ciphers
-    clock = other.clock
-    sealed = other.sealed
-    times = other.times
-    contacts = other.contacts
-    knownQueues = other.knownQueues
+    shared = other.shared
     recent = other.recent.of(caller)
     longRows = other.longRows
     watchesAbsence = other.watchesAbsence
@@ -81,7 +70,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   /// Returns a nation's keyspace with its values opened, as an export needs it. All operations go through this too.
   public func store(of nation: Nation) -> EncryptedKeyspace<Store> {
     EncryptedKeyspace(
-      store: rawStore(of: nation), nation: nation, cipher: ciphers[Int(nation.rawValue) - 1], report: damageReport,
+      store: rawStore(of: nation), nation: nation, cipher: shared.ciphers[Int(nation.rawValue) - 1], report: damageReport,
       keepsBadRows: keepsBadRows)
   }
 
@@ -279,6 +268,23 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       }
     }
     return answers
+  }
+}
+
+/// A store is copied at every step of a request, so what never differs between copies is behind one reference.
+private final class SharedByCopies: Sendable {
+  let secrets: IndexKeys
+  let ciphers: [KeyspaceCipher]
+  let clock: @Sendable () -> Instant
+  let sealed = SealedKeyspaces()
+  let times = ClusterTimes()
+  let contacts = RecentContacts()
+  let knownQueues = KnownQueues()
+
+  init(_ secrets: IndexKeys, clock: @escaping @Sendable () -> Instant) {
+    self.secrets = secrets
+    ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
+    self.clock = clock
   }
 }
 

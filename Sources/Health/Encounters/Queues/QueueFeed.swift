@@ -114,7 +114,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
     private func items() async throws(QuartetError) -> [QueueItem] {
       let ordered = rows.values.sorted { $0.key < $1.key }
       let reader = feed.store.listReader(of: feed.nation, Deadline(patience))
-      return try await feed.store.listed(QueueItem.self, ordered, by: reader).withoutDoubles().map(\.item)
+      return try await reader.listed(QueueItem.self, ordered).withoutDoubles().map(\.item)
     }
 
     /// Items are compared by their task, because a new priority gives a task another key.

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetClient
 import QuartetJSON
 
 extension IndexEntries {
@@ -49,7 +50,9 @@ extension EncounterStore {
   func queue(
     _ range: KeyRange, of nation: Nation, _ limit: Int, _ timeout: Interval
   ) async throws(EncounterError) -> [QueueItem] {
-    try await list(QueueItem.self, range, of: nation, timeout, limit: limit).map(\.item)
+    try await reading { () async throws(QuartetError) in
+      try await listReader(of: nation, Deadline(timeout)).list(QueueItem.self, range, limit: limit).map(\.item)
+    }
   }
 }
 

@@ -5,10 +5,14 @@ import QuartetModel
 import QuartetWire
 
 /// Reads the rows of one keyspace for a list. It gives long rows in the short form of ``LongRows``.
-struct ListReader<Keyspace: KeyValueStore>: Sendable {
-  let keyspace: Keyspace
+///
+/// It is not generic, so that the compiler makes a list's code for each kind of item.
+struct ListReader: Sendable {
+  let keyspace: any KeyValueStore
   let nation: Nation
   let longRows: LongRows
+  let secrets: IndexKeys
+  let damageReport: (@Sendable (DamagedRow) -> Void)?
   let clock: Deadline
 
   private static var pageKeysMax: Int { 500 }
@@ -75,7 +79,9 @@ struct ListReader<Keyspace: KeyValueStore>: Sendable {
 }
 
 extension EncounterStore {
-  func listReader(of nation: Nation, _ clock: Deadline) -> ListReader<EncryptedKeyspace<Store>> {
-    ListReader(keyspace: store(of: nation), nation: nation, longRows: longRows, clock: clock)
+  func listReader(of nation: Nation, through keyspace: (any KeyValueStore)? = nil, _ clock: Deadline) -> ListReader {
+    ListReader(
+      keyspace: keyspace ?? store(of: nation), nation: nation, longRows: longRows, secrets: secrets,
+      damageReport: damageReport, clock: clock)
   }
 }

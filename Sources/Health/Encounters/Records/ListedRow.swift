@@ -66,16 +66,18 @@ extension EncounterStore {
     _ type: Item.Type, _ range: KeyRange, of nation: Nation, _ timeout: Interval, limit: Int = .max
   ) async throws(EncounterError) -> [Listed<Item>] {
     try await reading { () async throws(QuartetError) in
-      try await list(type, range, by: listReader(of: nation, Deadline(timeout)), limit: limit)
+      try await listReader(of: nation, Deadline(timeout)).list(type, range, limit: limit)
     }
   }
+}
 
+extension ListReader {
   func list<Item: ListItem>(
-    _ type: Item.Type, _ range: KeyRange, by reader: ListReader<some KeyValueStore>, limit: Int
+    _ type: Item.Type, _ range: KeyRange, limit: Int
   ) async throws(QuartetError) -> [Listed<Item>] {
     var items: [Listed<Item>] = []
-    try await reader.scan(range, expected: limit) { (rows) async throws(QuartetError) in
-      items += try await listed(type, rows, by: reader)
+    try await scan(range, expected: limit) { (rows) async throws(QuartetError) in
+      items += try await listed(type, rows)
       items = items.withoutDoubles()
       return items.count < limit
     }
@@ -84,19 +86,19 @@ extension EncounterStore {
 
   /// Makes items of rows. Where a row does not say enough, or is damaged, its resource is read.
   func listed<Item: ListItem>(
-    _ type: Item.Type, _ rows: [KeyValue], by reader: ListReader<some KeyValueStore>
+    _ type: Item.Type, _ rows: [KeyValue]
   ) async throws(QuartetError) -> [Listed<Item>] {
     var entries: [(row: ListedRow, told: Item?)] = []
     for row in rows {
-      if let listed = ListedRow(row, at: reader.nation) {
+      if let listed = ListedRow(row, at: nation) {
         entries.append((listed, Item(told: listed)))
       } else {
-        reportDamage(row.key, of: reader.nation)
+        damageReport?(DamagedRow(row.key, of: nation))
       }
     }
     let unclear = entries.filter { $0.told?.needsResource ?? true }.map { Keys.body(Item.resourceType, $0.row.id) }
     var bodies: [Key: KeyValue] = [:]
-    try await reader.read(unclear, into: &bodies)
+    if !unclear.isEmpty { try await read(unclear, into: &bodies) }
     return entries.compactMap { row, told in
       if let told, !told.needsResource { return Listed(row: row, item: told) }
       return judge(row, told: told, body: bodies[Keys.body(Item.resourceType, row.id)])
@@ -105,10 +107,10 @@ extension EncounterStore {
 
   private func judge<Item: ListItem>(_ row: ListedRow, told: Item?, body: KeyValue?) -> Listed<Item>? {
     let isRowDamaged = told == nil && row.json != IndexEntry.untold
-    if isRowDamaged || body == nil { reportDamage(row.key, of: row.nation) }
+    if isRowDamaged || body == nil { damageReport?(DamagedRow(row.key, of: nation)) }
     let resource = body?.json ?? .null
     let item = Item(row.id, resource: resource)
-    if item == nil, let body { reportDamage(body.key, of: row.nation) }
+    if item == nil, let body { damageReport?(DamagedRow(body.key, of: nation)) }
 
     let entries = IndexEntries(home: row.nation, secrets: secrets).of(Item.resourceType, row.id, resource)
     if let item, entries.contains(where: { $0.key == row.key }) { return Listed(row: row, item: item) }

@@ -50,11 +50,11 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
   }
 
   private static func home(told text: String) -> Nation? {
-    let bytes = Array(text.utf8)
-    guard bytes.count == 28, bytes[1] == UInt8(ascii: "-"),
-      bytes[2...].allSatisfy({ (0x61...0x7A).contains($0) || (0x32...0x37).contains($0) })
+    let bytes = text.utf8
+    guard bytes.count == 28, bytes.dropFirst().first == UInt8(ascii: "-"),
+      bytes.dropFirst(2).allSatisfy({ (0x61...0x7A).contains($0) || (0x32...0x37).contains($0) })
     else { return nil }
-    return Nation.allCases.first { $0.letter.utf8.first == bytes[0] }
+    return Nation.allCases.first { $0.letter.utf8.first == bytes.first }
   }
 
   /// Whether it was made here, so that it tells its home.

@@ -84,7 +84,7 @@ struct BoardView: Sendable {
     -> BoardView
   {
     let ledger = Ledger(nil, pins: [:])
-    let store = ledger.guarding(cluster)
+    let store = ledger.guarding(cluster.erased)
     let (rowsMax, patience) = (Self.rowsMax, Self.patience)
     let (tasks, callbacks, units) = try await ledger.whole {
       (

@@ -75,7 +75,7 @@ struct CallTexts: Sendable {
     let shown = Set(items.map(\.task) + units.map(\.task))
     complaints = complaints.filter { shown.contains($0.key) }
     let ledger = Ledger(nil, pins: [:])
-    let store = ledger.guarding(cluster)
+    let store = ledger.guarding(cluster.erased)
     var calls = items.map { (task: $0.task, encounter: $0.encounter) }
     let tasks = Set(units.map(\.task)).filter { complaints[$0] == nil }.prefix(Self.complaintsPerReadMax)
     let read = try? await store.current(tasks.map { (R4.Task.type, $0) }, timeout: Self.patience)

@@ -39,10 +39,12 @@ final class Ledger: Sendable {
     facts = Mutex(Facts(pins: pins ?? [:]))
   }
 
-  func guarding<Store: KeyValueStore>(_ store: EncounterStore<Store>) -> GuardedStore {
-    var guarded = store.sharing(as: pass?.caller.principal) {
-      GuardedKeyspace(store: $1, ledger: self, contacts: store.watchesAbsence ? store.contacts : nil)
+  func guarding(_ store: GuardedStore) -> GuardedStore {
+    let contacts = store.watchesAbsence ? store.contacts : nil
+    let keyspaces = store.stores.map {
+      GuardedKeyspace(store: $0.isOpen ? $0.store : $0, ledger: self, contacts: contacts)
     }
+    var guarded = store.sharing(keyspaces, as: pass?.caller.principal)
     // An answer of one moment takes nothing old, so the guard itself watches for a nation that is away.
     if isPinning { guarded.watchesAbsence = false }
     return guarded.reportingDamage { [damage] in damage.note($0) }
@@ -70,6 +72,8 @@ struct GuardedKeyspace: KeyValueStore {
   let contacts: RecentContacts?
 
   var name: String { store.name }
+  /// Whether it passes everything on unchanged, so that another guard may leave it out.
+  var isOpen: Bool { ledger.pass == nil && !ledger.isPinning }
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
     try require(.read(query))
@@ -161,5 +165,8 @@ extension ReadRequest.Query {
 
 extension EncounterStore {
   /// The store without a guard, in the one type that the server uses for every kind of keyspace.
-  var erased: GuardedStore { Ledger(nil, pins: nil).guarding(self) }
+  var erased: GuardedStore {
+    let ledger = Ledger(nil, pins: nil)
+    return ledger.guarding(sharing(stores.map { GuardedKeyspace(store: $0, ledger: ledger, contacts: nil) }, as: nil))
+  }
 }

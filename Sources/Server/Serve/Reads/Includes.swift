@@ -30,7 +30,7 @@ struct Includes: Sendable {
 
   /// Takes the parameters that it understands out of the criteria.
   init(takenFrom criteria: inout [QueryItem], of type: String) throws(Problem) {
-    let names: Set<String> = ["_include", "_include:iterate", "_include:recurse"]
+    let names = ["_include", "_include:iterate", "_include:recurse"]
     for item in criteria where names.contains(item.name) {
       let known = Self.targets(of: type)
       for value in item.value.split(separator: ",") {

@@ -125,7 +125,7 @@ struct Search: Sendable {
   init(of type: String, answering page: inout Page, isLenient: Bool) throws(Problem) {
     let searches = Self.all(of: type)
     let narrowing = Refinement.names(of: type)
-    let known = searches.flatMap(\.parameters).map(\.name) + narrowing
+    var known: [String] { searches.flatMap(\.parameters).map(\.name) + narrowing }
     page.criteria = page.criteria.map(Self.plain)
     if isLenient { page.ignore(Set(page.criteria.map(\.name)).subtracting(known)) }
     let criteria = page.criteria

@@ -6,8 +6,14 @@ import QuartetJSON
 
 // Lists have parameters of their own, because `status` or `owner` would promise more than the indexes hold.
 extension Search {
-  static func all(of type: String) -> [Search] {
-    let byID = Search(type, Parameter(name: "_id", kind: "token", form: "ID[,ID]")) { question in
+  static func all(of type: String) -> [Search] { byType[type] ?? [byID(of: type)] }
+
+  private static let byType: [String: [Search]] = table.reduce(into: [:]) {
+    $0[$1.type, default: [byID(of: $1.type)]].append($1)
+  }
+
+  private static func byID(of type: String) -> Search {
+    Search(type, Parameter(name: "_id", kind: "token", form: "ID[,ID]")) { question in
       var ids: [ResourceID] = []
       for id in try question.all("_id", isList: true, { Notation.reference($0, to: type, base: question.reader.base) })
       {
@@ -20,7 +26,6 @@ extension Search {
       }
       return ids
     }
-    return [byID] + table.filter { $0.type == type }
   }
 
   private static let table: [Search] =

@@ -32,14 +32,14 @@ final class KeyIndex {
   private static let endOfKeys = [UInt8](repeating: 0xFF, count: Limits.keyBytesMax + 2)
   private static let inRange = "key >= ?1 AND key < ?2"
 
-  /// One query in both directions, with the columns key and id.
+  /// One query in both directions.
   private struct Walk {
     let forward: Statement
     let backward: Statement
 
-    init(_ select: String, _ connection: Connection) throws(SQLiteError) {
-      forward = try connection.prepare("\(select) ORDER BY key, id")
-      backward = try connection.prepare("\(select) ORDER BY key DESC, id DESC")
+    init(_ select: String, by order: [String] = ["key", "id"], _ connection: Connection) throws(SQLiteError) {
+      forward = try connection.prepare("\(select) ORDER BY \(order.joined(separator: ", "))")
+      backward = try connection.prepare("\(select) ORDER BY \(order.joined(separator: " DESC, ")) DESC")
     }
   }
 
@@ -51,6 +51,8 @@ final class KeyIndex {
     let keyAtOffset: Statement
     let countPast: Statement
     let countRecent: Statement
+    let wholeRow: Statement
+    let wholeRows: Walk
     let current: Walk
     let recent: Walk
 
@@ -64,6 +66,10 @@ final class KeyIndex {
         "SELECT key FROM live WHERE key >= ?1 ORDER BY key LIMIT 1 OFFSET \(keysPerLeap)")
       countPast = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM past WHERE \(inRange) LIMIT ?3)")
       countRecent = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM rows WHERE id > ?1 LIMIT ?2)")
+      // A row that is missing must show as damage. An inner join would pass over it.
+      let whole = "SELECT \(RowTable.columns(keyedBy: "live")) FROM live LEFT JOIN rows ON rows.id = live.id"
+      wholeRow = try connection.prepare("\(whole) WHERE live.key = ?1")
+      wholeRows = try Walk("\(whole) WHERE live.key >= ?1 AND live.key < ?2", by: ["live.key"], connection)
       current = try Walk(living, connection)
       recent = try Walk("\(living) UNION SELECT key, id FROM rows WHERE id > ?3 AND id & 1 AND \(inRange)", connection)
     }
@@ -143,6 +149,12 @@ final class KeyIndex {
     return try newest(key, upTo: bound).flatMap { $0.isDeletion ? nil : $0 }
   }
 
+  /// Prepares a read of the key's current row. Returns nil if the file is not converted.
+  func wholeRow(_ key: Key) throws(SQLiteError) -> Statement? {
+    try reads?.wholeRow.bind(1, key.bytes)
+    return reads?.wholeRow
+  }
+
   /// Returns the key's row before its row `id`.
   func previous(_ key: Key, before id: RowID) throws(SQLiteError) -> RowID? {
     if let replaced = try replaced(by: id) { return replaced }
@@ -176,6 +188,12 @@ final class KeyIndex {
       try number(reads.countRecent) != Self.recentRowsMax
     else { return try allEntries(range, reverse: reverse) }
     return try bound(reverse ? reads.recent.backward : reads.recent.forward, to: range, last.rawValue)
+  }
+
+  /// Prepares a walk over the current rows of a range. Returns nil if the file is not converted.
+  func wholeRows(_ range: KeyRange, reverse: Bool) throws(SQLiteError) -> Statement? {
+    guard let walk = reads?.wholeRows else { return nil }
+    return try bound(reverse ? walk.backward : walk.forward, to: range)
   }
 
   /// Counts about `limit` keys at most that are alive now. Returns nil if the file is not converted.

@@ -24,11 +24,7 @@ struct LiveScan {
   private(set) var hasEntry: Bool
 
   /// What was not covered yet.
-  var rest: KeyRange { lastKey.map(rest(past:)) ?? range }
-
-  private func rest(past key: Key) -> KeyRange {
-    reverse ? KeyRange(start: range.start, end: key) : KeyRange(start: key.successor, end: range.end)
-  }
+  var rest: KeyRange { lastKey.map { range.rest(past: $0, reverse: reverse) } ?? range }
 
   init(
     _ index: KeyIndex, _ range: KeyRange, upTo bound: RowID, reverse: Bool, budget: Int = .max
@@ -106,8 +102,15 @@ struct LiveScan {
   private mutating func seek(past key: Key) throws(SQLiteError) {
     // Another statement may take over, and one that was left standing would keep its read transaction open.
     entries.reset()
-    let range = rest(past: key)
+    let range = range.rest(past: key, reverse: reverse)
     entries = try index.entries(range, upTo: bound, reverse: reverse)
     hasEntry = range.isEmpty ? false : try entries.step()
+  }
+}
+
+extension KeyRange {
+  /// What a walk has yet to cover after this key.
+  func rest(past key: Key, reverse: Bool) -> KeyRange {
+    reverse ? KeyRange(start: start, end: key) : KeyRange(start: key.successor, end: end)
   }
 }

@@ -17,6 +17,11 @@ final class RowTable {
 
   private static let columns = "id, created, version, size, form, digest, seal, key, value"
 
+  /// The same columns, but the number and the key are those of an index.
+  static func columns(keyedBy index: String) -> String {
+    "\(index).id, created, version, size, form, digest, seal, \(index).key, value"
+  }
+
   /// SQLite gives a text's bytes as gladly as a blob's, so a flipped bit of a column's type would not show otherwise.
   private static let hasRightTypes = """
     (typeof(created) = 'integer' AND typeof(version) = 'integer' AND typeof(size) = 'integer'
@@ -76,13 +81,15 @@ final class RowTable {
   }
 
   private static func digest(_ statement: Statement, _ column: Int32) throws(SQLiteError) -> Digest {
-    try statement.withBlob(column) { (bytes) throws(SQLiteError) -> Digest in
-      guard bytes.count == 32 || bytes.count == leaseOffset || bytes.count == leaseOffset + 8 else { throw .damaged }
-      func word(_ index: Int) -> UInt64 {
-        UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self))
-      }
-      return Digest(word(0), word(1), word(2), word(3))
+    try statement.withBlob(column, digest(in:))
+  }
+
+  private static func digest(in column: UnsafeRawBufferPointer) throws(SQLiteError) -> Digest {
+    guard column.count == 32 || column.count == leaseOffset || column.count == leaseOffset + 8 else { throw .damaged }
+    func word(_ index: Int) -> UInt64 {
+      UInt64(bigEndian: column.loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self))
     }
+    return Digest(word(0), word(1), word(2), word(3))
   }
 
   /// From ``columns``.
@@ -92,21 +99,18 @@ final class RowTable {
     let id = RowID(rawValue: statement.int64(0))
     let bytes = statement.bytes(8)
     guard Int64(bytes.count) == statement.int64(3) else { throw .damaged }
-    var value: Value?
-    if !id.isDeletion {
-      let form = UInt64(bitPattern: statement.int64(4))
-      value = Value(form: form, digest: try Self.digest(statement, 5), bytes: bytes)
-      guard value?.form == form else { throw .damaged }
-    } else if !bytes.isEmpty || statement.int64(4) != 0 {
-      throw .damaged
-    }
-    // The stamp stands behind the digest, which a deletion lacks.
-    let lease = id.isDeletion ? nil : statement.withBlob(5, Self.lease)
+    var digest: Digest?
+    var lease: LeaseID?
     let packed = try statement.withBlob(5) { (column) throws(SQLiteError) -> StampTable.Packed? in
+      if !id.isDeletion { (digest, lease) = (try Self.digest(in: column), Self.lease(in: column)) }
+      // The stamp stands behind the digest, which a deletion lacks.
       let rest = UnsafeRawBufferPointer(rebasing: column.dropFirst(id.isDeletion ? 0 : 32).dropLast(lease == nil ? 0 : 8))
       guard rest.isEmpty || rest.count == StampTable.Packed.byteCount else { throw .damaged }
       return rest.isEmpty ? nil : StampTable.Packed(rest)
     }
+    let form = UInt64(bitPattern: statement.int64(4))
+    let value = digest.map { Value(form: form, digest: $0, bytes: bytes) }
+    guard value?.form ?? 0 == form, !id.isDeletion || bytes.isEmpty else { throw .damaged }
     var row = StateRow(
       revision: id.revision, ordinal: id.ordinal, key: key ?? Key(statement.bytes(7)), value: value,
       createRevision: Revision(UInt64(bitPattern: statement.int64(1))),
@@ -131,6 +135,21 @@ final class RowTable {
     defer { rowAt.reset() }
     guard try rowAt.step() else { throw .damaged }
     return try row(rowAt, unstampedAt: key).item()
+  }
+
+  /// The row at which a statement of ``KeyIndex/wholeRows(_:reverse:)`` stands.
+  func item(at statement: Statement) throws(SQLiteError) -> KeyValue {
+    try row(statement, unstampedAt: Key(statement.bytes(7))).item()
+  }
+
+  /// Returns nil if the key was not alive at `bound`.
+  func item(_ key: Key, at bound: RowID, keysOnly: Bool) throws(SQLiteError) -> KeyValue? {
+    if bound == .last, !keysOnly, let statement = try index.wholeRow(key) {
+      defer { statement.reset() }
+      return try statement.step() ? row(statement, unstampedAt: key).item() : nil
+    }
+    guard let id = try index.alive(key, at: bound) else { return nil }
+    return try item(key, id, keysOnly: keysOnly)
   }
 
   /// The head of the row of that number, which must be a put.

@@ -161,10 +161,7 @@ final class SQLiteStateReader: StateReader {
   private func row(_ query: RangeQuery) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
     try slice("a row", .brief, asOf: query.revision) { (header) throws(SQLiteError) in
       let (key, revision) = (query.range.start, query.revision > .zero ? query.revision : header.revision)
-      var items: [KeyValue] = []
-      if let id = try rows.index.alive(key, at: RowID(asOf: revision, in: header)) {
-        items = [try rows.item(key, id, keysOnly: query.keysOnly)]
-      }
+      let items = try rows.item(key, at: RowID(asOf: revision, in: header), keysOnly: query.keysOnly).map { [$0] } ?? []
       return (.range(RangeResult(items: items, more: false, count: items.count)), revision)
     }
   }
@@ -206,6 +203,14 @@ final class SQLiteStateReader: StateReader {
     }
 
     var limit: Int { query.limit > 0 ? min(query.limit, Limits.rangeKeysMax) : Limits.rangeKeysMax }
+
+    /// Counts a row, and shows it if it fits.
+    mutating func take(_ item: KeyValue) {
+      result.count += 1
+      let fits = page.takes(item)
+      if fits { result.items.append(item) }
+      isFull = !fits || result.items.count >= limit
+    }
   }
 
   private func range(
@@ -239,18 +244,25 @@ final class SQLiteStateReader: StateReader {
     }
     let bound = RowID(asOf: work.revision, in: header)
     if work.isFull, try countRest(range, upTo: bound, into: &work) { return work }
+    if !work.isFull, bound == .last, !work.query.keysOnly,
+      let walk = try rows.index.wholeRows(range, reverse: work.query.reverse)
+    {
+      work.rest = try takeRows(of: walk, into: &work).map { range.rest(past: $0, reverse: work.query.reverse) }
+      if work.isFull, let rest = work.rest { _ = try countRest(rest, upTo: bound, into: &work) }
+      return work
+    }
     var scan = try LiveScan(
       rows.index, range, upTo: bound, reverse: work.query.reverse, budget: Slice.entriesMax / divisor)
     defer { scan.finish() }
     var rowsLeft = Slice.rowsMax / divisor
     var bytesLeft = Slice.bytesMax / divisor
     while let (key, id) = try scan.next() {
-      work.result.count += 1
-      guard !work.isFull else { continue }
+      guard !work.isFull else {
+        work.result.count += 1
+        continue
+      }
       let item = try rows.item(key, id, keysOnly: work.query.keysOnly)
-      let fits = work.page.takes(item)
-      if fits { work.result.items.append(item) }
-      work.isFull = !fits || work.result.items.count >= work.limit
+      work.take(item)
       if work.isFull, scan.hasEntry, try countRest(scan.rest, upTo: bound, into: &work) { return work }
       rowsLeft -= 1
       bytesLeft -= item.value?.bytes.count ?? 0
@@ -261,6 +273,19 @@ final class SQLiteStateReader: StateReader {
     }
     work.rest = scan.isPaused ? scan.rest : nil
     return work
+  }
+
+  /// Takes rows until the answer or the slice is full. Returns the last key then, or nil at the end of the range.
+  private func takeRows(of walk: Statement, into work: inout RangeWork) throws(SQLiteError) -> Key? {
+    defer { walk.reset() }
+    let countEnd = work.result.count + Slice.rowsMax / divisor
+    let bytesEnd = work.page.bytes + Slice.bytesMax / divisor
+    while try walk.step() {
+      let item = try rows.item(at: walk)
+      work.take(item)
+      if work.isFull || work.result.count >= countEnd || work.page.bytes >= bytesEnd { return item.key }
+    }
+    return nil
   }
 
   /// Lets SQLite count, which is far quicker than a walk. Returns false if the index cannot do that.

@@ -121,7 +121,7 @@ struct AlertTests {
     }
     let (patient, slot) = try #require(ids)
     #expect(ward.rows("r/Patient/").map(\.modRevision) == other.rows("r/Patient/").map(\.modRevision))
-    let desk = ward.store.sharing(as: nil) { nation, _ in other.keyspace(nation) }
+    let desk = ward.store.sharing(Nation.allCases.map(other.keyspace), as: nil)
     let refusal = await #expect(throws: EncounterError.self) {
       try await desk.perform(BookAppointment(slot, for: nil, patient: patient), as: ward.request())
     }

@@ -231,8 +231,7 @@ struct RecordSearch<Store: KeyValueStore> {
       let (store, timeout) = (store, reader.timeout())
       let clock = Deadline(timeout)
       let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
-        try await store.list(
-          EncounterFound.self, Keys.ofPatient(id), by: store.listReader(of: nation, clock), limit: limit)
+        try await store.listReader(of: nation, clock).list(EncounterFound.self, Keys.ofPatient(id), limit: limit)
       }
       for (nation, listed) in try answers.all() where !listed.isEmpty {
         // An imported id may mean somebody else in this nation.
