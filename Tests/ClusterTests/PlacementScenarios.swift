@@ -223,6 +223,11 @@ extension ClusterScenarios {
         let client = try await machines.client(on: home[0])
         defer { client.close() }
         var desk = try await CutOffDesk(EncounterStore(client, secrets: keys))
+        try await machines.shell("quartet cert service serve --authority pki/a && quartet grant a/service/serve serve")
+        try await machines.shell("quartet cluster transfer wales wales-1 && ssh wales-1 systemctl kill quartet")
+        try await desk.workDuringElection()
+        try await machines.shell("ssh wales-1 systemctl start quartet")
+        try await machines.untilStatus()
         try await machines.shell("quartet cluster verify")
         try await machines.network("cut", Array(home[..<2]))
         try await desk.work(localNumber: "3200000015")
@@ -230,10 +235,38 @@ extension ClusterScenarios {
         try await machines.shell("ssh \(home[1]) systemctl restart quartet")
         _ = try await client.keyspace(Self.ruled).put("probe", [1], options: WriteOptions(timeout: .seconds(60)))
         try await desk.work(localNumber: "3200000023")
+        let opened = try await machines.openCallThroughNewServer(on: home[0], for: "9434765919")
+        #expect(opened.contains("Encounter/n-") && opened.contains("unchecked"), "\(opened)")
         try await machines.network("heal")
         try await machines.untilStatus()
         try await machines.shell("quartet cluster verify && quartet encounters check --index-keys index-keys.json")
       }
     }
+  }
+}
+
+extension Machines {
+  /// Starts a FHIR server on a machine, and returns its answer to a call for the patient with this NHS number.
+  fileprivate func openCallThroughNewServer(on machine: String, for number: String) async throws -> String {
+    let patient: JSONValue = ["identifier": ["system": "https://fhir.nhs.uk/Id/nhs-number", "value": .string(number)]]
+    let call: JSONValue = [
+      "resourceType": "Parameters",
+      "parameter": [
+        ["name": "service", "valueString": .string("\(EncounterLab.services[3])")],
+        ["name": "encounter", "resource": R4.Encounter(.virtual).json], ["name": "patient", "valueReference": patient],
+      ],
+    ]
+    try LabFiles.write(call.text(), to: directory + "/call.json")
+    // A service's certificate names no host, so curl cannot check it.
+    let script = """
+      quartet serve --listen 127.0.0.1:8443 --tls-certificate pki/a/serve/service.pem --index-keys index-keys.json >&2 &
+      trap "kill $!" EXIT
+      curl -sSk --noproxy '*' --fail-with-body --retry 30 --retry-delay 1 --retry-connrefused \\
+        --cert pki/a/calls/service.pem --key pki/a/calls/service.key --data @call.json \\
+        -H 'Content-Type: application/json' -H 'X-Request-ID: \(Identifier.random())' \\
+        'https://127.0.0.1:8443/fhir/R4/Encounter/$openEncounter'
+      """
+    try LabFiles.write(script, to: directory + "/call.sh")
+    return try await shell("ssh \(machine) 'cd \(directory) && sh -e call.sh'")
   }
 }

@@ -52,6 +52,14 @@ struct CutOffDesk {
     Lab.report("an operation of a desk that is cut off", times)
   }
 
+  /// Wales has just lost its leader. The desk waits for the next one, and warns of nothing.
+  mutating func workDuringElection() async throws {
+    let found = try await store.findPatients(try PatientNumber("9434765919"))
+    let visit = try await open(.patient(try #require(found.patients.first).patient))
+    #expect(found.silent.isEmpty && visit.result.repeatCaller.unheard.isEmpty)
+    #expect(!visit.warnings.contains { $0.code == .unchecked })
+  }
+
   private mutating func find(_ number: String) async throws -> ResourceID {
     let begun = Clock.now()
     defer { times.append(Clock.now() - begun) }
