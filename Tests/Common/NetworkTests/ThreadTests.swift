@@ -86,7 +86,8 @@ import Testing
 
     let queue = BlockingQueue<Int>(capacity: 2)
     #expect(queue.put(1))
-    #expect(queue.put(2))
+    #expect(!queue.put(contentsOf: [2, 3]))
+    #expect(queue.put(contentsOf: [2]))
     #expect(!queue.put(3))
     #expect(queue.takeFirst() == 1)
     queue.close()

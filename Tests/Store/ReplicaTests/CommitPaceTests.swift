@@ -19,7 +19,7 @@ struct CommitPaceTests {
   func smallBatches() {
     var pace = CommitPace()
     let commits = (0..<12).filter { step in
-      let now = start + .milliseconds(100 * Int64(step))
+      let now = start + .milliseconds(400 * Int64(step))
       let isHeld = pace.holds(entries(ofBytes: 100), at: now)
       #expect(isHeld)
       return pace.takeDueCommit(at: now)
@@ -33,7 +33,7 @@ struct CommitPaceTests {
     let sizes = [100, 1 << 20] + Array(repeating: 500 << 10, count: 9)
     let held = sizes.map { pace.holds(entries(ofBytes: $0), at: start) }
     #expect(held.indices.filter { !held[$0] } == [1, 10])
-    let isDue = pace.takeDueCommit(at: start + .seconds(1))
+    let isDue = pace.takeDueCommit(at: start + .seconds(3))
     #expect(!isDue)
   }
 }

@@ -198,9 +198,11 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     let moment = ContinuousClock.now
     let encounters = taken.compactMap { if case .encounter(let id, _) = $0.access.subject { id } else { nil } }
     let bodies = try await store.bodies(R4.Encounter.type, encounters, near: nation, clock)
+    // The ids of a batch begin alike, so that its rows share a page of the index.
+    let beginning = Identifier.random().high
     return taken.map { waiting in
       let at = (now ?? store.clock()).adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
-      var record = RequestRecord(waiting.access, at: at)
+      var record = RequestRecord(waiting.access, id: Identifier(high: beginning, low: .random(in: 0 ... .max)), at: at)
       if now != nil { record.clusterTime = at }
       switch waiting.access.subject {
       case .patient(let id, _): record.patient = id
@@ -215,14 +217,14 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
 }
 
 extension RequestRecord {
-  fileprivate init(_ access: Access, at: Instant) {
+  fileprivate init(_ access: Access, id: Identifier, at: Instant) {
     func text(_ text: String?) -> JSONValue? { text.flatMap { $0.isEmpty ? nil : JSONValue.string($0) } }
     let result = JSONValue.object(present: [
       "shown": text(access.shown), "purpose": text(access.purpose), "break-glass": text(access.breakGlass),
       "unchecked": access.isUnchecked ? true : nil,
     ])
     self.init(
-      request: .random(), operation: Access.operation, arguments: .zero, result: result, writes: [],
+      request: id, operation: Access.operation, arguments: .zero, result: result, writes: [],
       agent: access.agent,
       correlation: .zero, at: at, patient: ResourceID(Access.everybody), encounter: nil)
   }

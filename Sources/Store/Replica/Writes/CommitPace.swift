@@ -5,7 +5,8 @@ import QuartetRaft
 ///
 /// A commit writes every changed page whole. Batches that share one write the pages that they have in common once.
 struct CommitPace {
-  private static let interval: Interval = .milliseconds(500)
+  /// New keys begin with their minute, so the pages that they touch repeat within seconds, however large the store is.
+  private static let interval: Interval = .seconds(2)
   /// Reads wait while a held batch is applied, so a larger one is committed by itself.
   private static let batchBytesMax: Int = 512 << 10
   /// What is held must fit SQLite's cache, and is stored again after a rollback.

@@ -155,6 +155,23 @@ struct KeyIndexTests {
     #expect(try !wholeDigest(store.makeReader(), revision: .zero).damaged.isEmpty)
   }
 
+  @Test(
+    "A get and a range fail if the index names a row that is missing, or another key's",
+    arguments: ["DELETE FROM rows WHERE key = x'62'", "UPDATE live SET id = (SELECT min(id) FROM rows)"])
+  func lostRow(_ damage: String) throws {
+    var work = StateWorkload(seed: 5)
+    let setup = try StateSetup()
+    let store = try setup.created(work.founding)
+    try store.convert()
+    try apply([put("a"), put("b"), put("c")], &work, store)
+    try rows(setup, isWritable: true).connection.execute(damage)
+    let reader = try store.makeReader()
+    _ = try reader.answer(.range(RangeQuery(range: KeyRange(only: Key("a"))))) {}
+    for range in [KeyRange(only: Key("b")), .all] {
+      #expect(throws: ReadError.self) { try reader.answer(.range(RangeQuery(range: range))) {} }
+    }
+  }
+
   @Test("A conversion waits for space and for feature level 2")
   func waits() throws {
     var header = StateWorkload(seed: 6).founding
