@@ -71,9 +71,6 @@ struct GuardedKeyspace: KeyValueStore {
   /// It is nil if all answers are old, so that their age shows no nation to be away.
   let contacts: RecentContacts?
 
-  /// A node that no leader has confirmed lately may hold another history.
-  private static let confirmationAgeMax: Interval = .milliseconds(500)
-
   var name: String { store.name }
   /// Whether it passes everything on unchanged, so that another guard may leave it out.
   var isOpen: Bool { ledger.pass == nil && !ledger.isPinning }
@@ -85,9 +82,9 @@ struct GuardedKeyspace: KeyValueStore {
     let reply: Reply<ReadResult.Value>
     do {
       reply =
-        if let pin { try await read(query, at: pin, options: options) } else {
-          try await readUnlessAway(query, options: options)
-        }
+        pin == nil
+        ? try await readUnlessAway(query, options: options)
+        : try await store.read(query.pinned(at: pin), options: options)
     } catch {
       ledger.facts.withLock { $0.failure = $0.failure ?? Self.problem(error) }
       throw error
@@ -100,24 +97,6 @@ struct GuardedKeyspace: KeyValueStore {
     }
     // Two first reads may have been under way together.
     return isAtPin ? reply : try await read(query, options: options)
-  }
-
-  /// The rows of a revision never change. So once this request has read there, its node need not ask the leader again.
-  private func read(_ query: ReadRequest.Query, at pin: Revision, options: ReadOptions) async throws(QuartetError)
-    -> Reply<ReadResult.Value>
-  {
-    let pinned = query.pinned(at: pin)
-    if contacts != nil, pinned.revision > .zero, ledger.facts.withLock({ $0.reads.contains { $0.keyspace == name } }) {
-      do {
-        let reply = try await store.readStale(
-          pinned, within: StaleBound(maxAge: Self.confirmationAgeMax, notBefore: pin), options: options)
-        return Reply(reply.staleValue, origin: reply.origin)
-      } catch {
-        // These two end a stale read during an election, which a linearizable one waits out.
-        guard error.code == .tooStale || error.code == .futureRevision else { throw error }
-      }
-    }
-    return try await store.read(pinned, options: options)
   }
 
   private func readUnlessAway(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
@@ -172,7 +151,8 @@ struct GuardedKeyspace: KeyValueStore {
 }
 
 extension ReadRequest.Query {
-  fileprivate func pinned(at revision: Revision) -> Self {
+  fileprivate func pinned(at revision: Revision?) -> Self {
+    guard let revision else { return self }
     switch self {
     case .range(var range):
       range.revision = revision

@@ -21,7 +21,7 @@ extension Replicas {
     var pending = ReadTable.Pending(client: token, request: request, arrived: now)
     (pending.caller, pending.changes) = (caller, changes)
     if isSettled(slot, pending, at: now) { return run(slot, pending, into: &effects) }
-    if case .stale(let maxAge, let notBefore) = request.consistency, let basis = basis(slot, for: pending, at: now),
+    if case .stale(let maxAge, let notBefore) = request.consistency, knowsAges(slot), let basis = basis(slot, at: now),
       now - basis <= maxAge, groups[slot].revision >= notBefore
     {
       (pending.basis, pending.witness) = (basis, .runningClock)
@@ -68,17 +68,6 @@ extension Replicas {
         code: .tooLarge, outcome: .notApplied, message: "a key has at most \(Limits.keyBytesMax) bytes")
     }
     return nil
-  }
-
-  /// Returns nil if the leader must be asked how old the state is.
-  private func basis(_ slot: Int, for read: ReadTable.Pending, at now: Moment) -> Moment? {
-    // A caller that goes on at a revision which it has seen gets the same rows at any age. So a wrong clock does no harm.
-    if read.isPinned, read.changes == nil, case .stale(_, read.request.query.revision) = read.request.consistency,
-      !knowsAges(slot)
-    {
-      return groups[slot].reads.freshness.basis(applied: groups[slot].applied)
-    }
-    return knowsAges(slot) ? basis(slot, at: now) : nil
   }
 
   /// Whether what was heard before a read came tells how old the state is. The clock of a machine that was stopped tells less:

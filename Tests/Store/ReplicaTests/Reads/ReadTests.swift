@@ -183,23 +183,6 @@ struct ReadTests {
     }
   }
 
-  @Test("A follower that was confirmed lately reads on at a revision that the caller has seen, without asking")
-  func seenRevision() throws {
-    func readsAtOnce(_ consistency: ReadConsistency, at revision: UInt64) throws -> Bool {
-      let bench = try Bench(trustsClock: false)
-      follow(bench)
-      bench.wait(.milliseconds(50))
-      let request = ReadRequest(consistency: consistency, query: .rows(["key"], revision: Revision(revision)))
-      bench.feed(.client(ClientToken(connection: 1, number: 1), .read(keyspace: "england", request)))
-      return !bench.reads.isEmpty
-    }
-    #expect(try readsAtOnce(.stale(maxAge: .seconds(5), notBefore: Revision(9)), at: 9))
-    #expect(try !readsAtOnce(.stale(maxAge: .milliseconds(10), notBefore: Revision(9)), at: 9))
-    #expect(try !readsAtOnce(.stale(maxAge: .seconds(5), notBefore: Revision(11)), at: 11))
-    #expect(try !readsAtOnce(.stale(maxAge: .seconds(5), notBefore: Revision(9)), at: 0))
-    #expect(try !readsAtOnce(.linearizable, at: 9))
-  }
-
   @Test("A replica that led until it was cut off still says how old its state is")
   func formerLeader() throws {
     let bench = try Bench()
