@@ -61,8 +61,8 @@ enum NodeWarnings {
   static func rivals(_ rivals: [(node: NodeID, keyspace: String)]) -> [String] {
     Dictionary(grouping: rivals, by: \.node).sorted { $0.key < $1.key }.map { node, led in
       "\(node) has a rival history of \(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")), without the last "
-        + "change of voters; this node does not follow it. If that lasts, stop the nodes of the wrong history, keep their "
-        + "data directories and replace them: see 'Rival histories' in RECOVERY.md"
+        + "change of voters; this node does not follow it. If that lasts, read 'Rival histories' in RECOVERY.md before "
+        + "you stop or replace any node"
     }
   }
 

@@ -151,8 +151,7 @@ extension Replicas {
   /// Whether this history is not in force, because it could elect no leader without its rivals.
   private func yields(_ slot: Int, to standing: Standing, _ kinship: Lineage.Kinship) -> Bool {
     let (lineage, present) = (groups[slot].lineage, groups[slot].raft.configuration)
-    // A replaced store never votes again, and its successor votes only after a leader has brought it up to date.
-    let lost = kinship == .keepsDeparted ? present.members.filter(isReplaced).map(\.replica) : []
+    let lost = kinship == .keepsDeparted ? succeeded(in: present, by: standing) : []
     guard lineage.canLead(present.incoming, without: lost), lineage.canLead(present.outgoing, without: lost) else {
       return true
     }
@@ -163,8 +162,14 @@ extension Replicas {
     return kinship == .keepsDeparted || hasEndedChange(slot, standing, to: desired)
   }
 
-  private func isReplaced(_ member: Member) -> Bool {
-    control.rows.nodes[member.node]?.replaced.contains(member.store) ?? false
+  /// Returns the departed members whose votes the peer's history has given to later ones.
+  ///
+  /// An old copy shows none. It either still has such a voter, or is older than it and has only lower ids.
+  private func succeeded(in present: Configuration, by standing: Standing) -> [ReplicaID] {
+    let voters = standing.configurations.first?.configuration.incoming ?? []
+    return present.members.filter { control.departed.contains($0.store) }.map(\.replica).filter { gone in
+      !voters.contains(gone) && voters.contains { $0 > gone && present.member($0)?.votes != true }
+    }
   }
 
   /// Whether a peer has committed these voters by an entry that this replica's history is known to lack.

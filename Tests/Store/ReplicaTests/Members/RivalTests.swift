@@ -215,16 +215,34 @@ struct RivalTests {
     #expect(raft(bench).leader == ReplicaID(2))
   }
 
-  @Test("It also follows when its own voters lack a majority because disks were replaced", arguments: [true, false])
-  func missedVoterBesideLostDisks(isLost: Bool) throws {
-    let bench = try grown()
-    let (present, other) = (raft(bench).configuration.members, try member(6))
-    try tellRows(bench, present, removed: [other], replaced: isLost ? [try member(5)] : [], revision: 5)
-    let later = Configuration(members: present + [other])
-    answer(bench, from: 3, term: 9, [(30, later)])
+  /// Returns whether replica 1 follows the replicas 2 and 3, which have committed these voters.
+  private func follows(_ bench: Bench, _ voters: [Member]) -> Bool {
+    answer(bench, from: 3, term: 9, [(30, Configuration(members: voters))])
     bench.receive(from: 2, term: 9, beat)
-    answer(bench, from: 2, term: 9, [(30, later)])
-    #expect(raft(bench).term == Term(isLost ? 9 : 2))
+    answer(bench, from: 2, term: 9, [(30, Configuration(members: voters))])
+    return raft(bench).term == Term(9)
+  }
+
+  @Test("It also follows when that voter had succeeded one of its own, under any name", arguments: [true, false])
+  func missedSuccessor(isSameName: Bool) throws {
+    let bench = try grown()
+    let (staying, lost, missed) = (founders(bench).members + [try member(4)], try member(5), try member(6))
+    if isSameName {
+      try tellRows(bench, staying + [lost], removed: [missed], replaced: [lost], revision: 5)
+    } else {
+      try tellRows(bench, staying + [try member(7)], removed: [lost, missed], revision: 5)
+    }
+    #expect(follows(bench, staying + [missed]))
+  }
+
+  @Test("A replica that lags behind a replacement does not follow two old copies", arguments: [true, false])
+  func copiesBesideReplacement(areOlderThanLostVoter: Bool) throws {
+    let bench = try Bench()
+    let (staying, forgotten, lost) = (founders(bench).members + [try member(4)], try member(5), try member(6))
+    let change = bench.change(to: Configuration(members: staying + [lost]))
+    bench.receive(from: 3, term: 2, bench.append([change], commit: 2))
+    try tellRows(bench, staying + [lost], removed: [forgotten], replaced: [lost], revision: 5)
+    #expect(!follows(bench, staying + [forgotten] + (areOlderThanLostVoter ? [] : [lost])))
   }
 
   @Test(
