@@ -5,6 +5,7 @@ import QuartetHTTP
 import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
+import QuartetRights
 import QuartetTesting
 import QuartetWire
 import Synchronization
@@ -86,6 +87,39 @@ struct ServeAbsenceTests {
     request.headers.set("x-max-age-ms", "60000")
     let old = await answer(request, isAway: true)
     #expect(old.status == 200 && old.text.contains(visitor.text) && old.text.contains("stale"), "\(old)")
+  }
+
+  @Test("The board has the place and complaint of a task from there, for those who may read them")
+  func taskFromWales() async throws {
+    let (whole, english) = (EncounterStore { [keyspaces] in keyspaces[$0]! }, try #require(Service(.england, "RX6")))
+    var encounter = R4.Encounter(.emergency)
+    encounter.json.setMember("reasonCode", to: [["text": "Fall"]])
+    let opening = OpenEncounter(at: try #require(Service(.wales, "RT4")), for: .patient(visitor), encounter)
+    let asking = RequestAmbulance(
+      for: try await whole.perform(opening, as: EncounterLab.request()).result.encounter.id, from: english,
+      try #require(Priority(.england, "C1")), at: R4.Location("the quay"))
+    let task = try #require(try await whole.perform(asking, as: EncounterLab.request()).result.task)
+    let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: true) }
+    var view = BoardView()
+    await view.refresh(english, from: store)
+
+    let rights = try #require(Role.builtIn.first { $0.name == "dispatch" }).rights
+    let narrow = Role("english", rights.map { Right($0.access, in: "england", $0.prefix) })
+    for role in ["dispatch", "english"] {
+      let rules = AccessRules(grants: ["a/token/desk": [role]], roles: [narrow])
+      let pass = Pass(caller: Caller(try #require(Principal("a/token/desk"))), rules: rules)
+      let lists = String(decoding: try view.event(for: pass), as: UTF8.self)
+      let call = Call(
+        request: HTTPRequest(method: .get, path: "/board/call"), pass: pass, base: "", cluster: store.erased,
+        timeout: .seconds(10))
+      let place = try await CallDetails(call).json(of: task, near: .england)["place"]
+      if role == "dispatch" {
+        #expect(lists.contains("last known: the quay") && lists.contains("Fall"), "\(lists)")
+        #expect(place == ["lines": ["last known: the quay"]])
+      } else {
+        #expect(!lists.contains("quay") && !lists.contains("Fall") && place == ["missing": "withheld"])
+      }
+    }
   }
 
   @Test("A conditional create says that the record which it has found is an old copy")

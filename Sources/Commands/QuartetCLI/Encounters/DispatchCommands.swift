@@ -39,7 +39,7 @@ enum DispatchCommands {
     discussion: """
       Prints the number of the claim, for --lease of the commands that follow. Whom --user names may claim again while \
       it runs; without --user only the same request is given it again. A task that is being handed over to another nation \
-      can be claimed there once it has arrived, and here when a minute is over and it has not.
+      can be claimed there once it has arrived, and otherwise here: after a minute, or at once if that nation is away.
       """,
     arguments: [DeskWords.task],
     options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 2m.", .duration)] + DeskWords.writing,

@@ -28,7 +28,8 @@ import QuartetJSON
 /// | One completes it, another takes it back | End and give up use the same id: the second finds the first's record, and goes that way. |
 /// | `O` is claimed, stood down or ended meanwhile | The end is refused, the request is given up, `C` is undone. |
 /// | `O` becomes more urgent, or the patient moves | `C` learns it from the ended `O` when it is freed or claimed. |
-/// | The other nation does not answer | `O` stays in its list; after a minute it can be claimed, and a list takes it back. |
+/// | The other nation does not answer | `O` stays in its list; after a minute it can be claimed, and a list takes it back. If that nation is away, a claim takes it back at once. |
+/// | A cut keeps the end from the other nation | Neither can be claimed until the cut ends. The caller is warned. |
 /// | This nation does not answer | `C` is listed and held until it does: `O` may have been claimed. |
 /// | `C` is stood down before it is free | No ambulance is needed there; unless `O` has ended by then it waits here. |
 /// | A late copy of mark | Its record is there, or it marks `O` for a minute, and that is settled like any other. |
@@ -155,7 +156,9 @@ struct BorderCrossing: Sendable {
       decided.revision = step.revision
       demand = .done(.success(decided))
     // It is decided all the same, and who claims it frees it.
-    case (.freeing(let decided), .failure): demand = .done(.success(decided))
+    case (.freeing(var decided), .failure(let error)):
+      if error.mayPass { decided.warnings.append(.notConfirmed(decided.made.id, by: destination)) }
+      demand = .done(.success(decided))
 
     case (.givingUp(let refusal), .success):
       let reason = refusal.code == .requestReused ? Self.givenUp(refusal) : refusal

@@ -72,7 +72,8 @@ extension EncounterStore {
     guard let at = await now(orElse: at, of: left.id.home, within: clock) else { return }
     if !left.isDue(at: at) {
       // A patient must not wait out the minute for a nation that is away.
-      guard left.intent.origin == task, await isAway(left.intent.nation, before: clock.rest) else { return }
+      let patience = min(clock.rest, AbsenceWatch.timeoutMax)
+      guard left.intent.origin == task, await isAway(left.intent.nation, before: patience) else { return }
     }
     let beginning: BorderCrossing.Beginning = left.intent.origin == task ? .takingBack : .marked
     _ = try? await settle(left, from: beginning, by: agent, at: at, within: Deadline(clock.rest / 3))

@@ -111,6 +111,16 @@ struct ReceiveTask: EncounterOperation {
   }
 }
 
+extension EncounterWarning {
+  static func notConfirmed(_ task: ResourceID, by nation: Nation) -> EncounterWarning {
+    EncounterWarning(
+      .notConfirmed,
+      "the task has left, but '\(nation)' has not confirmed that. Its desks may be unable to claim the task: ring its "
+        + "service now. To send a unit from here, request an ambulance with another need",
+      about: ["\(R4.Task.type)/\(task)"])
+  }
+}
+
 extension DecisionView {
   /// The task as it is when its origin has ended in its favour: free, and with what has changed meanwhile. That the
   /// origin has ended stays true, so that a decision may rest on it.
@@ -121,7 +131,10 @@ extension DecisionView {
     guard origin.successor == loaded.id else {
       throw .refused(
         EncounterError(
-          .conflict, "\(intent.holder): it is not handed over yet, try again in a minute", about: [loaded.reference]))
+          .conflict,
+          "\(intent.holder): it is not known to be handed over yet. Try again in a minute. If the sender's nation does "
+            + "not answer, ring its service, which may have sent a unit. To send one from here, open a new call",
+          about: [loaded.reference]))
     }
     var received = loaded
     received.resource.catchUp(with: origin)

@@ -195,9 +195,9 @@ extension RequestAmbulance: FollowedUp {
       from: isAway ? .takingBack : .marked)
     do throws(EncounterError) {
       // A silent nation must leave time to say where the task waits.
-      performed.result.made["task"] = try await store.carry(
-        crossing, isDestinationAway: isAway, within: Deadline(clock.rest * 2 / 3)
-      ).made
+      let decided = try await store.carry(crossing, isDestinationAway: isAway, within: Deadline(clock.rest * 2 / 3))
+      performed.result.made["task"] = decided.made
+      performed.warnings += decided.warnings.filter { $0.code == .notConfirmed }
       if !isAway { await store.warnOfFirstTask(of: service, clock, &performed) }
     } catch {
       let stored = try? await store.read(R4.Task.self, task, timeout: clock.rest / 2)

@@ -99,7 +99,7 @@ extension EncounterStore {
       }
     }
     // Without its task, a unit would look like one that leads and has told no status.
-    let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, clock, mustArrive: true)
+    let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, clock, mustArrive: true).found
     return rows.map { callsign, id in
       let task = tasks[id].flatMap { R4.Task(json: $0) }
       let supporter = task?.supporters.first { $0.callsign == callsign }

@@ -13,7 +13,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   let report: (@Sendable (DamagedRow) -> Void)?
   /// Whether a range also has the bad rows whose key alone says something. Only the checker wants them.
   let keepsBadRows: Bool
-  /// If it is set, a read may be answered from an old state. Only ``EncounterStore/unlessAway(_:_:)`` sets it.
+  /// If it is set, a read may be answered from an old state. Only ``EncounterStore/watchedStore(of:)`` sets it.
   var absence: AbsenceWatch?
 
   /// The ways in which a read is asked.

@@ -117,9 +117,15 @@ extension EncounterStore {
   func unlessAway<Value>(
     _ nation: Nation, _ question: (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
   ) async throws(QuartetError) -> (value: Value, isAway: Bool) {
+    let keyspace = watchedStore(of: nation)
+    return (try await question(keyspace), keyspace.absence?.isAway ?? false)
+  }
+
+  /// The caller must ask its `absence` afterwards whether the answers were old.
+  func watchedStore(of nation: Nation) -> EncryptedKeyspace<Store> {
     var keyspace = store(of: nation)
     keyspace.absence = watchesAbsence ? AbsenceWatch(contacts) : nil
-    return (try await question(keyspace), keyspace.absence?.isAway ?? false)
+    return keyspace
   }
 
   /// Finds out quickly whether a write to that nation would wait in vain. In doubt it returns false.

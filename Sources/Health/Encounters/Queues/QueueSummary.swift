@@ -35,7 +35,7 @@ extension EncounterStore {
   /// Returns where the patients of dispatch tasks are now, by task, in the caller's words.
   ///
   /// A long text is cut short. A task is missing if it names no place, or if its place could not be read in time.
-  /// Another nation has a second at most.
+  /// Another nation has a second at most. If it is away, the text is from its last copy and begins with `last known: `.
   public func places(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID: String] {
@@ -47,13 +47,19 @@ extension EncounterStore {
     of tasks: [ResourceID], in nation: Nation, timeout: Interval
   ) async throws(EncounterError) -> [ResourceID: (text: String, sources: [ResourceID])] {
     let clock = Deadline(timeout)
-    let read = try await details(R4.Task.type, tasks, near: nation, clock).compactMapValues { R4.Task(json: $0) }
-    let requests = try await details(
-      R4.ServiceRequest.type, read.values.filter { $0.movedTo == nil }.compactMap(\.focus), near: nation, clock)
+    var away: Set<Nation> = []
+    func bodies(_ type: String, _ ids: [ResourceID]) async throws(EncounterError) -> [ResourceID: JSONValue] {
+      let answer = try await details(type, ids, near: nation, clock)
+      away.formUnion(answer.away)
+      return answer.found
+    }
+    let read = try await bodies(R4.Task.type, tasks).compactMapValues { R4.Task(json: $0) }
+    let requests = try await bodies(
+      R4.ServiceRequest.type, read.values.filter { $0.movedTo == nil }.compactMap(\.focus))
     let ids = read.compactMapValues { task in
       task.movedTo ?? task.focus.flatMap { requests[$0]?["locationReference"]?[0]?.referenced(R4.Location.type) }
     }
-    let places = try await details(R4.Location.type, Array(ids.values), near: nation, clock)
+    let places = try await bodies(R4.Location.type, Array(ids.values))
     // Other systems often write the place into the reference, and store no Location.
     let displayed = read.filter { ids[$0.key] == nil }.compactMapValues { task in
       task.focus.flatMap { requests[$0]?["locationReference"]?[0]?["display"]?.string?.shortened(to: TextLimit.place) }
@@ -62,7 +68,8 @@ extension EncounterStore {
     return Dictionary(
       uniqueKeysWithValues: texts.map { task, text in
         let request = read[task]?.movedTo == nil ? read[task]?.focus : nil
-        return (task, (text, [task, request, ids[task]].compactMap(\.self)))
+        let sources = [task, request, ids[task]].compactMap(\.self)
+        return (task, (away.isDisjoint(with: sources.compactMap(\.home)) ? text : text.markedAsLastKnown, sources))
       })
   }
 
@@ -70,23 +77,28 @@ extension EncounterStore {
   ///
   /// - Parameter mustArrive: whether the list fails if those of `nation` do not come in time. Otherwise it goes on
   ///   without them.
+  /// - Returns: also the nations that are away, whose resources come from a last copy.
   func details(
     _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline, mustArrive: Bool = false
-  ) async throws(EncounterError) -> [ResourceID: JSONValue] {
+  ) async throws(EncounterError) -> (found: [ResourceID: JSONValue], away: Set<Nation>) {
     var found: [ResourceID: JSONValue] = [:]
+    var away: Set<Nation> = []
     let groups = Dictionary(grouping: Set(ids)) { $0.home ?? nation }
     // The own nation comes first, so that a silent one cannot use up its time.
     for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
       guard let ids = groups[home] else { continue }
-      let reader = listReader(of: home, home == nation ? clock : Deadline(min(clock.rest / 2, .seconds(1))))
+      let keyspace = home == nation ? store(of: home) : watchedStore(of: home)
+      let reader = listReader(
+        of: home, through: keyspace, home == nation ? clock : Deadline(min(clock.rest / 2, .seconds(1))))
       var rows: [Key: KeyValue] = [:]
       do throws(QuartetError) { try await reader.read(ids.map { Keys.body(type, $0) }, into: &rows) } catch {
         let isOnlyLate = error.code == .deadlineExceeded && !mustArrive
         if home == nation, !isOnlyLate { throw EncounterError(reading: error) }
       }
       for id in ids { found[id] = rows[Keys.body(type, id)].flatMap { resource(type, in: $0, of: home) } }
+      if keyspace.absence?.isAway == true { away.insert(home) }
     }
-    return found
+    return (found, away)
   }
 
   /// Reads many resources at once. Ids that name no nation are looked for in `nation`, which alone must answer.

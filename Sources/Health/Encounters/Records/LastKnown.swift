@@ -17,6 +17,11 @@ public struct LastKnown<Value> {
 
 extension LastKnown: Sendable where Value: Sendable {}
 
+extension String {
+  /// The mark stands first, so that no narrow column cuts it off.
+  package var markedAsLastKnown: String { "last known: " + self }
+}
+
 extension EncounterStore {
   /// Answers without a majority: everything that `read` asks of its store comes from a node's own state.
   ///
@@ -75,7 +80,9 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
 
 extension LastKnownKeyspace {
   /// All reads go to the node that answers the first.
-  init(_ store: Store, maxAge: Interval) { self.init(store: store, maxAge: maxAge, node: nil, ledger: AgeLedger()) }
+  package init(_ store: Store, maxAge: Interval) {
+    self.init(store: store, maxAge: maxAge, node: nil, ledger: AgeLedger())
+  }
 
   /// For a caller that chooses the node and reports the age itself, as an export does.
   package init(_ store: Store, maxAge: Interval, node: String?) {

@@ -95,7 +95,7 @@ struct BoardView: Sendable {
     }
     let (waiting, due) = (tasks.prefix(rowsMax), callbacks.prefix(rowsMax))
     var texts = texts
-    try await texts.readPlaces(of: waiting, units, in: service.nation, from: store, ledger, timeout: patience)
+    try await texts.readPlaces(of: waiting, units, in: service.nation, from: cluster, ledger, timeout: patience)
     await texts.readComplaints(of: waiting + due, units, in: service.nation, from: cluster)
     let categories = Self.categories.compactMap { Priority(service.nation, $0) }
     let now = ledger.facts.withLock { $0.clusterTime } ?? Clock.wall()

@@ -25,7 +25,7 @@ struct CallDetails: Sendable {
     let current = try await read { try await stored(R4.Task.type, id, near: nation, in: $0) }
     guard let task = R4.Task(json: current.json) else { throw Problem.notFound("there is no such Task") }
     let home = current.name.id.home
-    async let place = part { try await self.place(of: task, near: home, in: $0) }
+    async let place = self.place(of: task, near: home)
     async let versions = part { try await self.history(upTo: current, in: $0) }
     var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
     let subjects = Access.Subject.all(of: current)
@@ -55,9 +55,11 @@ struct CallDetails: Sendable {
 
   // MARK: Reading
 
-  private func read<Value>(_ body: (GuardedStore) async throws -> Value) async throws -> Value {
+  private func read<Value>(
+    from cluster: GuardedStore? = nil, _ body: (GuardedStore) async throws -> Value
+  ) async throws -> Value {
     let ledger = Ledger(call.pass, pins: [:])
-    return try await ledger.whole { try await body(ledger.guarding(call.cluster)) }
+    return try await ledger.whole { try await body(ledger.guarding(cluster ?? call.cluster)) }
   }
 
   private func part(_ body: (GuardedStore) async throws -> JSONValue) async -> JSONValue {
@@ -82,15 +84,24 @@ struct CallDetails: Sendable {
 
   // MARK: The place
 
-  private func place(of task: R4.Task, near nation: Nation?, in store: GuardedStore) async throws -> JSONValue {
+  private func place(of task: R4.Task, near nation: Nation?) async -> JSONValue {
+    let place = await part { ["lines": .array(try await address(of: task, near: nation, in: $0).map { .string($0) })] }
+    guard place == Self.unchecked else { return place }
+    let copies = call.cluster.withLastCopies(outside: nation)
+    let old = try? await read(from: copies) { try await address(of: task, near: nation, in: $0) }
+    guard let old, !old.isEmpty else { return place }
+    return ["lines": .array(old.map { .string($0.markedAsLastKnown) })]
+  }
+
+  private func address(of task: R4.Task, near nation: Nation?, in store: GuardedStore) async throws -> [String] {
     var id = task.movedTo
     if id == nil, let focus = task.focus {
       let request = try await stored(R4.ServiceRequest.type, focus, near: nation, in: store)
       let reference = request.json["locationReference"]?[0]
       id = reference?["reference"]?.string.flatMap { Notation.reference($0, to: R4.Location.type, base: call.base) }
-      if id == nil, let display = reference?["display"]?.string { return ["lines": [.string(display)]] }
+      if id == nil, let display = reference?["display"]?.string { return [display] }
     }
-    guard let id else { return ["lines": []] }
+    guard let id else { return [] }
     let place = try await stored(R4.Location.type, id, near: nation, in: store).json
     let line = R4.Location(json: place)?.text ?? ""
     // The line cuts long texts short, and the way to the door may stand at their end.
@@ -98,7 +109,7 @@ struct CallDetails: Sendable {
     let cut = (texts + (place["address"]?.elements("line") ?? []).compactMap(\.string)).filter {
       $0.utf8.count > 40 && !line.contains($0)
     }
-    return ["lines": .array(([line] + cut).filter { !$0.isEmpty }.map { .string($0) })]
+    return ([line] + cut).filter { !$0.isEmpty }
   }
 
   // MARK: The patient

@@ -48,10 +48,10 @@ struct CallTexts: Sendable {
     Set(reads.filter { pass?.refusal(of: $0.value) != nil }.keys)
   }
 
-  /// The place of a task from another nation is unknown while that nation is silent. The board goes on.
+  /// The place of a task from another nation comes from a last copy while that nation is silent.
   mutating func readPlaces(
-    of waiting: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation, from store: GuardedStore,
-    _ ledger: Ledger, timeout: Interval
+    of waiting: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation,
+    from cluster: EncounterStore<some KeyValueStore>, _ ledger: Ledger, timeout: Interval
   ) async throws {
     var kept: [ResourceID: Place] = [:]
     for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.movedTo == item.movedTo {
@@ -59,7 +59,14 @@ struct CallTexts: Sendable {
     }
     let wanted = waiting.map(\.task).filter { kept[$0] == nil } + units.map(\.task)
     let moves = Dictionary(waiting.map { ($0.task, $0.movedTo) }) { first, _ in first }
-    for (task, place) in try await store.placesWithSources(of: wanted, in: nation, timeout: timeout) {
+    var found = try await ledger.guarding(cluster.erased).placesWithSources(of: wanted, in: nation, timeout: timeout)
+    if ledger.facts.withLock({ $0.failure != nil }) {
+      let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
+      let old = try? await copies.placesWithSources(
+        of: wanted.filter { found[$0] == nil }, in: nation, timeout: timeout)
+      for (task, place) in old ?? [:] { found[task] = (place.text.markedAsLastKnown, place.sources) }
+    }
+    for (task, place) in found {
       let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
       kept[task] = Place(text: place.text, movedTo: moves[task] ?? nil, keyspaces: keyspaces)
     }
@@ -86,7 +93,12 @@ struct CallTexts: Sendable {
     for (home, calls) in Dictionary(grouping: unread, by: { $0.encounter?.home ?? nation }) {
       let calls = calls.prefix(Self.complaintsPerReadMax)
       let ids = Set(calls.compactMap { $0.encounter.flatMap { ResourceID($0.text, at: home) } })
-      let found = try? await store.current(ids.map { (R4.Encounter.type, $0) }, timeout: Self.patience)
+      let names = ids.map { (R4.Encounter.type, $0) }
+      var found = try? await store.current(names, timeout: Self.patience)
+      if found == nil, home != nation {
+        let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
+        found = try? await copies.current(names, timeout: Self.patience)
+      }
       if found?.isEmpty == false { keyspacesRead.insert("\(home)") }
       let texts = Dictionary((found ?? []).map { ($0.name.id.text, $0.json.complaint) }) { first, _ in first }
       for call in calls {

@@ -169,4 +169,15 @@ extension EncounterStore {
     let ledger = Ledger(nil, pins: nil)
     return ledger.guarding(sharing(stores.map { GuardedKeyspace(store: $0, ledger: ledger, contacts: nil) }, as: nil))
   }
+
+  /// The same, but the other nations are read from one node's last copy. A crew needs an address during a cut too.
+  func withLastCopies(outside home: Nation?) -> GuardedStore {
+    let ledger = Ledger(nil, pins: nil)
+    var store = over { nation, keyspace in
+      let copy: any KeyValueStore = LastKnownKeyspace(keyspace, maxAge: AbsenceWatch.staleAgeMax)
+      return GuardedKeyspace(store: nation == home ? keyspace : copy, ledger: ledger, contacts: nil)
+    }
+    store.watchesAbsence = false
+    return store
+  }
 }

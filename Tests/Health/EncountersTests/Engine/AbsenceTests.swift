@@ -142,12 +142,45 @@ struct AbsenceTests {
     ward.keyspace(.wales).intercept(nil)
     await ward.store.settleHandOver(of: task, by: Ward.agent, at: Ward.morning)
     #expect(try await ward.store.dispatchQueue(of: belfast).map(\.isBeingHandedOver) == [true])
-    await desk().settleHandOver(of: task, by: Ward.agent, at: Ward.morning)
+    await desk().settleHandOver(of: task, by: Ward.agent, at: Ward.morning, timeout: .seconds(20))
     #expect(try await ward.store.dispatchQueue(of: belfast).map(\.isBeingHandedOver) == [false])
 
     let moved = try await ward.store.mutualAid(MutualAid(task, to: Ward.welsh, reason: "back"), as: request())
     let warnings = try await ward.store.perform(asking, as: first).warnings
     #expect(warnings.map(\.code) == [.handedOver] && warnings[0].about == ["Task/\(moved.result.id)"])
+  }
+
+  @Test("A move whose last step the cut stops warns, and another need gets a unit from home", arguments: [true, false])
+  func unconfirmedHandOver(isMove: Bool) async throws {
+    let asking = try await askingWales()
+    var atHome = RequestAmbulance(
+      for: asking.encounter, from: belfast, try #require(Priority(.northernIreland, "C1")), at: asking.location)
+    let (wales, store, belfast) = (ward.keyspace(.wales), ward.store, belfast)
+    let task = isMove ? try await store.perform(atHome, as: request()).result.task : nil
+    // The cut begins when the task has left its first queue.
+    wales.intercept { _ in (try? await store.dispatchQueue(of: belfast))?.isEmpty == true ? .refused : .normal }
+    let warnings =
+      if let task {
+        try await store.mutualAid(MutualAid(task, to: Ward.welsh, reason: "nearer"), as: request()).warnings
+      } else {
+        try await store.perform(asking, as: request()).warnings
+      }
+    #expect(warnings.contains { $0.code == .notConfirmed }, "\(warnings)")
+
+    wales.intercept(nil)
+    atHome.need = "second"
+    let second = try #require(try await desk().perform(atHome, as: request()).result.task)
+    #expect(try await store.dispatchQueue(of: belfast).filter { $0.isFree(at: Ward.morning) }.map(\.task) == [second])
+  }
+
+  @Test("A task that came from abroad has its place from the last copy, and says so")
+  func placeFromAbroad() async throws {
+    let asking = RequestAmbulance(
+      for: try await ward.openCall(at: Ward.welsh).encounter.id, from: belfast,
+      try #require(Priority(.northernIreland, "C1")), at: R4.Location("the quay"))
+    let task = try #require(try await ward.store.perform(asking, as: request()).result.task)
+    #expect(try await ward.store.places(of: [task], in: .northernIreland) == [task: "the quay"])
+    #expect(try await desk().places(of: [task], in: .northernIreland) == [task: "last known: the quay"])
   }
 
   @Test("A repeat names the task that the other nation received before it went away")
