@@ -91,6 +91,9 @@ struct Lineage: Sendable {
       guard mayFollow(theirs.configuration, departed: departed, wanted: wanted) else { return .strange }
       // A cut log and a restart forget who was removed, but the control rows do not.
       let strangers = theirs.configuration.members.filter { committed.configuration.member($0.replica) == nil }
+      // Only departed members are forgotten. So an unknown voter that is still wanted came while this replica was away.
+      let staying = wanted.map(\.store).filter { !departed.contains($0) }
+      if strangers.contains(where: { $0.votes && staying.contains($0.store) }) { return .holds(term) }
       return strangers.contains { $0.role != .learner && departed.contains($0.store) } ? .keepsDeparted : .holds(term)
     }
     return isBeginning && standing.last.index < change.index ? .lags : .parted

@@ -162,13 +162,14 @@ extension Replicas {
     return kinship == .keepsDeparted || hasEndedChange(slot, standing, to: desired)
   }
 
-  /// Returns the departed members whose votes the peer's history has given to later ones.
+  /// Returns the departed members that the peer's history has given up for later ones.
   ///
-  /// An old copy shows none. It either still has such a voter, or is older than it and has only lower ids.
+  /// An old copy shows none. It either still has such a member, or is older than it and has only lower ids.
   private func succeeded(in present: Configuration, by standing: Standing) -> [ReplicaID] {
-    let voters = standing.configurations.first?.configuration.incoming ?? []
+    let theirs = (standing.configurations.first?.configuration.members ?? []).filter { $0.role != .departing }
     return present.members.filter { control.departed.contains($0.store) }.map(\.replica).filter { gone in
-      !voters.contains(gone) && voters.contains { $0 > gone && present.member($0)?.votes != true }
+      !theirs.contains { $0.replica == gone }
+        && theirs.contains { $0.replica > gone && $0.votes && present.member($0.replica) == nil }
     }
   }
 

@@ -235,6 +235,22 @@ struct RivalTests {
     #expect(follows(bench, staying + [missed]))
   }
 
+  @Test("It follows a peer that has a second unknown voter, if that one is still wanted")
+  func missedGrowth() throws {
+    let bench = try grown()
+    let (wanted, lost) = (raft(bench).configuration.members + [try member(6)], try member(7))
+    try tellRows(bench, wanted, removed: [lost], revision: 5)
+    #expect(follows(bench, wanted + [lost]))
+  }
+
+  @Test("Old copies are not followed because a departed voter was a learner in their time")
+  func copiesWithLearner() throws {
+    let bench = try grown()
+    let (staying, lost, forgotten) = (founders(bench).members + [try member(4)], try member(5), try member(6))
+    try tellRows(bench, staying + [lost], removed: [forgotten], replaced: [lost], revision: 5)
+    #expect(!follows(bench, staying + [try member(5, role: .learner), forgotten]))
+  }
+
   @Test("A replica that lags behind a replacement does not follow two old copies", arguments: [true, false])
   func copiesBesideReplacement(areOlderThanLostVoter: Bool) throws {
     let bench = try Bench()
