@@ -37,6 +37,24 @@ import Testing
     return task
   }
 
+  @Test("A followed list shows a new place that did not reach its task", .timeLimit(.minutes(1)))
+  func followedPlace() async throws {
+    let (shift, screen) = (Shift(), Recorder())
+    let call = try await shift.call()
+    _ = try await shift.ambulance(for: call, "wales/RT4", "red")
+    let following = Task { try await shift.run(["dispatch", "list", "wales/RT4", "--follow"], screen) }
+    defer { following.cancel() }
+    func untilShown(_ place: String) async throws {
+      while !screen.output.contains(place) { try await Task.sleep(for: .milliseconds(10)) }
+    }
+    try await untilShown("the pier")
+    shift.nations[Int(Nation.wales.rawValue) - 1].intercept { if case .write = $0 { .refused } else { .normal } }
+    let moved = try await shift.json(
+      "encounter", "dispatch", call, "--service", "wales/RT4", "--priority", "red", "--to", "the bridge")
+    #expect(moved.text().contains("not-passed-on"))
+    try await untilShown("the bridge")
+  }
+
   @Test("A list shows what is being handed over, and after a minute completes it")
   func listed() async throws {
     let shift = Shift()

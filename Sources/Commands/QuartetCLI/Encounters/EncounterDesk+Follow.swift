@@ -24,16 +24,20 @@ extension EncounterDesk {
       let free = items.map { $0.isFree(at: now) }
       // A terminal is drawn anew each time, so that the time left runs down.
       let redraws = console.outputIsTerminal && !invocation.isJSON
-      guard redraws || update.hasChanges || shown?.free != free || shown?.isBehind != update.isBehind else { continue }
-      shown = (free, update.isBehind)
+      let isDue = redraws || update.hasChanges || shown?.free != free || shown?.isBehind != update.isBehind
+      let placesBefore = places
       if let service, !update.isBehind {
         for item in update.changed + update.left { places[item.task] = nil }
-        let unknown = items.map(\.task).filter { places[$0] == nil }
+        // A place in another nation can change without its task, if a cut keeps the news from it.
+        let wanted = items.filter {
+          ($0.encounter?.home ?? service.nation) != service.nation || (isDue && places[$0.task] == nil)
+        }.map(\.task)
         // A call must not stay off the screen because its place cannot be read.
-        let found =
-          unknown.isEmpty ? nil : try? await store.places(of: unknown, in: service.nation, timeout: .seconds(1))
+        let found = wanted.isEmpty ? nil : try? await store.places(of: wanted, in: service.nation, timeout: .seconds(1))
         places.merge(found ?? [:]) { $1 }
       }
+      guard isDue || places != placesBefore else { continue }
+      shown = (free, update.isBehind)
       if invocation.isJSON {
         func names(_ items: [QueueItem]) -> JSONValue { .array(items.map { .string("Task/\($0.task)") }) }
         console.jsonLine([

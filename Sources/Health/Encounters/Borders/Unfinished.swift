@@ -93,6 +93,9 @@ extension EncounterStore {
     guard let plan = BorderPlan(left.type, left.intent) else {
       throw .damaged("what a request is to do cannot be read", ["\(left.type)/\(left.id)"])
     }
+    if let origin = left.intent.origin.home, origin != left.id.home, await isAway(origin, before: clock.rest) {
+      throw EncounterError(.unavailable, "'\(origin)' does not answer: ask again when it is back")
+    }
     let request = Request(
       left.intent.request, by: agent, at: at, correlation: left.intent.request, deadline: clock.rest)
     do throws(EncounterError) {

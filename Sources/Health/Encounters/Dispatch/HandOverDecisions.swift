@@ -115,8 +115,8 @@ extension EncounterWarning {
   static func notConfirmed(_ task: ResourceID, by nation: Nation) -> EncounterWarning {
     EncounterWarning(
       .notConfirmed,
-      "the task has left, but '\(nation)' has not confirmed that. Its desks may be unable to claim the task: ring its "
-        + "service now. To send a unit from here, request an ambulance with another need",
+      "the task has left, but '\(nation)' has not confirmed that. Its desks may have sent a unit, or be unable to: ring "
+        + "them now. If you agree to send one from here, open a new call, and have them stand this task down",
       about: ["\(R4.Task.type)/\(task)"])
   }
 }
@@ -132,8 +132,8 @@ extension DecisionView {
       throw .refused(
         EncounterError(
           .conflict,
-          "\(intent.holder): it is not known to be handed over yet. Try again in a minute. If the sender's nation does "
-            + "not answer, ring its service, which may have sent a unit. To send one from here, open a new call",
+          "\(intent.holder): it is not known to be handed over yet. Try again in a minute, or ring the sender, who may "
+            + "have sent a unit. If you agree to send one from here, open a new call, and stand this task down",
           about: [loaded.reference]))
     }
     var received = loaded

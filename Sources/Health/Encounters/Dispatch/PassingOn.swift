@@ -87,6 +87,7 @@ extension EncounterStore {
     var told: [PassedOn] = []
     for warning in warnings where warning.code == .notPassedOn {
       guard let first = warning.about.first.flatMap({ LocalReference($0) })?.id else { continue }
+      if let nation = first.home, await isAway(nation, before: clock.rest) { continue }
       let news = PassOnToTask(task: first, priority: priority, place: place, reason: reason)
       do throws(EncounterError) {
         let task = try await deliver(news, request, Deadline(clock.rest / 2))

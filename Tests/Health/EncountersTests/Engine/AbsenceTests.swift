@@ -150,10 +150,10 @@ struct AbsenceTests {
     #expect(warnings.map(\.code) == [.handedOver] && warnings[0].about == ["Task/\(moved.result.id)"])
   }
 
-  @Test("A move whose last step the cut stops warns, and another need gets a unit from home", arguments: [true, false])
+  @Test("A move whose last step the cut stops gives a warning", arguments: [true, false])
   func unconfirmedHandOver(isMove: Bool) async throws {
     let asking = try await askingWales()
-    var atHome = RequestAmbulance(
+    let atHome = RequestAmbulance(
       for: asking.encounter, from: belfast, try #require(Priority(.northernIreland, "C1")), at: asking.location)
     let (wales, store, belfast) = (ward.keyspace(.wales), ward.store, belfast)
     let task = isMove ? try await store.perform(atHome, as: request()).result.task : nil
@@ -166,18 +166,38 @@ struct AbsenceTests {
         try await store.perform(asking, as: request()).warnings
       }
     #expect(warnings.contains { $0.code == .notConfirmed }, "\(warnings)")
+  }
 
-    wales.intercept(nil)
-    atHome.need = "second"
-    let second = try #require(try await desk().perform(atHome, as: request()).result.task)
-    #expect(try await store.dispatchQueue(of: belfast).filter { $0.isFree(at: Ward.morning) }.map(\.task) == [second])
+  @Test("A new place for a task abroad does not wait for that nation")
+  func newPlace() async throws {
+    var asking = try await askingWales()
+    try await ward.store.perform(asking, as: request())
+    asking.location = R4.Location("the bridge")
+    #expect(try await desk().perform(asking, as: request()).warnings.contains { $0.code == .notPassedOn })
+  }
+
+  @Test("A list does not wait for the nation that has left a hand-over half done")
+  func heldFromAbroad() async throws {
+    let (asking, store, belfast) = (try await askingBelfast(), ward.store, belfast)
+    ward.keyspace(.wales).intercept { _ in
+      (try? await store.dispatchQueue(of: belfast))?.isEmpty == false ? .refused : .normal
+    }
+    try await store.perform(asking, as: request())
+    ward.keyspace(.wales).intercept(nil)
+    let held = try await store.dispatchQueue(of: belfast)
+    #expect(await desk().settleHandOvers(in: held, by: Ward.agent, at: Ward.morning.minutes(2), timeout: .seconds(20)))
+    #expect(try await store.dispatchQueue(of: belfast).map(\.isBeingHandedOver) == [true])
+  }
+
+  private func askingBelfast() async throws -> RequestAmbulance {
+    RequestAmbulance(
+      for: try await ward.openCall(at: Ward.welsh).encounter.id, from: belfast,
+      try #require(Priority(.northernIreland, "C1")), at: R4.Location("the quay"))
   }
 
   @Test("A task that came from abroad has its place from the last copy, and says so")
   func placeFromAbroad() async throws {
-    let asking = RequestAmbulance(
-      for: try await ward.openCall(at: Ward.welsh).encounter.id, from: belfast,
-      try #require(Priority(.northernIreland, "C1")), at: R4.Location("the quay"))
+    let asking = try await askingBelfast()
     let task = try #require(try await ward.store.perform(asking, as: request()).result.task)
     #expect(try await ward.store.places(of: [task], in: .northernIreland) == [task: "the quay"])
     #expect(try await desk().places(of: [task], in: .northernIreland) == [task: "last known: the quay"])
