@@ -259,7 +259,8 @@ extension Machines {
     try LabFiles.write(call.text(), to: directory + "/call.json")
     // A service's certificate names no host, so curl cannot check it.
     let script = """
-      quartet serve --listen 127.0.0.1:8443 --tls-certificate pki/a/serve/service.pem --index-keys index-keys.json >&2 &
+      quartet serve --listen 127.0.0.1:8443 --tls-certificate pki/a/serve/service.pem --index-keys index-keys.json \\
+        --http-certificate pki/a/serve/service.pem --http-key pki/a/serve/service.key >&2 &
       trap "kill $!" EXIT
       curl -sSk --noproxy '*' --fail-with-body --retry 30 --retry-delay 1 --retry-connrefused \\
         --cert pki/a/calls/service.pem --key pki/a/calls/service.key --data @call.json \\

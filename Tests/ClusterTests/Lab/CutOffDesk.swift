@@ -22,7 +22,9 @@ struct CutOffDesk {
   /// - Parameter localNumber: a health and care number that nobody has yet.
   mutating func work(localNumber: String) async throws {
     _ = try await eventually("the desk sees the cut", within: .seconds(60)) { [store, abroad] in
-      try? await store.silentNations(within: .milliseconds(900)) == abroad ? true : nil
+      // The visitor is found only once the last copies are older than an election.
+      try? await store.findPatients(try PatientNumber("9434765919"), timeout: .milliseconds(900)).silent == abroad
+        ? true : nil
     }
     let unknown = try await open(.new(R4.Patient(unknown: nil))).result.encounter.id
     let priority = try #require(Priority(.northernIreland, "C2"))
