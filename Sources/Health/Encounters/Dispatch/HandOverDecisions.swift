@@ -133,7 +133,7 @@ extension DecisionView {
         EncounterError(
           .conflict,
           "\(intent.holder): it is not known to be handed over yet. Try again in a minute, or ring the sender, who may "
-            + "have sent a unit. If you agree to send one from here, open a new call, and stand this task down",
+            + "have sent a unit. If you agree to send one from here, open a new call. Then stand down both nations' tasks",
           about: [loaded.reference]))
     }
     var received = loaded
