@@ -133,7 +133,8 @@ extension DecisionView {
         EncounterError(
           .conflict,
           "\(intent.holder): it is not known to be handed over yet. Try again in a minute, or ring the sender, who may "
-            + "have sent a unit. If you agree to send one from here, open a new call. Then stand down both nations' tasks",
+            + "have sent a unit. If you agree to send one from here, open a new call, and have the old task stood "
+            + "down in both nations",
           about: [loaded.reference]))
     }
     var received = loaded

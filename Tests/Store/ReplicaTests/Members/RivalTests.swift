@@ -235,6 +235,14 @@ struct RivalTests {
     #expect(follows(bench, staying + [missed]))
   }
 
+  @Test("It does not follow two peers with a departed voter while its own voters can elect without them")
+  func ownVotersSuffice() throws {
+    let bench = try grown()
+    let (present, other) = (raft(bench).configuration.members, try member(6))
+    try tellRows(bench, present, removed: [other], revision: 5)
+    #expect(!follows(bench, present + [other]))
+  }
+
   @Test("It follows a peer that has a second unknown voter, if that one is still wanted")
   func missedGrowth() throws {
     let bench = try grown()
