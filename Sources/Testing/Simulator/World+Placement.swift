@@ -96,6 +96,8 @@ extension World {
     let inside = plan.topology.nodes(in: nation)
     guard let slot = genesis.groups.firstIndex(where: { $0.keyspace == nation.description }),
       let leader = leader(of: genesis.groups[slot].group),
+      // The commands, too, end only when the move of the voters is committed.
+      nodes[leader].replicas?.groupDetails(at: reading(leader))[slot].change.isEmpty == true,
       let voters = nodes[leader].replicas?.configuration(of: genesis.groups[slot].group)?.members.filter(\.votes),
       voters.count(where: { $0.nation == nation }) > voters.count / 2,
       inside.allSatisfy({ nodes[$0].replicas?.notServing(at: reading($0)).isEmpty ?? false }),
