@@ -89,6 +89,41 @@ struct ServeAbsenceTests {
     #expect(old.status == 200 && old.text.contains(visitor.text) && old.text.contains("stale"), "\(old)")
   }
 
+  @Test("A later page, which is read as of the first, does not wait either")
+  func laterPage() async throws {
+    let moment = try await #require(keyspaces[.wales]).get("any").revision
+    let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: true) }
+    let ledger = Ledger(nil, pins: ["wales": moment])
+    let refusal = await #expect(throws: Problem.self) {
+      try await ledger.whole {
+        try await ledger.guarding(store.erased).current([(R4.Patient.type, visitor)], timeout: .seconds(10))
+      }
+    }
+    #expect(refusal?.message.contains("'wales' does not answer") == true)
+  }
+
+  @Test("Every row of a long queue is marked during the cut, and none after it")
+  func longQueue() async throws {
+    let (whole, english) = (EncounterStore { [keyspaces] in keyspaces[$0]! }, try #require(Service(.england, "RX6")))
+    let welsh = try #require(Service(.wales, "RT4"))
+    for _ in 1...52 {
+      let opening = OpenEncounter(at: welsh, for: .new(R4.Patient(unknown: nil)), R4.Encounter(.emergency))
+      let asking = RequestAmbulance(
+        for: try await whole.perform(opening, as: EncounterLab.request()).result.encounter.id, from: english,
+        try #require(Priority(.england, "C1")), at: R4.Location("the quay"))
+      try await whole.perform(asking, as: EncounterLab.request())
+    }
+    var view = BoardView()
+    for isCut in [true, false, true] {
+      let store = EncounterStore { [keyspaces] in
+        LateKeyspace(keyspaces[$0]!, isLate: isCut && $0 == .wales, isAway: true)
+      }
+      await view.refresh(english, from: store)
+      let lists = String(decoding: try view.event(for: nil), as: UTF8.self)
+      #expect(lists.ranges(of: isCut ? "last known: the quay" : "\"the quay").count == 52)
+    }
+  }
+
   @Test("The board has the place and complaint of a task from there, for those who may read them")
   func taskFromWales() async throws {
     let (whole, english) = (EncounterStore { [keyspaces] in keyspaces[$0]! }, try #require(Service(.england, "RX6")))

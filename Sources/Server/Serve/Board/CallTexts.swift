@@ -55,7 +55,8 @@ struct CallTexts: Sendable {
   ) async throws {
     var kept: [ResourceID: Place] = [:]
     for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.movedTo == item.movedTo {
-      kept[item.task] = places[item.task]
+      // A place from another nation gains or loses its mark as last known.
+      if places[item.task]?.keyspaces == ["\(nation)"] { kept[item.task] = places[item.task] }
     }
     let wanted = waiting.map(\.task).filter { kept[$0] == nil } + units.map(\.task)
     let moves = Dictionary(waiting.map { ($0.task, $0.movedTo) }) { first, _ in first }

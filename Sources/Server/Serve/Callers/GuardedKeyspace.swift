@@ -81,10 +81,7 @@ struct GuardedKeyspace: KeyValueStore {
     let pin = ledger.facts.withLock { $0.pins[name] }
     let reply: Reply<ReadResult.Value>
     do {
-      reply =
-        pin == nil
-        ? try await readUnlessAway(query, options: options)
-        : try await store.read(query.pinned(at: pin), options: options)
+      reply = try await readUnlessAway(query.pinned(at: pin), options: options)
     } catch {
       ledger.facts.withLock { $0.failure = $0.failure ?? Self.problem(error) }
       throw error
