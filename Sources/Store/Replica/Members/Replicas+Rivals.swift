@@ -151,7 +151,6 @@ extension Replicas {
   /// Whether this history is not in force, because it could elect no leader without its rivals.
   private func yields(_ slot: Int, to standing: Standing, _ kinship: Lineage.Kinship) -> Bool {
     let (lineage, present) = (groups[slot].lineage, groups[slot].raft.configuration)
-    if kinship == .keepsDeparted, isCommitted(standing, byHalfOf: present) { return true }
     let lost = kinship == .keepsDeparted ? succeeded(in: present, by: standing) : []
     guard lineage.canLead(present.incoming, without: lost), lineage.canLead(present.outgoing, without: lost) else {
       return true
@@ -161,19 +160,6 @@ extension Replicas {
     let desired = (groups[slot].goal?.members ?? []).filter(\.votes).map(\.replica)
     guard !lineage.canLead(desired) else { return false }
     return kinship == .keepsDeparted || hasEndedChange(slot, standing, to: desired)
-  }
-
-  /// Whether every majority that can have committed the peer's configuration has at least half of the present voters.
-  ///
-  /// Those voters then have the peer's history, even if they are lost and cannot say so.
-  private func isCommitted(_ standing: Standing, byHalfOf present: Configuration) -> Bool {
-    guard let theirs = standing.configurations.first?.configuration else { return false }
-    // The old disk of a departed voter may run beside the restored copies.
-    let staying = present.members.filter { $0.votes && !control.departed.contains($0.store) }.map(\.replica)
-    return [theirs.incoming, theirs.outgoing].contains { voters in
-      let fewest = voters.count / 2 + 1 - voters.count { !staying.contains($0) }
-      return !voters.isEmpty && fewest * 2 >= present.incoming.count
-    }
   }
 
   /// Returns the departed members that the peer's history has given up for later ones.

@@ -188,35 +188,14 @@ struct RivalTests {
     #expect(raft(bench).leader == ReplicaID(2))
   }
 
-  @Test("A later configuration with two more voters counts unless they have departed", arguments: [true, false])
-  func departedVoters(haveDeparted: Bool) throws {
+  @Test("A later configuration with one more voter counts unless that voter has departed", arguments: [true, false])
+  func departedVoter(hasDeparted: Bool) throws {
     let bench = try grown()
-    let (present, others) = (raft(bench).configuration.members, [try member(6), try member(7)])
-    try tellRows(bench, present, removed: haveDeparted ? others : [], revision: 5)
+    let (present, other) = (raft(bench).configuration.members, try member(6))
+    try tellRows(bench, present, removed: hasDeparted ? [other] : [], revision: 5)
     bench.receive(from: 2, term: 9, beat)
-    answer(bench, from: 2, term: 9, [(30, Configuration(members: present + others))])
-    #expect(raft(bench).leader == ReplicaID(haveDeparted ? 3 : 2))
-  }
-
-  @Test("One peer gets the vote if half of the voters must have committed its departed voter", arguments: [4, 5])
-  func committedByHalf(voters: UInt64) throws {
-    let bench = try grown(to: voters)
-    let (present, missed) = (raft(bench).configuration.members, try member(6))
-    try tellRows(bench, present, removed: [missed], revision: 5)
-    bench.receive(from: 2, term: 9, vote)
-    answer(bench, from: 2, term: 9, [(30, Configuration(members: present + [missed]))])
-    #expect(raft(bench).hardState.votedFor == ReplicaID(2))
-  }
-
-  @Test("A joint configuration was committed by its outgoing voters too")
-  func committedByOutgoing() throws {
-    let bench = try grown()
-    let (present, missed) = (raft(bench).configuration, [try member(6), try member(7)])
-    try tellRows(bench, present.members, removed: missed, revision: 5)
-    bench.receive(from: 2, term: 9, vote)
-    answer(
-      bench, from: 2, term: 9, [(30, Configuration(members: present.members + missed, outgoing: present.incoming))])
-    #expect(raft(bench).hardState.votedFor == ReplicaID(2))
+    answer(bench, from: 2, term: 9, [(30, Configuration(members: present + [other]))])
+    #expect(raft(bench).leader == ReplicaID(hasDeparted ? 3 : 2))
   }
 
   @Test("A replica that missed a departed voter's time follows when most of the wanted voters have that voter")
@@ -256,12 +235,12 @@ struct RivalTests {
     #expect(follows(bench, staying + [missed]))
   }
 
-  @Test("It does not follow two peers with departed voters while its own voters can elect without them")
+  @Test("It does not follow two peers with a departed voter while its own voters can elect without them")
   func ownVotersSuffice() throws {
     let bench = try grown()
-    let (present, others) = (raft(bench).configuration.members, [try member(6), try member(7)])
-    try tellRows(bench, present, removed: others, revision: 5)
-    #expect(!follows(bench, present + others))
+    let (present, other) = (raft(bench).configuration.members, try member(6))
+    try tellRows(bench, present, removed: [other], revision: 5)
+    #expect(!follows(bench, present + [other]))
   }
 
   @Test("It follows a peer that has a second unknown voter, if that one is still wanted")
