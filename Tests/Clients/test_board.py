@@ -266,6 +266,19 @@ class Board(DeskTest):
         page.route("**/board/call?*", lambda route: route.fulfill(status=403, body="{}"))
         expect(page.locator("#call-facts")).to_contain_text("Patient⚠ Your role may not read this")
 
+    def test_the_mark_of_a_cut_is_no_new_address(self):
+        encounter = self.encounter()["encounter"]
+        self.send("A1", self.call("Mill Lane", "C2", encounter))
+        page = self.open()
+        expect(page.locator("#units")).to_contain_text("Mill Lane")
+        # The page gets these texts when a cut begins, ends and begins again.
+        for place in ("last known: Mill Lane", "Mill Lane", "last known: Mill Lane"):
+            self.call(place, "C2", encounter)
+            expect(page.locator("#units tr", has_text="last known")).to_have_count(place.count("last known"))
+            expect(page.locator("#alert-text")).to_contain_text("No alerts")
+        self.call("Canal Walk", "C2", encounter)
+        expect(page.locator("#alert-text")).to_contain_text("New address for A1")
+
     def test_what_a_desk_has_begun_follows_the_other_desks(self):
         encounter = self.encounter()["encounter"]
         task = self.call("Mill Lane", "C2", encounter)

@@ -69,6 +69,9 @@ extension ClusterScenarios {
         try await untilStatus(lab, says: "it seems to be cut off. It goes on writing")
         let inside = try await lab.quartet("cluster", "status", "--json").text.filter { !$0.isWhitespace }
         #expect(inside.contains("\"cut_off\":true") && inside.contains("northern-irelandtakeswrites."), "\(inside)")
+        try lab.pause(home[1])
+        try await untilStatus(lab, says: "start its voters there that are down")
+        try lab.resume(home[1])
         for name in abroad { try lab.resume(name) }
         try await lab.untilCaughtUp()
         try await lab.does("encounters", "check")

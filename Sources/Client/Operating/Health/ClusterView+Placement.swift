@@ -89,8 +89,8 @@ extension ClusterView {
     let margin = keyspace.marginInCut
     if isInsideCut(of: keyspace) {
       return "Only its own nodes answer, so it seems to be cut off. "
-        + (margin.writesPossible ? "It goes on writing." : "It writes again when all its voters there work.")
-        + " Restore nothing, and restart no voter there."
+        + (margin.writesPossible ? "It goes on writing." : "To make it write, start its voters there that are down.")
+        + " Restore nothing, and stop no voter there."
     }
     guard margin.writesPossible else { return "A cut would stop its writes NOW: too few of its voters there work." }
     let spare = margin.nodes == 0 ? "no node" : "\(margin.nodes) node\(margin.nodes == 1 ? "" : "s")"

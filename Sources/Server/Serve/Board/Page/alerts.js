@@ -13,6 +13,8 @@ let audio = null;
 
 const isUrgent = (call) => call?.kind === "dispatch" && call.rank <= 1;
 const onTheirWay = (call) => call.units.filter(({ status }) => !status || status === "mobile");
+// The server marks a place while its nation is away, but the address is the same.
+const unmarked = (place) => place.replace(/^(last known: )+/, "");
 const callsigns = (units) => units.map(({ callsign }) => callsign).join(", ");
 
 function beep() {
@@ -85,7 +87,7 @@ export function notice(before, after) {
       const change = !old ? "New" : call.rank < old.rank ? "Upgraded" : "Waits again";
       raise(task, "urgent", "Category 1", () => `${change}: ${describe(task)}.`);
     }
-    if (old?.lastPlace && call.place && call.place !== old.lastPlace && (call.units.length > 0 || call.waiting?.claim?.holder === state.holder)) {
+    if (old?.lastPlace && call.place && unmarked(call.place) !== unmarked(old.lastPlace) && (call.units.length > 0 || call.waiting?.claim?.holder === state.holder)) {
       raise(task, "moved", "New address", () => `New address for ${callsigns((state.calls.get(task) ?? call).units) || "your call"}: ${describe(task)}.`);
     }
   }
