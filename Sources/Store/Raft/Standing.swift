@@ -10,6 +10,10 @@ public struct Standing: Hashable, Sendable {
   public var isRejoining: Bool
   /// The configurations that may be in force, ascending. The first is committed, as far as the sender knows.
   public var configurations: [Placed]
+  /// The digests of the last configurations that the sender has committed, as far as it remembers them.
+  public var ancestors: [Digest] = []
+
+  public static let ancestorsMax = 64
 
   /// A configuration and the index of its entry.
   public struct Placed: Hashable, Sendable {

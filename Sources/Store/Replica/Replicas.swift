@@ -270,6 +270,11 @@ public struct Replicas: Sendable {
   mutating func post(_ slot: Int, _ message: Message) {
     guard !isForsworn, !(peerClocks.isInDoubt && message.body.isPromise), let node = destination(slot, message.to)
     else { return }
+    var message = message
+    if case .standing(var standing) = message.body, links.version(of: node) >= 4 {
+      standing.ancestors = groups[slot].lineage.ancestors.map(\.digest)
+      message.body = .standing(standing)
+    }
     let groupMessage = GroupMessage(group: groups[slot].group, message: asPeerKnows(message, node))
     if let position = outbox.firstIndex(where: { $0.node == node }) {
       outbox[position].messages.append(groupMessage)

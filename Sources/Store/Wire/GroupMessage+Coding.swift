@@ -7,6 +7,7 @@ import QuartetRaft
 /// | 1 | 1 preVote, 2 preVoteReply, 3 vote, 4 voteReply, 5 append, 6 appendReply |
 /// | | 7 heartbeat, 8 heartbeatReply, 9 readIndex, 10 readIndexReply, 11 timeoutNow |
 /// | | from protocol 2 on: 12 question, 13 standing |
+/// | | from protocol 4 on: 14 standing with ancestors |
 /// | … | the body |
 extension GroupMessage: WirePart {
   static let byteCountMin = 29
@@ -63,6 +64,7 @@ extension GroupMessage: WirePart {
     case 11: body = .timeoutNow
     case 12: body = .question
     case 13: body = .standing(try Standing(from: &reader))
+    case 14: body = .standing(try Standing(withAncestorsFrom: &reader))
     default: throw .invalid(field: "message's kind")
     }
     message = Message(from: from, to: to, term: term, body: body)
@@ -84,7 +86,7 @@ extension Message.Body {
     case .readIndexReply: 10
     case .timeoutNow: 11
     case .question: 12
-    case .standing: 13
+    case .standing(let standing): standing.ancestors.isEmpty ? 13 : 14
     }
   }
 }

@@ -2,12 +2,14 @@ import QuartetBase
 import QuartetRaft
 
 /// Last entry (16), optional entry that it was told of (1 or 17), whether it has yet to take part (1), and a list of
-/// configurations: index (8), canonical form.
+/// configurations: index (8), canonical form. A message of kind 14 ends with a list of ancestors (32 each).
 extension Standing: WirePart {
   private static let configurationsMax = 64
 
   /// What the form takes at most.
-  var byteCountMax: Int { configurations.reduce(40) { $0 + 8 + $1.configuration.bytes.count } }
+  var byteCountMax: Int {
+    configurations.reduce(44 + 32 * ancestors.count) { $0 + 8 + $1.configuration.bytes.count }
+  }
 
   func write(to writer: inout ByteWriter) {
     last.write(to: &writer)
@@ -15,6 +17,13 @@ extension Standing: WirePart {
     if let told { told.write(to: &writer) }
     writer.bool(isRejoining)
     writer.list(configurations)
+    if !ancestors.isEmpty { writer.list(ancestors) }
+  }
+
+  init(withAncestorsFrom reader: inout ByteReader) throws(DecodeError) {
+    try self.init(from: &reader)
+    ancestors = try reader.list("standing's ancestors", limit: Self.ancestorsMax, each: 32)
+    guard !ancestors.isEmpty else { throw .invalid(field: "standing's ancestors") }
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -38,4 +47,10 @@ extension Standing.Placed: WirePart {
     let index = try reader.index("configuration's index")
     self.init(index: index, configuration: try reader.configuration("standing's configuration"))
   }
+}
+
+extension Digest: WirePart {
+  func write(to writer: inout ByteWriter) { writer.digest(self) }
+
+  init(from reader: inout ByteReader) throws(DecodeError) { self = try reader.digest("digest") }
 }

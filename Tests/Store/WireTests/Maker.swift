@@ -143,7 +143,9 @@ struct Maker {
     let configurations = (0..<below(3)).map { place in
       Standing.Placed(index: LogIndex(UInt64(first + place)), configuration: configuration())
     }
-    return Standing(last: id(), told: flag() ? id() : nil, isRejoining: flag(), configurations: configurations)
+    var standing = Standing(last: id(), told: flag() ? id() : nil, isRejoining: flag(), configurations: configurations)
+    standing.ancestors = (0..<first).map { Digest(of: [UInt8($0)]) }
+    return standing
   }
 
   mutating func appendReply() -> AppendReply {

@@ -50,6 +50,10 @@ struct Lineage: Sendable {
   private(set) var committed: Standing.Placed
   /// The replicas that were members once and are none now. A group never uses their ids again.
   private var removed: Set<ReplicaID> = []
+  /// The last committed configurations, ascending. They outlast a cut of the log, but not a restart.
+  private(set) var ancestors: [(index: LogIndex, digest: Digest)] = []
+  /// The last configuration that a peer has shown to come from the change. It speaks for peers that remember less.
+  private var descendant: Standing.Placed?
   private let founders: Configuration
   /// A peer calls the configuration here committed. A replica whose state file was lost knows it in no other way.
   var vouched = LogIndex.zero
@@ -73,8 +77,27 @@ struct Lineage: Sendable {
       committed = placed
     }
     removed.subtract(before.members.map(\.replica))
-    if newest != change { peers = [] }
+    ancestors.removeAll { $0.index >= history.first?.index ?? .zero }
+    ancestors = (ancestors + history.map { ($0.index, $0.digest) }).suffix(Standing.ancestorsMax)
+    if newest != change {
+      peers = []
+      descendant = nil
+    }
     change = newest
+  }
+
+  /// A snapshot may come from another history, so nothing that was known by the old log holds.
+  mutating func forgetReplacedLog() {
+    peers = []
+    vouched = .zero
+    ancestors = []
+  }
+
+  mutating func noteDescent(of standing: Standing) {
+    guard let change, let theirs = standing.configurations.first, standing.ancestors.contains(change.digest),
+      theirs.index > (descendant ?? change).index
+    else { return }
+    descendant = theirs
   }
 
   /// Judges a peer by its answer.
@@ -89,6 +112,8 @@ struct Lineage: Sendable {
     guard let change, !standing.configurations.contains(change) else { return .holds(term) }
     if let theirs = standing.configurations.first, theirs.index > change.index {
       guard mayFollow(theirs.configuration, departed: departed, wanted: wanted) else { return .strange }
+      // A history that has the change cannot keep a voter that had left before it.
+      if theirs == descendant || standing.ancestors.contains(change.digest) { return .holds(term) }
       // A cut log and a restart forget who was removed, but the control rows do not.
       let strangers = theirs.configuration.members.filter { committed.configuration.member($0.replica) == nil }
       // Only departed members are forgotten. So an unknown voter that is still wanted came while this replica was away.
@@ -132,5 +157,15 @@ struct Lineage: Sendable {
 extension Configuration {
   fileprivate func hasVoters(of other: Configuration) -> Bool {
     incoming == other.incoming && outgoing == other.outgoing
+  }
+}
+
+extension Standing.Placed {
+  /// Peers compare it, so its form is a part of protocol 4.
+  var digest: Digest {
+    var hash = SHA256()
+    hash.update(index.rawValue)
+    hash.update(configuration.bytes)
+    return hash.finish()
   }
 }

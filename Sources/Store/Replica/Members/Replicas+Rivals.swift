@@ -99,6 +99,7 @@ extension Replicas {
     guard groups[slot].voterChange() != nil, !standing.configurations.isEmpty else {
       return take(slot, answer, at: now, into: &effects)
     }
+    groups[slot].lineage.noteDescent(of: standing)
     let kinship = kinship(slot, standing, answer.term)
     let place = groups[slot].lineage.place(of: answer.from, on: store)
     let held = groups[slot].lineage.peers[place].held

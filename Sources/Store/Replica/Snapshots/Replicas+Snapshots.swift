@@ -428,8 +428,7 @@ extension Replicas {
     guard let slot = slot(group), let receiving = groups[slot].receiving, receiving.phase == .adopting else { return }
     groups[slot].receiving = nil
     groups[slot].contradiction = nil
-    groups[slot].lineage.peers = []
-    groups[slot].lineage.vouched = .zero
+    groups[slot].lineage.forgetReplacedLog()
     groups[slot].firstJob = nextJob
     groups[slot].stateFile = receiving.name
     groups[slot].header = header

@@ -34,11 +34,12 @@ struct RivalTests {
 
   private func answer(
     _ bench: Bench, from number: UInt64, term: UInt64, last: EntryID = Self.rivalEnd,
-    _ configurations: [(index: UInt64, configuration: Configuration)]
+    _ configurations: [(index: UInt64, configuration: Configuration)], ancestors: [Digest] = []
   ) {
     let placed = configurations.map { Standing.Placed(index: LogIndex($0.index), configuration: $0.configuration) }
-    bench.receive(
-      from: number, term: term, .standing(Standing(last: last, told: nil, isRejoining: false, configurations: placed)))
+    var standing = Standing(last: last, told: nil, isRejoining: false, configurations: placed)
+    standing.ancestors = ancestors
+    bench.receive(from: number, term: term, .standing(standing))
   }
 
   private func answerAsRival(_ bench: Bench, from number: UInt64 = 2, term: UInt64 = 9) {
@@ -241,6 +242,39 @@ struct RivalTests {
     let (present, other) = (raft(bench).configuration.members, try member(6))
     try tellRows(bench, present, removed: [other], revision: 5)
     #expect(!follows(bench, present + [other]))
+  }
+
+  @Test("It follows if any peer shows that its own change came before", arguments: [2, 3] as [UInt64], [true, false])
+  func shownDescent(witness: UInt64, isSameEntry: Bool) throws {
+    let bench = try grown()
+    let (present, other) = (raft(bench).configuration, try member(6))
+    try tellRows(bench, present.members, removed: [other], revision: 5)
+    let earlier = Standing.Placed(index: LogIndex(isSameEntry ? 2 : 3), configuration: present)
+    let later = Configuration(members: present.members + [other])
+    answer(bench, from: witness, term: 8, [(30, later)], ancestors: [earlier.digest])
+    #expect(follows(bench, later.members) == isSameEntry)
+  }
+
+  @Test("Only a peer of protocol 4 is told the earlier configurations", arguments: [3, 4] as [UInt16])
+  func toldAncestors(version: UInt16) throws {
+    let bench = try grown()
+    bench.greet(2, versions: 1...version)
+    bench.receive(from: 2, term: 2, .question)
+    let told = bench.messages.compactMap { if case .standing(let standing) = $0.body { standing } else { nil } }
+    #expect(told.map(\.ancestors.count) == [version == 4 ? 2 : 0])
+  }
+
+  @Test("Earlier configurations outlast a cut of the log, but not a snapshot")
+  func keptAncestors() throws {
+    let bench = try grown()
+    let history = raft(bench).configurations(through: LogIndex(2))
+    var lineage = Lineage(founders: founders(bench))
+    lineage.follow(history)
+    lineage.follow([history[1]])
+    #expect(lineage.ancestors.map(\.digest) == history.map(\.digest))
+    lineage.forgetReplacedLog()
+    lineage.follow([history[1]])
+    #expect(lineage.ancestors.map(\.digest) == [history[1].digest])
   }
 
   @Test("It follows a peer that has a second unknown voter, if that one is still wanted")
