@@ -48,10 +48,10 @@ struct Call: Sendable {
       }
       var problem = Problem(error)
       if problem.status == .notFound, let nation = silent.first {
-        throw Problem.unavailable("it was not found, and '\(nation)' does not answer: ask again")
+        throw Problem.unavailable("'\(nation)' does not answer, and it was not found elsewhere: ask again")
       }
       if problem.status == .serviceUnavailable, !page.seeksSilent {
-        problem.message += ". If other nations answer, '_partial=true' searches without the silent one"
+        problem.message += ". If other nations answer, a new search with '_partial=true' leaves the silent one out"
       }
       throw problem
     }

@@ -59,6 +59,20 @@ public struct TransferCare: EncounterOperation {
   }
 }
 
+extension TransferCare: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
+  ) async {
+    guard service.nation != home, await store.isAway(service.nation, before: clock.rest) else { return }
+    performed.warnings.append(
+      EncounterWarning(
+        .notConfirmed,
+        "the call has left your list, but '\(service.nation)' does not answer and may not see it: "
+          + "ring \(service), or transfer the call back",
+        about: ["\(R4.Encounter.type)/\(encounter)"]))
+  }
+}
+
 extension DecisionView {
   /// Another status, if it is another.
   mutating func move(_ loaded: Loaded<R4.Encounter>, to status: EncounterStatus) throws(DecisionStop) -> VersionedID {

@@ -53,7 +53,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let noClinician = Code("no-clinician")
     /// The other nation's service has not got the task. It waits in the encounter's nation.
     public static let notHandedOver = Code("not-handed-over")
-    /// The task has left its nation, but the other nation may not know that it is free to claim.
+    /// A task or call has gone to another nation, which may not know that.
     public static let notConfirmed = Code("not-confirmed")
     /// The request went to a task that another service has taken over.
     public static let handedOver = Code("handed-over")

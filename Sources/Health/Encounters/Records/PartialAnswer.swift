@@ -25,7 +25,8 @@ extension EncounterStore {
       return PartialAnswer(value: try await read(without(silent)), silent: silent)
     } catch let error as EncounterError where error.code == .notFound && !silent.isEmpty {
       let names = silent.map { "'\($0)'" }.joined(separator: " and ")
-      throw EncounterError(.unavailable, "it was not found, and \(names) did not answer: ask again", about: error.about)
+      throw EncounterError(
+        .unavailable, "\(names) did not answer, and it was not found elsewhere: ask again", about: error.about)
     }
   }
 

@@ -114,6 +114,15 @@ struct AbsenceTests {
       for: call, from: Ward.welsh, try #require(Priority(.wales, "red")), at: R4.Location("the ferry"))
   }
 
+  @Test("The transfer of a call to a nation that is away warns, and can be taken back")
+  func transfer() async throws {
+    let call = try await ward.openCall(at: belfast).encounter.id
+    let (leaving, first) = (TransferCare(call, to: Ward.welsh, reason: "nearer"), request())
+    #expect(try await desk().perform(leaving, as: first).warnings.map(\.code) == [.notConfirmed])
+    #expect(try await ward.store.perform(leaving, as: first).warnings == [])
+    #expect(try await desk().perform(TransferCare(call, to: belfast, reason: "cut"), as: request()).warnings == [])
+  }
+
   @Test("A task for a nation that is away stays at home, is free at once, and does not leave later")
   func border() async throws {
     let (asking, first) = (try await askingWales(), request())
