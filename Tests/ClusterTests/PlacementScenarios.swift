@@ -89,6 +89,14 @@ extension ClusterScenarios {
       let partly = try await lab.quartet("cluster", "isolate", "supplier", "D", "--reason", "ransomware")
       #expect(partly.code == 75 && partly.text.contains("everywhere but in northern-ireland"), "\(partly.errors)")
       #expect(partly.errors.contains("only a restore helps"))
+      // Each of these waits for the silent nodes, so they run side by side.
+      async let status = lab.quartet("cluster", "status")
+      async let verifying = lab.quartet("cluster", "verify", "--timeout", "1s")
+      try await lab.refuses("cluster", "drill", "nation", Self.ruled, saying: "takes no writes from here")
+      let (seen, verified) = try await (status.text, verifying)
+      #expect(seen.contains("bring back 1 of \(home[0]) and \(home[2]). \(home[1]) is isolated"), "\(seen)")
+      #expect(seen.contains("has no leader on this side of the cut"), "\(seen)")
+      #expect(verified.code == 75 && verified.text.contains("keyspace \(Self.ruled) was not"), "\(verified.errors)")
       for name in home { try lab.resume(name) }
       _ = try await eventually("the nation has followed", within: .seconds(60)) {
         await voters(lab) == ["england-2", home[0], home[2]] ? true : nil

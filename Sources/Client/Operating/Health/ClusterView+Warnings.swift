@@ -7,7 +7,14 @@ extension ClusterView {
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
-      + keyspaces.filter { $0.leader == nil }.map { "\($0.name) has no leader" } + accessWarnings
+      + leaderWarnings + accessWarnings
+  }
+
+  private var leaderWarnings: [String] {
+    let isInside = keyspaces.contains(where: isInsideCut)
+    return keyspaces.filter { $0.leader == nil }.map(\.name).map { name in
+      "\(name) has no leader" + (isInside || cutOffKeyspaces.contains(name) ? " on this side of the cut" : "")
+    }
   }
 
   private var dissentWarnings: [String] {

@@ -75,8 +75,11 @@ package struct ClusterView: Sendable {
     let names = Set(nodes.compactMap(\.status).flatMap(\.groups).map(\.keyspace))
     let standard = ClusterDescription.standardKeyspaces
     let wanted = Set(rows.nodes.values.filter { $0.state == .member }.map(\.node.id.name))
+    let isolated = rows.nodes.values.map(\.node).filter {
+      rows.suppliers[Principal.label(ofSupplier: $0.supplier.name)]?.state == .isolated
+    }.map(\.id.name)
     return (standard.filter(names.contains) + names.subtracting(standard).sorted()).map {
-      KeyspaceHealth($0, of: nodes, wanted: wanted, home: HomeWish(of: $0, in: rows))
+      KeyspaceHealth($0, of: nodes, wanted: wanted, home: HomeWish(of: $0, in: rows), isolated: Set(isolated))
     }
   }
 

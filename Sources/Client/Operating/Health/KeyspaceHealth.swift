@@ -29,6 +29,7 @@ package struct KeyspaceHealth {
   /// It is nil unless the keyspace is to be ruled at home.
   package let home: HomeWish?
   private let nodes: [NodeAnswer]
+  private let isolated: Set<String>
   /// The present voters, by name: one list, or both halves of a joint configuration.
   private var halves: [[String]] = []
   /// The replica that a majority of the present voters follows. Failing that, one that leads these voters by its own
@@ -44,7 +45,11 @@ package struct KeyspaceHealth {
   private(set) var dependable: Set<String> = []
 
   /// - Parameter wanted: the members by the control rows. It is empty if there are no rows.
-  package init(_ name: String, of nodes: [NodeAnswer], wanted: Set<String> = [], home: HomeWish? = nil) {
+  package init(
+    _ name: String, of nodes: [NodeAnswer], wanted: Set<String> = [], home: HomeWish? = nil,
+    isolated: Set<String> = []
+  ) {
+    self.isolated = isolated
     self.name = name
     self.home = home
     self.nodes = nodes
@@ -208,7 +213,8 @@ package struct KeyspaceHealth {
     let whole = half.count { able.contains($0) || replica($0)?.facts.hasLostEntries == false }
     let needsAbsent = whole < Electorate.quorum(of: half.count) && half.contains { replica($0) == nil }
     return WriteProblem.Shortage(
-      able: able.count, voters: half.count, absent: missing.filter { !running.contains($0) }, idle: running.count,
+      able: able.count, voters: half.count, absent: missing.filter { !running.contains($0) },
+      isolated: missing.filter(isolated.contains), idle: running.count,
       waitsWithoutEnd: needsAbsent && running.contains { replica($0)?.facts.hasLostEntries ?? true })
   }
 

@@ -18,6 +18,8 @@ package enum WriteProblem: Hashable {
     package var voters: Int
     /// The voters that do not answer.
     var absent: [String]
+    /// Nobody must be told to bring these back.
+    var isolated: [String]
     /// How many voters answer, and take no part.
     var idle: Int
     /// Those that answer have lost data, so they cannot go on without a disk that is away.
@@ -29,7 +31,9 @@ package enum WriteProblem: Hashable {
       let needed = Electorate.quorum(of: voters)
       var text = "\(able) of \(voters) voters can take them, \(needed) are needed"
       let more = needed - able
-      if !absent.isEmpty { text += ": bring back \(more < absent.count ? "\(more) of " : "")\(list(absent))" }
+      let wanted = absent.filter { !isolated.contains($0) }
+      if !wanted.isEmpty { text += ": bring back \(more < wanted.count ? "\(more) of " : "")\(list(wanted))" }
+      if !isolated.isEmpty { text += ". \(list(isolated)) \(isolated.count == 1 ? "is" : "are") isolated" }
       if idle > 0 {
         text +=
           ". \(idle) more \(idle == 1 ? "runs but takes" : "run but take") no part; 'Look at' in the status says why"

@@ -53,6 +53,11 @@ package struct Drill {
     guard view.changes.isEmpty else {
       throw OperatingError.refused("members are being changed: wait until that has ended")
     }
+    if let stopped = view.keyspaces.first(where: { $0.problem != nil }) {
+      throw OperatingError(
+        .notApplied, "mayNotBeLost",
+        "there is no drill while \(stopped.name) takes no writes from here: see 'quartet cluster status'")
+    }
     let lost = Set(silenced)
     let margins = view.keyspaces.map { $0.name == own?.name ? $0.marginInCut : $0.margin(without: lost) }
     guard view.writesPossible, margins.allSatisfy(\.writesPossible) else {

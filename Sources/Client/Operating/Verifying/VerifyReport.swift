@@ -13,6 +13,8 @@ package struct VerifyReport: Sendable {
 
   package var keyspaces: [DigestComparison.Report]
   package var mended: [Mended] = []
+  /// These keyspaces were not compared, because no leader told their revision.
+  package var silent: [String] = []
 
   package var nodes: [DigestComparison.NodeReport] { keyspaces.flatMap(\.nodes) }
 
@@ -31,13 +33,24 @@ package struct VerifyReport: Sendable {
       }
       names = [keyspace]
     }
-    let members = await ClusterView.ask(client, cluster).nodes.map(\.file)
-    let sources = members.map { ClientDigestSource(client: client, name: $0.name, timeout: timeout) }
+    let sources = await ClusterView.ask(client, cluster).nodes.map { node in
+      // A silent node would cost the whole time-out in every keyspace.
+      ClientDigestSource(
+        client: client, name: node.name, timeout: node.status == nil ? min(timeout, .seconds(2)) : timeout)
+    }
+    var silent: [String] = []
     var reports: [DigestComparison.Report] = []
     for name in names {
       say("verifying \(name)")
       let query = RangeQuery(range: .all, limit: 1, keysOnly: true)
-      let all = try await client.keyspace(name).range(query, options: ReadOptions(timeout: timeout))
+      let all: Reply<RangeResult>
+      do throws(QuartetError) {
+        all = try await client.keyspace(name).range(query, options: ReadOptions(timeout: timeout))
+      } catch {
+        silent.append(name)
+        guard [.deadlineExceeded, .unavailable].contains(error.code), silent != names else { throw error }
+        continue
+      }
       var comparison = DigestComparison(keyspace: name, revision: all.revision, sources: sources)
       comparison.tell = { say("verifying \(name): \($0.text(keys: all.value.count, revision: all.revision))") }
       reports.append(await comparison.run())
@@ -46,7 +59,7 @@ package struct VerifyReport: Sendable {
       (node.status?.groups ?? []).filter { $0.rebuilds > 0 && names.contains($0.keyspace) }
         .map { Mended(node: node.file.name, keyspace: $0.keyspace) }
     }
-    return VerifyReport(keyspaces: reports, mended: mended)
+    return VerifyReport(keyspaces: reports, mended: mended, silent: silent)
   }
 }
 

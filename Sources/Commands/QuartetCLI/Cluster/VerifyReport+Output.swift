@@ -5,7 +5,7 @@ import QuartetOperating
 extension VerifyReport {
   var exit: ExitCode {
     if nodes.contains(where: { $0.isWrong }) { return .no }
-    return nodes.allSatisfy { $0.verdict == .equal } ? .ok : .partly
+    return silent.isEmpty && nodes.allSatisfy { $0.verdict == .equal } ? .ok : .partly
   }
 
   var text: String {
@@ -18,7 +18,8 @@ extension VerifyReport {
         ])
       }
     }
-    return (table.lines + ["", conclusion]).page
+    let skipped = silent.map { "keyspace \($0) was not verified, because no leader answered" }
+    return (table.lines + [""] + skipped + [conclusion]).page
   }
 
   private var conclusion: String {
@@ -28,7 +29,8 @@ extension VerifyReport {
       let list = mended.map { "\($0.node) (\($0.keyspace))" }.joined(separator: ", ")
       return "every node holds the same now; rebuilt from the others since it started: \(list); its log says why"
     case .partly:
-      return "what was verified is equal; not verified: " + names { !$0.isVerified }
+      let missing = names { !$0.isVerified }
+      return "what was verified is equal" + (missing.isEmpty ? "" : "; not verified: \(missing)")
     default:
       return "not equal or damaged: " + names { $0.isWrong }
     }
@@ -41,8 +43,9 @@ extension VerifyReport {
   }
 
   var json: JSONValue {
-    [
+    .object(present: [
       "verified": .bool(exit == .ok),
+      "silent_keyspaces": silent.isEmpty ? nil : .array(silent.map { .string($0) }),
       "rebuilt": .array(mended.map { ["node": .string($0.node), "keyspace": .string($0.keyspace)] }),
       "keyspaces": .array(
         keyspaces.map { keyspace in
@@ -51,7 +54,7 @@ extension VerifyReport {
             "rows": .integer(keyspace.rows), "nodes": .array(keyspace.nodes.map(\.json)),
           ]
         }),
-    ]
+    ])
   }
 }
 

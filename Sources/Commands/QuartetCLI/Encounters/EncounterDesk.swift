@@ -196,7 +196,8 @@ struct EncounterDesk: Sendable {
     guard let text = invocation.text("--priority") else { return nil }
     if let priority = Priority(nation, text) ?? Priority(other ?? nation, text) { return priority }
     if let urgency = Priority.Urgency(rawValue: text) { return Priority(urgency) }
-    throw .usage("--priority takes a code of \(nation), as C2 in England or red in Wales, or one of "
+    let codes = Priority.ambulance(of: nation).map(\.code).joined(separator: ", ")
+    throw .usage("--priority takes a code of \(nation) (\(codes)), or one of "
       + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
   }
 
