@@ -44,6 +44,18 @@ import Testing
         "use paper, and enter it later with --at"))
   }
 
+  @Test("A refusal begins with the silent nation, and a wrong priority lists the nation's own")
+  func causes() async throws {
+    let call = try await shift.call(at: "wales/7A1AU")
+    let wrong = try await shift.failure(
+      "encounter", "dispatch", call, "--service", "wales/RT4", "--priority", "amber", "--to", "the quay")
+    #expect(wrong.message.contains("a code of wales (purple, red, "))
+    let registered = try await shift.json("patient", "register", "--nation", "wales", "--number", "9434765919")
+    silence(.wales)
+    let refusal = try await shift.failure("allergy", "list", try #require(registered["patient"]).id())
+    #expect(refusal.message.hasPrefix("'wales' did not answer"), "\(refusal)")
+  }
+
   @Test("Every command that only reads takes --max-age, and says the age first")
   func everyRead() async throws {
     let call = try await shift.call(at: "england/X26", "--number", "9434765919", "--new")
