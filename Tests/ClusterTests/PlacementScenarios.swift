@@ -42,9 +42,10 @@ extension ClusterScenarios {
       await lab.status(home[0])?.groups.first { $0.keyspace == keyspace }?.voters.sorted() ?? []
     }
 
-    private func untilStatus(_ lab: LabCluster, says text: String) async throws {
-      _ = try await eventually("status says '\(text)'", within: .seconds(60), every: .milliseconds(200)) {
-        try await lab.quartet("cluster", "status").text.contains(text) ? true : nil
+    private func untilStatus(_ lab: LabCluster, says texts: String...) async throws {
+      _ = try await eventually("status says \(texts)", within: .seconds(60), every: .milliseconds(200)) {
+        let status = try await lab.quartet("cluster", "status").text
+        return texts.allSatisfy { status.contains($0) } ? true : nil
       }
     }
 
@@ -70,7 +71,7 @@ extension ClusterScenarios {
         let inside = try await lab.quartet("cluster", "status", "--json").text.filter { !$0.isWhitespace }
         #expect(inside.contains("\"cut_off\":true") && inside.contains("northern-irelandtakeswrites."), "\(inside)")
         try lab.pause(home[1])
-        try await untilStatus(lab, says: "start its voters there that are down")
+        try await untilStatus(lab, says: "start its voters there that are down", "No keyspace takes writes from here")
         try lab.resume(home[1])
         for name in abroad { try lab.resume(name) }
         try await lab.untilCaughtUp()
@@ -88,7 +89,7 @@ extension ClusterScenarios {
       try await untilStatus(lab, says: "Restore nothing until you know")
       let partly = try await lab.quartet("cluster", "isolate", "supplier", "D", "--reason", "ransomware")
       #expect(partly.code == 75 && partly.text.contains("everywhere but in northern-ireland"), "\(partly.errors)")
-      #expect(partly.errors.contains("only a restore helps"))
+      #expect(partly.errors.contains("only a restore helps") && partly.errors.contains("nation's writes too"))
       // Each of these waits for the silent nodes, so they run side by side.
       async let status = lab.quartet("cluster", "status")
       async let verifying = lab.quartet("cluster", "verify", "--timeout", "1s")
@@ -96,6 +97,7 @@ extension ClusterScenarios {
       let (seen, verified) = try await (status.text, verifying)
       #expect(seen.contains("bring back 1 of \(home[0]) and \(home[2]). \(home[1]) is isolated"), "\(seen)")
       #expect(seen.contains("has no leader on this side of the cut"), "\(seen)")
+      #expect(verified.errors.contains("verified 4 keyspaces on 5 nodes"), "\(verified.errors)")
       #expect(verified.code == 75 && verified.text.contains("keyspace \(Self.ruled) was not"), "\(verified.errors)")
       for name in home { try lab.resume(name) }
       _ = try await eventually("the nation has followed", within: .seconds(60)) {

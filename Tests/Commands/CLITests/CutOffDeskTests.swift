@@ -35,6 +35,16 @@ import Testing
     await #expect(throws: EncounterError.self) { try await shift.store.everything(of: try #require(ResourceID(call))) }
   }
 
+  @Test("The list of open calls succeeds, and names the nation whose transfers it may lack")
+  func openCalls() async throws {
+    let call = try await shift.call(at: "england/X26")
+    silence(.wales)
+    let (words, recorder) = (["encounter", "list", "--open", "england/X26"], Recorder())
+    #expect(try await shift.run(words, recorder) == .ok)
+    #expect(recorder.output.contains(call) && recorder.errors.contains("'wales' does not answer"))
+    #expect(try await shift.json(words: words)["silent"] == ["wales"])
+  }
+
   @Test("A read that gets no answer names --max-age, and a write names paper")
   func advice() async throws {
     silence(.wales)

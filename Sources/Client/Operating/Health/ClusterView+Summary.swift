@@ -23,6 +23,9 @@ extension ClusterView {
     }
     let well = keyspaces.count { $0.problem == nil }
     if problems.isEmpty { return well == 1 ? "The keyspace takes writes." : "All \(well) keyspaces take writes." }
+    if well == 0, let own = keyspaces.first(where: isInsideCut), let problem = own.problem {
+      return "No keyspace takes writes from here, and no node abroad answers. In \(own.name), \(problem.cause)."
+    }
     if well == 0, problems.count == 1 { return Self.sentence("No keyspace takes writes", problems[0].problem) }
     if well == 1, let own = keyspaces.first(where: { $0.problem == nil && isInsideCut(of: $0) }) {
       return "\(own.name) takes writes. The other keyspaces take none from here: no node abroad answers."

@@ -35,7 +35,7 @@ enum VerifyCommand {
         }
         console.progress(text, isMilestone: isLogged)
       }
-      let nodes = report.keyspaces.first?.nodes.count ?? 0
+      let nodes = Set(report.nodes.filter(\.isVerified).map(\.name)).count
       console.progress("verified \(report.keyspaces.count) keyspaces on \(nodes) nodes", isMilestone: true)
       if invocation.isJSON { console.json(report.json) } else { console.write(report.text) }
       return report.exit

@@ -197,7 +197,7 @@ struct EncounterDesk: Sendable {
     if let priority = Priority(nation, text) ?? Priority(other ?? nation, text) { return priority }
     if let urgency = Priority.Urgency(rawValue: text) { return Priority(urgency) }
     let codes = Priority.ambulance(of: nation).map(\.code).joined(separator: ", ")
-    throw .usage("--priority takes a code of \(nation) (\(codes)), or one of "
+    throw .usage("--priority takes a code of \(nation) (\(codes)); a triage or callback also takes "
       + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
   }
 

@@ -111,7 +111,8 @@ enum SupplierCommands {
         json.setMember("keyspaces_cut_off", to: .array(cutOff.map { .string($0) }))
         console.say(
           "warning: \(WriteProblem.list(cutOff)) is out of touch and ruled at home. There the supplier keeps its votes and "
-            + "its access until the network is back, unless somebody stops its machines. Ask there first whether "
+            + "its access until the network is back, unless somebody stops its machines. That stops the nation's "
+            + "writes too, if they need its votes. Ask there first whether "
             + "the other suppliers' voters run. If too many of them are lost for good, only a restore helps afterwards")
       }
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }

@@ -63,7 +63,9 @@ extension TransferCare: FollowedUp {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    guard service.nation != home, await store.isAway(service.nation, before: clock.rest) else { return }
+    // Nothing waits for that nation, so a caller with a long time-out needs the warning too.
+    let patience = min(clock.rest, AbsenceWatch.timeoutMax)
+    guard service.nation != home, await store.isAway(service.nation, before: patience) else { return }
     performed.warnings.append(
       EncounterWarning(
         .notConfirmed,

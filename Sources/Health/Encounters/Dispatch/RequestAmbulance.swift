@@ -159,6 +159,18 @@ public struct RequestAmbulance: EncounterOperation {
   }
 }
 
+extension RequestAmbulance: CheckedFirst {
+  /// A call that was transferred here stays in its first nation's keyspace, and the patient cannot wait for that.
+  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+  {
+    guard let home, home != service.nation, await store.isAway(home, before: clock.rest) else { return }
+    throw EncounterError(
+      .unavailable,
+      "'\(home)' keeps this call and does not answer: unless \(service) has a task for it, "
+        + "open a new call there for the same patient, and dispatch that")
+  }
+}
+
 extension RequestAmbulance: FollowedUp {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>

@@ -119,8 +119,21 @@ struct AbsenceTests {
     let call = try await ward.openCall(at: belfast).encounter.id
     let (leaving, first) = (TransferCare(call, to: Ward.welsh, reason: "nearer"), request())
     #expect(try await desk().perform(leaving, as: first).warnings.map(\.code) == [.notConfirmed])
+    var patient = first
+    patient.deadline = .seconds(30)
+    #expect(try await desk().perform(leaving, as: patient).warnings.map(\.code) == [.notConfirmed])
     #expect(try await ward.store.perform(leaving, as: first).warnings == [])
     #expect(try await desk().perform(TransferCare(call, to: belfast, reason: "cut"), as: request()).warnings == [])
+  }
+
+  @Test("An ambulance for a call that came from there is refused at once, with the advice to open a new call")
+  func transferredCall() async throws {
+    let call = try await ward.openCall(at: Ward.welsh).encounter.id
+    try await ward.store.perform(TransferCare(call, to: belfast, reason: "nearer"), as: request())
+    let asking = RequestAmbulance(
+      for: call, from: belfast, try #require(Priority(.northernIreland, "C1")), at: R4.Location("the ferry"))
+    let refusal = await #expect(throws: EncounterError.self) { try await desk().perform(asking, as: request()) }
+    #expect(refusal?.code == .unavailable && refusal?.message.contains("open a new call") == true)
   }
 
   @Test("A task for a nation that is away stays at home, is free at once, and does not leave later")

@@ -34,13 +34,21 @@ extension EncounterDesk {
     switch given[0] {
     case "--open":
       let service = try neededService("--open", "whose encounters")
-      return listEncounters(try await store.openEncounters(at: service, limit: limit, timeout: timeout))
+      async let absent = try? store.silentNations(within: min(timeout, .seconds(1)))
+      let open = try await store.openEncounters(at: service, limit: limit, timeout: timeout)
+      let silent = (await absent ?? []).filter { $0 != service.nation }
+      listEncounters(open, silent: silent)
+      for nation in silent {
+        console.say(
+          "warning: '\(nation)' does not answer, so calls transferred from there may be missing or out of date")
+      }
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "whose encounters"), called: "--patient")
       let found = try await despiteSilence { try await $0.encounters(of: patient, limit: limit, timeout: timeout) }
       try noteAccess(to: patient)
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")
-      return listEncounters(found.value, silent: found.silent)
+      listEncounters(found.value, silent: found.silent)
+      return report(silent: found.silent)
     case "--slots":
       let nation = try neededNation("where the service is")
       try await listSlots(
@@ -55,7 +63,7 @@ extension EncounterDesk {
     return .ok
   }
 
-  private func listEncounters(_ found: [EncounterFound], silent: [Nation] = []) -> ExitCode {
+  private func listEncounters(_ found: [EncounterFound], silent: [Nation]) {
     if invocation.isJSON {
       console.json([
         "encounters": .array(
@@ -67,7 +75,7 @@ extension EncounterDesk {
             ]
           }), "silent": silent.json,
       ])
-      return report(silent: silent)
+      return
     }
     var table = TextTable(["ENCOUNTER", "START", "STATUS", ">RANK"])
     for one in found {
@@ -75,6 +83,5 @@ extension EncounterDesk {
       table.add([one.encounter.text, start, one.status.rawValue, one.rank.map { "\($0)" } ?? "-"])
     }
     console.write(table.text)
-    return report(silent: silent)
   }
 }
