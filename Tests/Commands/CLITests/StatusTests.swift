@@ -217,7 +217,7 @@ struct MadeUpCluster {
   func oneKeyspace() {
     expect(
       MadeUpCluster(leaders: ["wales": "wales-1"]),
-      "england takes no writes: it has no leader. An election takes about a second: ask again. "
+      "england takes no writes: it has no leader. An election takes about a second: ask again, then see RECOVERY.md. "
         + "Reads are answered where a stale answer will do. The other keyspace takes writes.", .unavailable)
     expect(
       MadeUpCluster(refusals: ["wales": "a majority of the replicas is out of service"]),

@@ -48,7 +48,7 @@ package enum WriteProblem: Hashable {
   package var cause: String {
     switch self {
     case .noMajority(let shortage): return shortage.cause
-    case .noLeader: return "it has no leader. An election takes about a second: ask again"
+    case .noLeader: return "it has no leader. An election takes about a second: ask again, then see RECOVERY.md"
     case .noRoom(let names):
       return "\(Self.list(names)) \(names.count == 1 ? "is" : "are") low on disk space: free space there, or add disks"
     case .full(let names):
