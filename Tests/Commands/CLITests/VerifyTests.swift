@@ -123,6 +123,16 @@ private struct TableCheckingSource: DigestSource {
     #expect(told.withLock { $0 } == [2, 5])
   }
 
+  @Test("A keyspace that was not compared gives no success, and readmits no node")
+  func silentKeyspace() async {
+    var report = VerifyReport(keyspaces: [await compare(sources())])
+    #expect(report.isEqualEverywhere("node-1"))
+    report.silent = ["northern-ireland"]
+    #expect(!report.isEqualEverywhere("node-1"))
+    #expect(report.exit == .partly)
+    #expect(report.json["silent_keyspaces"] == ["northern-ireland"])
+  }
+
   @Test("An empty keyspace is verified too")
   func empty() async {
     let report = await compare(sources().map { FakeSource(name: $0.name, rows: []) })

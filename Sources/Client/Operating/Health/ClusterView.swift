@@ -75,11 +75,9 @@ package struct ClusterView: Sendable {
     let names = Set(nodes.compactMap(\.status).flatMap(\.groups).map(\.keyspace))
     let standard = ClusterDescription.standardKeyspaces
     let wanted = Set(rows.nodes.values.filter { $0.state == .member }.map(\.node.id.name))
-    let isolated = rows.nodes.values.map(\.node).filter {
-      rows.suppliers[Principal.label(ofSupplier: $0.supplier.name)]?.state == .isolated
-    }.map(\.id.name)
+    let isolated = Set(rows.nodes.values.filter { $0.state == .isolated }.map(\.node.id.name))
     return (standard.filter(names.contains) + names.subtracting(standard).sorted()).map {
-      KeyspaceHealth($0, of: nodes, wanted: wanted, home: HomeWish(of: $0, in: rows), isolated: Set(isolated))
+      KeyspaceHealth($0, of: nodes, wanted: wanted, home: HomeWish(of: $0, in: rows), isolated: isolated)
     }
   }
 

@@ -176,9 +176,7 @@ package struct SupplierReadmission {
 
   private func compare(timeout: Interval) async throws {
     let report = try await VerifyReport.verify(nil, learning.client, file, timeout: timeout) { _ in }
-    let doubtful = learners.filter { name in
-      !report.keyspaces.allSatisfy { $0.nodes.contains { $0.name == name && $0.isVerified && !$0.isWrong } }
-    }
+    let doubtful = learners.filter { !report.isEqualEverywhere($0) }
     guard doubtful.isEmpty else {
       throw OperatingError(
         .partly, "notVerified",

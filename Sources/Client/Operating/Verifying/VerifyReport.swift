@@ -18,6 +18,11 @@ package struct VerifyReport: Sendable {
 
   package var nodes: [DigestComparison.NodeReport] { keyspaces.flatMap(\.nodes) }
 
+  /// Whether a node was compared in every keyspace, and nothing was wrong with it.
+  func isEqualEverywhere(_ node: String) -> Bool {
+    silent.isEmpty && keyspaces.allSatisfy { $0.nodes.contains { $0.name == node && $0.isVerified && !$0.isWrong } }
+  }
+
   /// Compares what the members hold.
   /// - Parameters:
   ///   - keyspace: nil for all.

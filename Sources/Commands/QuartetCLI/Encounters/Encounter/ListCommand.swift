@@ -36,11 +36,13 @@ extension EncounterDesk {
       let service = try neededService("--open", "whose encounters")
       async let absent = try? store.silentNations(within: min(timeout, .seconds(1)))
       let open = try await store.openEncounters(at: service, limit: limit, timeout: timeout)
-      let silent = (await absent ?? []).filter { $0 != service.nation }
+      // The question fails if no nation answers it in time.
+      let silent = (await absent ?? Nation.allCases).filter { $0 != service.nation }
       listEncounters(open, silent: silent)
       for nation in silent {
         console.say(
-          "warning: '\(nation)' does not answer, so calls transferred from there may be missing or out of date")
+          "warning: '\(nation)' does not answer or may not be read, "
+            + "so calls transferred from there may be missing or out of date")
       }
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "whose encounters"), called: "--patient")
