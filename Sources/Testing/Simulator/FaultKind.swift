@@ -65,6 +65,9 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   /// Other nations are ruled at home than before; such a nation is cut off until it has committed an entry.
   case homeRulesChanged, ruledNationCut
 
+  /// The kinds of ``PartialFailure``.
+  case clientPortsClosed, largeMessagesDropped, slowSupplier, stuckThread
+
   /// Whether worlds of a profile have such a fault.
   public func occurs(in profile: SimulationProfile) -> Bool {
     switch self {
@@ -74,6 +77,7 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
     // There a row rots with its page.
     case .rottenRow, .divergedReplica: profile != .disk && profile != .members
     case .restoredMachine: profile != .disk
+    case .clientPortsClosed, .largeMessagesDropped, .slowSupplier, .stuckThread: profile == .core || profile == .disk
     case .restoredRivals, .earlierDiskStarted: profile == .core || profile == .members
     case .memberReplaced, .memberRemoved, .changeChanged, .oldDiskStarted, .supplierIsolated, .supplierReadmitted,
       .copiesChangedVoters, .homeRulesChanged, .ruledNationCut:

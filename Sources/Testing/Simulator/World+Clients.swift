@@ -64,6 +64,7 @@ extension World {
       if case .read(let request) = current.call.body { .read(keyspace: keyspace, request) } else {
         .propose(keyspace: keyspace, command: current.command)
       }
+    guard !loses(body, ofClient: position, to: node) else { return }
     let token = ClientToken(connection: UInt64(position), number: number)
     repeatSometimes(node, token, body)
     arrive(node, .client(token, body))

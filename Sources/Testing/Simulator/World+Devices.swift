@@ -98,6 +98,7 @@ extension World {
   }
 
   func logWritten(_ node: Int, _ incarnation: Int, _ count: Int) {
+    if isStuck(.log, of: node) { return }
     guard isCurrent(node, incarnation), let worker = nodes[node].logWorker else { return }
     if let later = diskAnswers(node) {
       return queue.schedule(.logWritten(node: node, incarnation: incarnation, count: count), at: later)
@@ -158,6 +159,7 @@ extension World {
   }
 
   func stateWorked(_ node: Int, _ incarnation: Int) {
+    if isStuck(.state, of: node) { return }
     guard isCurrent(node, incarnation), let worker = nodes[node].worker, let work = nodes[node].state.queue.first else {
       return
     }
@@ -201,6 +203,7 @@ extension World {
   }
 
   func snapshotChecked(_ node: Int, _ incarnation: Int, _ operation: StateOperation) {
+    if isStuck(.snapshot, of: node) { return }
     guard isCurrent(node, incarnation), let stores = nodes[node].stores,
       case .verify(let group, let transfer, let name, let description) = operation
     else { return }
@@ -235,6 +238,7 @@ extension World {
   }
 
   func read(_ node: Int, _ incarnation: Int, _ job: ReadJob) {
+    if isStuck(.readers, of: node) { return }
     guard isCurrent(node, incarnation) else { return }
     if let later = diskAnswers(node) {
       return queue.schedule(.read(node: node, incarnation: incarnation, job), at: later)

@@ -82,6 +82,7 @@ extension World {
   }
 
   func transmit(_ frame: PeerFrame, from: Int, to: Int, toIncarnation: Int, link: LinkID) {
+    if partialFailure?.drops(frame, from: from, to: to) == true { return }
     let delivery = network.deliver(from: from, to: to, at: now, random: &random)
     for fault in delivery.faults {
       count(fault)

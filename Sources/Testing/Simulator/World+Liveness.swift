@@ -44,7 +44,7 @@ extension World {
   }
 
   /// Whether `nodes` can make leaders of every group, and be made whole by them.
-  private func suffice(_ nodes: [Int]) -> Bool { canServe(nodes.filter { !hasRot($0) && !returning.contains($0) }) }
+  func suffice(_ nodes: [Int]) -> Bool { canServe(nodes.filter { !hasRot($0) && !returning.contains($0) }) }
 
   /// Enough nodes for every group, and seldom more than that: often those that are left when a nation or a supplier is gone.
   private func drawCore() -> [Int] {
@@ -53,6 +53,8 @@ extension World {
     // To tell which of two replicas is right takes a majority that can be caught up without either's state: it may need
     // everybody.
     guard !random.oneIn(4), diverged.isEmpty else { return core }
+    // A partial failure needs a supplier to spare.
+    if mayFailPartially, options.seed % 3 == 0 { return core }
     let topology = plan.topology
     let domain =
       switch random.below(3) {
@@ -77,15 +79,17 @@ extension World {
     let inward = core.map { Pair(from: $0, to: node) }
     switch fate {
     case .down: if nodes[node].isUp { kill(node) }
-    case .paused:
-      guard nodes[node].isUp else { return }
-      // Whoever was paused for a while is so for good.
-      if nodes[node].pausedUntil == nil { nodes[node].pausedAt = reading(node) }
-      nodes[node].pausedUntil = .never
+    case .paused: pauseForGood(node)
     case .cut: _ = network.cut(outward + inward, .partition)
     case .mute: _ = network.cut(outward, .oneWayPartition)
     case .deaf: _ = network.cut(inward, .oneWayPartition)
     }
+  }
+
+  func pauseForGood(_ node: Int) {
+    guard nodes[node].isUp else { return }
+    if nodes[node].pausedUntil == nil { nodes[node].pausedAt = reading(node) }
+    nodes[node].pausedUntil = .never
   }
 
   /// Whether a node takes part in what must come right, or might.
@@ -135,7 +139,8 @@ extension World {
     }
     for (slot, group) in genesis.groups.enumerated() {
       var first: (applied: UInt64, chain: Digest, set: Digest)?
-      guard let leader = leader(of: group.group), core.contains(leader) else { return "nobody leads '\(group.keyspace)'" }
+      guard let leader = leader(of: group.group), core.contains(leader) || partialFailure?.nodes.contains(leader) == true
+      else { return "nobody leads '\(group.keyspace)'" }
       if nodes[leader].replicas?.configuration(of: group.group)?.isJoint ?? false {
         return "'\(group.keyspace)' is between two configurations"
       }

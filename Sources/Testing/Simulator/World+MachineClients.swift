@@ -100,6 +100,7 @@ extension World {
       guard let id = clients[position].machine?.connections[link.rawValue], var connection = connections[id] else {
         return
       }
+      if loses(request.body, ofClient: position, to: connection.node) { connection.isDead = true }
       guard let way = way(over: &connection, toNode: true) else { return connections[id] = connection }
       connection.lastToNode = max(connection.lastToNode, now + way)
       connections[id] = connection

@@ -112,6 +112,9 @@ public final class World {
   var diverged: Set<Rotten> = []
   /// The nodes that are healed at the end.
   var core: [Int] = []
+  var partialFailure: PartialFailure?
+  /// When the clients were last asked to write under that failure, in lived time.
+  var lastRoundBegan: Interval?
   var probes = [Int](repeating: 0, count: Probe.allCases.count)
   /// By group: the newest joint configuration that was begun.
   var entered: [EntryPlace?] = SimulatedTopology.keyspaces.map { _ in nil }
@@ -242,13 +245,13 @@ public final class World {
     while violation == nil, let next = queue.pop() {
       now = max(now, next.at)
       turn?.clock.move(to: now)
-      if lived > options.faultyTime + healingTime { break }
+      if lived > (lastRoundBegan ?? options.faultyTime) + healingTime { break }
       if !isHealing, lived >= options.faultyTime { heal() }
       eventCount += 1
       carryOut(next.what)
       if queue.count > World.underWayMax { violation = violation ?? "overload: \(queue.count) things are under way at once" }
       if isHealing, now >= nextLook {
-        if hasComeRight { break }
+        if hasComeRight, !continuePartialFailure() { break }
         nextLook = now + .milliseconds(5)
       }
     }

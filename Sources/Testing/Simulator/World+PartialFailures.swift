@@ -1,0 +1,68 @@
+import QuartetBase
+import QuartetRaft
+import QuartetWire
+
+/// The last phase of a world: once it has recovered, one supplier half fails for good, and clients must still be served.
+extension World {
+  /// Longer than a simulated leader waits before it transfers to a preferred node.
+  private static let pauseBetweenRounds: Interval = .seconds(4)
+
+  var mayFailPartially: Bool { FaultKind.clientPortsClosed.occurs(in: options.profile) }
+
+  /// Makes the clients write and read again under the failure. Returns false if the world is over.
+  func continuePartialFailure() -> Bool {
+    let pause = partialFailure == nil ? Interval.zero : World.pauseBetweenRounds
+    if partialFailure == nil { beginPartialFailure() }
+    guard let rounds = partialFailure?.roundsLeft, rounds > 0 else { return false }
+    partialFailure?.roundsLeft = rounds - 1
+    lastRoundBegan = lived + pause
+    writtenAtEnd = []
+    checks.finished = []
+    for position in clients.indices {
+      clients[position].hasReadAll = false
+      queue.schedule(.clientActs(client: position), at: now + pause + thinkTime())
+    }
+    return true
+  }
+
+  private func beginPartialFailure() {
+    guard mayFailPartially, let victims = drawSupplierToFail() else { return }
+    let kind = PartialFailure.Kind(&random)
+    partialFailure = PartialFailure(kind: kind, nodes: victims)
+    note("\(names(victims)) half fail for good: \(kind)")
+    count(kind.fault)
+    core.removeAll(where: victims.contains)
+    for client in homes.indices where victims.contains(homes[client]) {
+      homes[client] = core[random.below(core.count)]
+    }
+    for node in victims {
+      if kind == .slow { slowDown(node) }
+      if kind == .stuck(.reactor) { pauseForGood(node) }
+    }
+  }
+
+  /// Returns the nodes of a supplier that leads a keyspace, and without which two suppliers with a quorum are left.
+  private func drawSupplierToFail() -> [Int]? {
+    for leader in shuffled(clients.compactMap { self.leader(of: $0.group) }) {
+      let others = core.filter { nodes[$0].supplier != nodes[leader].supplier }
+      guard Set(others.map { nodes[$0].supplier }).count >= 2, suffice(others) else { continue }
+      return core.filter { !others.contains($0) }
+    }
+    return nil
+  }
+
+  private func slowDown(_ node: Int) {
+    nodes[node].diskFactor = Interval.seconds(3).nanoseconds / plan.fsyncMax.nanoseconds
+    for other in core { network.strain(Pair(from: node, to: other), extra: plan.timing.heartbeat) }
+  }
+
+  func isStuck(_ thread: PartialFailure.Thread, of node: Int) -> Bool {
+    partialFailure?.blocks(thread, of: node) == true
+  }
+
+  /// Whether a request to the client port of `node` is lost.
+  func loses(_ request: ClientRequest.Body, ofClient position: Int, to node: Int) -> Bool {
+    guard let failure = partialFailure else { return false }
+    return failure.closesClientPort(of: node) || failure.drops(request, from: homes[position], to: node)
+  }
+}
