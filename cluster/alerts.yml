@@ -4,8 +4,11 @@ groups:
   - name: quartet
     rules:
       - alert: QuartetRefusesWrites
-        expr: max by (job, keyspace) (quartet_group_takes_writes) == 0
-        for: 30s
+        # The leader measures its writes. The other nodes decide only if no leader is scraped.
+        expr: >-
+          (max by (job, keyspace) (quartet_group_takes_writes and ignoring (role) quartet_group_role{role="leader"} == 1)
+          or max by (job, keyspace) (quartet_group_takes_writes)) == 0
+        for: 2s
         labels:
           severity: critical
         annotations:

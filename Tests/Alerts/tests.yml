@@ -5,7 +5,7 @@ rule_files:
 evaluation_interval: 1m
 
 tests:
-  - name: a keyspace alerts only when no node says that it takes writes, and not for an election
+  - name: without a leader, a keyspace alerts only when no node says that it takes writes, and not for an election
     interval: 1m
     input_series:
       - {series: 'quartet_group_takes_writes{job="q", instance="a", keyspace="wales"}', values: 0x9}
@@ -15,6 +15,23 @@ tests:
       - {eval_time: 1m, alertname: QuartetRefusesWrites}
       - {eval_time: 2m, alertname: QuartetRefusesWrites}
       - eval_time: 5m
+        alertname: QuartetRefusesWrites
+        exp_alerts:
+          - exp_labels: {job: q, keyspace: wales, severity: critical}
+            exp_annotations:
+              summary: The keyspace wales takes no writes.
+              runbook: RECOVERY.md#writes-are-refused
+
+  - name: a leader that completes no writes alerts, whatever its followers say
+    interval: 1m
+    input_series:
+      - {series: 'quartet_group_role{job="q", instance="a", keyspace="wales", role="leader"}', values: 1x9}
+      - {series: 'quartet_group_role{job="q", instance="b", keyspace="wales", role="leader"}', values: 0x9}
+      - {series: 'quartet_group_takes_writes{job="q", instance="a", keyspace="wales"}', values: 1 1 1 0x6}
+      - {series: 'quartet_group_takes_writes{job="q", instance="b", keyspace="wales"}', values: 0 0 0 1x6}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: QuartetRefusesWrites}
+      - eval_time: 4m
         alertname: QuartetRefusesWrites
         exp_alerts:
           - exp_labels: {job: q, keyspace: wales, severity: critical}

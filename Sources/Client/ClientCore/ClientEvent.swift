@@ -30,6 +30,8 @@ public enum ClientEvent: Sendable {
 public enum ClientEffect: Sendable {
   /// Connect, send the preamble; then tell `connected` or `closed`.
   case connect(LinkID, address: String)
+  /// The same to the leader `node`, through the node that has the client address `relay`.
+  case connectThrough(LinkID, relay: String, node: String)
   /// Write out what was sent, then close. `closed` may follow or not.
   case disconnect(LinkID)
   case send(LinkID, ClientRequest)

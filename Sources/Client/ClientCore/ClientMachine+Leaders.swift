@@ -75,9 +75,9 @@ extension ClientMachine {
   /// Sends again what waits at deposed leaders, under the same name; the first answer that tells counts. It may wait at
   /// any node: one that was cut off may have stepped down long before somebody else is known to lead. What is on its way
   /// to the new leader already is not sent there once more, or copies would beget copies.
-  private mutating func reroute(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
+  mutating func reroute(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
     var isThere: Set<CallID> = []
-    if let target = routes[slot].leader.flatMap({ self.node(named: $0) }) {
+    if let target = routes[slot].leader.flatMap({ path(to: $0) }) {
       for number in nodes[target].sent {
         if case .call(let id)? = outstanding[number]?.purpose { isThere.insert(id) }
       }
@@ -96,7 +96,7 @@ extension ClientMachine {
   /// Not one that is silent to this client and to another node: a write that waits here ends as not applied, and one that
   /// was sent there as unknown.
   private func writableLeader(_ slot: Int) -> Int? {
-    guard let leader = routes[slot].leader, let node = node(named: leader), nodes[node].isUsable else { return nil }
+    guard let leader = routes[slot].leader, let node = path(to: leader), nodes[node].carriesWrites else { return nil }
     return nodes[node].isSuspect && routes[slot].leaderlessAt != nil ? nil : node
   }
 
@@ -194,6 +194,7 @@ extension ClientMachine {
     guard let oldest = [firstDue, firstSent].compactMap({ $0 }).min() else { return }
 
     let silence = now - max(nodes[node].lastHeard, oldest)
+    nodes[node].silence = silence
     if silence >= configuration.deadAfter {
       noteUnreachable(nodes[node].link)
       return drop(node, "silent for \(silence)", at: now, into: &effects)

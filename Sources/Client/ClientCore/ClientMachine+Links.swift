@@ -16,7 +16,11 @@ extension ClientMachine {
     nodes[node].link = link
     nodes[node].lastHeard = now
     links[link] = node
-    effects.append(.connect(link, address: nodes[node].address))
+    if let relay = nodes[node].relay {
+      effects.append(.connectThrough(link, relay: relay.address, node: nodes[node].name))
+    } else {
+      effects.append(.connect(link, address: nodes[node].address))
+    }
     agenda.add(.giveUp(link), at: now + configuration.connectTimeout)
   }
 
@@ -43,6 +47,8 @@ extension ClientMachine {
 
   mutating func closed(_ link: LinkID, _ reason: String, at now: Moment, into effects: inout [ClientEffect]) {
     guard let node = links.removeValue(forKey: link) else { return }
+    let wasPath = path(to: nodes[node].name) == node
+    nodes[node].relay?.isInUse = false
     if nodes[node].state != .ready { nodes[node].turnToOtherAddress() }
     nodes[node].state = .down
     nodes[node].problem = reason
@@ -52,13 +58,16 @@ extension ClientMachine {
     nodes[node].listedWhileLeaderless = nil
     nodes[node].isAskedForMap = false
     nodes[node].failures += 1
+    let doubled = Self.backOffMin * (1 << Int64(min(nodes[node].failures - 1, 5)))
+    let pause = min(doubled, Self.backOffMax)
+    if nodes[node].relay != nil { nodes[node].avoidUntil = now + generator.interval(pause / 2, pause) }
     if nodes[node].wantsConnection {
-      let doubled = Self.backOffMin * (1 << Int64(min(nodes[node].failures - 1, 5)))
-      let pause = min(doubled, Self.backOffMax)
       agenda.add(.connect(node: node), at: now + generator.interval(pause / 2, pause))
       seek(node, at: now, into: &effects)
     }
-    for slot in routes.indices where routes[slot].leader == nodes[node].name { beginEpoch(slot) }
+    for slot in routes.indices where routes[slot].leader == nodes[node].name && (wasPath || nodes[node].isForeign) {
+      beginEpoch(slot)
+    }
     let sent = nodes[node].sent
     nodes[node].sent = []
     nodes[node].live = 0
@@ -173,6 +182,9 @@ extension ClientMachine {
       nodes[node].failures = max(nodes[node].failures, 5)
       return drop(node, reason, at: now, into: &effects)
     }
+    guard nodes[node].relay == nil else {
+      return greetedThroughRelay(node, by: reply.header.node, version: version, at: now, into: &effects)
+    }
     // Addresses are given out again: the node has left this one, and whoever is here now has an entry or gets one.
     if !nodes[node].name.isEmpty, nodes[node].name != reply.header.node, nodes[node].leaveAddress() {
       return drop(node, "another node answers where it was", at: now, into: &effects)
@@ -266,6 +278,7 @@ extension ClientMachine {
       believe(slot, keyspace.leader, keyspace.term, isMap: true, at: now, into: &effects)
       routes[slot].leaderlessAt = keyspace.leader.isEmpty ? nodes[teller].name : nil
       releaseStalled(slot, at: now, into: &effects)
+      relayIfNeeded(slot, to: keyspace.leader, through: teller, at: now, into: &effects)
     }
     // A node that belongs to no cluster yet knows of no keyspace.
     guard !map.cluster.isZero else { return }

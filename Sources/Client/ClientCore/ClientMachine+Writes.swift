@@ -142,7 +142,7 @@ extension ClientMachine {
   /// Tells the keyspace that nobody will come back for the session's answers. Its time to live does the same, later.
   func giveBackSession(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
     guard let session = routes[slot].session, session.hasRoom, let leader = routes[slot].leader,
-      let node = node(named: leader), nodes[node].isUsable
+      let node = path(to: leader), nodes[node].carriesWrites
     else { return }
     let command = Command(
       envelope: Envelope(session: session.id, sequence: session.next, lowestUnacknowledged: session.next),

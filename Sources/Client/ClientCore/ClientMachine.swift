@@ -23,6 +23,7 @@ public struct ClientMachine: Sendable {
     /// Of the polls that began at this moment.
     case poll(since: Moment)
     case reach
+    case reviewRelay(LinkID)
   }
 
   /// A request that may still be answered.
@@ -137,6 +138,7 @@ public struct ClientMachine: Sendable {
       if nodes[node].state == .down, nodes[node].wantsConnection { connect(node, at: now, into: &effects) }
     case .giveUp(let link): giveUp(link, at: now, into: &effects)
     case .watch(let node): watch(node, at: now, into: &effects)
+    case .reviewRelay(let link): reviewRelay(link, at: now, into: &effects)
     case .reach: checkReach(at: now, into: &effects)
     case .poll(let since): if polling?.since == since { poll(at: now, into: &effects) }
     }
@@ -214,7 +216,7 @@ public struct ClientMachine: Sendable {
     agenda.removeAll { timer in
       switch timer {
       case .deadline(let id), .retry(let id): calls[id] == nil
-      case .connect, .giveUp, .watch, .poll, .reach: false
+      case .connect, .giveUp, .watch, .poll, .reach, .reviewRelay: false
       }
     }
   }

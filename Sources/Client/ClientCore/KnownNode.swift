@@ -10,6 +10,16 @@ struct KnownNode: Sendable {
     case ready
   }
 
+  struct Relay: Sendable {
+    /// The client address of the node that relays.
+    let address: String
+    var isInUse = false
+  }
+
+  /// Set if this entry is a relayed connection to the node.
+  var relay: Relay?
+  /// The position of the node's relayed entry, once it has needed one.
+  var relayedEntry: Int?
   /// Where it is tried next, or was found.
   private(set) var address: String
   /// Tried in turn with ``address`` until the node answers at one of them.
@@ -38,7 +48,9 @@ struct KnownNode: Sendable {
   var holdsTooLong = false
   /// It let a request wait too long and has said nothing since: others are tried first.
   var isSuspect = false
-  /// It could not answer a read: others are tried first until then.
+  /// How long it had been silent at the last look.
+  var silence = Interval.zero
+  /// It could not answer a read: others are tried first until then. A relayed entry is not dialled until then.
   var avoidUntil = Moment.zero
   var avoidance = Interval.zero
   /// Why there is no connection.
@@ -96,5 +108,6 @@ struct KnownNode: Sendable {
   var isSilent: Bool { state == .ready ? isSuspect : wasUnreachable }
   /// Its machine has refused or ended the last attempt, so waiting longer would not help.
   var isTurningAway: Bool { state != .ready && failures > 0 && !wasUnreachable }
+  var carriesWrites: Bool { isUsable || (relay?.isInUse == true && !isForeign) }
   var isUsable: Bool { state == .ready && !isForeign && !isRetired }
 }

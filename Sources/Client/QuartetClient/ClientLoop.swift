@@ -122,6 +122,7 @@ final class ClientLoop: ReactorHandler {
     for effect in effects {
       switch effect {
       case .connect(let link, let address): connect(link, address)
+      case .connectThrough(let link, let relay, let node): connect(link, relay, relayingTo: node)
       case .disconnect(let link):
         if let connection = connections.removeValue(forKey: link) {
           links[connection] = nil
@@ -141,13 +142,25 @@ final class ClientLoop: ReactorHandler {
     finished.removeAll(keepingCapacity: true)
   }
 
-  private func connect(_ link: LinkID, _ text: String) {
+  private func connect(to leader: String, through relay: ConnectionID) -> ConnectionID {
+    var request = ConnectionPreamble(role: .relay).encoded
+    QuartetNetwork.Frame.append(Array(leader.utf8), to: &request)
+    reactor.send(relay, request)
+    // The relay has a node's certificate too, and must not pass for the leader.
+    let tls = credentials.map { credentials in
+      TLSOptions(credentials) { $0.name == leader ? nil : "the certificate is of \($0), not of node \(leader)" }
+    }
+    return reactor.connect(through: relay, options: Self.options, tls: tls)
+  }
+
+  private func connect(_ link: LinkID, _ text: String, relayingTo leader: String? = nil) {
     do {
       let address = try Address(parsing: text)
       // Files that are half renewed leave the old ones in force until the next attempt.
       if reloads { _ = try? credentials?.reload() }
-      let connection = reactor.connect(
+      var connection = reactor.connect(
         to: address, options: Self.options.loopbackOnly(if: credentials == nil), tls: credentials.map { TLSOptions($0) })
+      if let leader { connection = connect(to: leader, through: connection) }
       links[connection] = link
       connections[link] = connection
     } catch {

@@ -26,6 +26,13 @@ extension QuartetClient {
     }
   }
 
+  /// The status of the keyspace's leader. Unlike a question to an address, this one can be relayed.
+  package func status(ofLeaderOf keyspace: String, timeout: Interval) async throws(QuartetError) -> NodeStatus {
+    let reply = try await perform(Call(.ask(.status, of: .leader(keyspace)), timeout: timeout))
+    guard case .status(let status) = reply.body else { throw .unexpected(reply) }
+    return status
+  }
+
   /// Makes a node write its backups now. Its status tells when they are written.
   package func hurryBackup(at address: String, wantsBase: Bool) async throws(QuartetError) {
     let reply = try await perform(Call(.ask(.backup(wantsBase: wantsBase), of: .address(address))))

@@ -9,7 +9,7 @@ public enum Versions {
   /// The rules by which commands are evaluated; stamped on each entry so that all replicas use the same.
   public static let evaluation: UInt16 = 1
   /// The lowest and highest protocol version spoken to peers and clients. The storage page says what each adds.
-  public static let protocolRange: ClosedRange<UInt16> = 1...4
+  public static let protocolRange: ClosedRange<UInt16> = 1...5
 
   /// The highest version that both sides speak; nil when they have none in common.
   public static func highest(

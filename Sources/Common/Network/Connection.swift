@@ -26,6 +26,8 @@ final class Connection {
   var tls: TLSLink?
   /// nil of a connection that was accepted.
   var dialled: Address?
+  /// The connection that it is spliced to.
+  var partner: ConnectionID?
   /// Bytes that wait to be written, encrypted or not yet.
   var waiting: Int { output.count + (tls?.sealed.count ?? 0) }
   /// Those of them that may leave in the present state.

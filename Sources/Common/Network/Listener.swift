@@ -110,13 +110,7 @@ extension Reactor {
       if made >= 0 {
         Socket.setNoDelay(made)
         guard let connection = adopt(made, listener.options, state: .open) else { continue }
-        if let tls = listener.tls {
-          let link = TLSLink(tls, peer: Address(peer), listener: id)
-          connection.tls = link
-          beginHandshake(connection, link)
-        } else {
-          acceptedNews.append((connection, id, Address(peer)))
-        }
+        admit(connection, from: Address(peer), on: id)
         continue
       }
       switch -made {
@@ -135,6 +129,13 @@ extension Reactor {
       }
     }
     return true
+  }
+
+  func admit(_ connection: Connection, from peer: Address, on id: ListenerID) {
+    guard let tls = listeners[id]?.tls else { return acceptedNews.append((connection, id, peer)) }
+    let link = TLSLink(tls, peer: peer, listener: id)
+    connection.tls = link
+    beginHandshake(connection, link)
   }
 
   /// Takes one waiting connection and closes it at once, so that its peer learns that it is not served.

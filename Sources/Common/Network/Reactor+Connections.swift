@@ -178,6 +178,7 @@ extension Reactor {
     freeSlots.append(connection.id.slot)
     connectionCount -= 1
     closedNews.append((connection.id, reason))
+    if let partner = connection.partner { close(partner, afterFlush: true) }
   }
 
   func dropOutput(of connection: Connection) {

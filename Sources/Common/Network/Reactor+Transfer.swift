@@ -103,6 +103,14 @@ extension Reactor {
     }
   }
 
+  /// Writes what waits without waiting for the end of the turn. Returns whether the socket has taken all of it; if not, a
+  /// turn follows when it takes more.
+  package func writeNow(_ id: ConnectionID) -> Bool {
+    guard let connection = find(id), connection.state == .open, connection.endReason == nil else { return false }
+    if !connection.isBlockedOnWrite, connection.waiting > 0 { write(connection) }
+    return connection.state == .open && connection.waiting == 0
+  }
+
   private func write(_ connection: Connection) {
     let descriptor = connection.descriptor
     let result =
@@ -131,6 +139,7 @@ extension Reactor {
       connection.isBlockedOnWrite = true
     }
     if connection.waiting == 0 && connection.state == .flushing { return finishFlushing(connection) }
+    if let partner = connection.partner, connection.waiting <= Self.spliceBacklogMax { resumeReading(partner) }
     if connection.isAboveLowMark && connection.waiting <= connection.options.outputBytesLow {
       drainedNews.append(connection)
     }

@@ -54,6 +54,7 @@ public final class Reactor {
   var handshakeTimeout = Interval.seconds(5)
 
   var writable: [Connection] = []
+  var spliceBudget = 0
   /// Connections that flush or linger, and when to look at them next.
   var closing: [Connection] = []
   var closingDue = Moment.never
@@ -164,6 +165,7 @@ public final class Reactor {
   }
 
   private func deliver(to handler: any ReactorHandler) {
+    spliceBudget = Self.splicedBytesPerTurn
     let accepted = take(&acceptedNews)
     for (connection, listener, peer) in accepted where connection.state == .open {
       handler.accepted(connection.id, on: listener, from: peer)
@@ -197,7 +199,9 @@ public final class Reactor {
       connection.isShownFirst = false
       noteWritable(connection)
     }
-    if !connection.isReadingPaused && (!connection.input.isEmpty || connection.input.isEnded) {
+    if let partner = connection.partner {
+      forward(connection, to: partner)
+    } else if !connection.isReadingPaused && (!connection.input.isEmpty || connection.input.isEnded) {
       handler.received(connection.id, bytes: &connection.input)
     }
     guard connection.state == .open else { return connection.input.removeAll() }
@@ -211,6 +215,7 @@ public final class Reactor {
 
   private func shutDown(_ handler: any ReactorHandler) {
     flush()
+    flushSplices()
     for id in Array(listeners.keys) { close(id) }
     // A handler may connect anew when told of a closed connection: until none is left.
     while connectionCount > 0 || hasNews {

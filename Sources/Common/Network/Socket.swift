@@ -20,6 +20,12 @@ enum Socket {
     return made >= 0 ? made : -errno
   }
 
+  /// Two local sockets that are connected to each other.
+  static func pair() -> (Int32, Int32)? {
+    var ends: [Int32] = [-1, -1]
+    return socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue) | flags, 0, &ends) == 0 ? (ends[0], ends[1]) : nil
+  }
+
   static func setOption(_ target: Int32, _ level: Int32, _ name: Int32, _ value: Int32) {
     var value = value
     // A refusal costs speed or a later restart at most.
@@ -29,13 +35,15 @@ enum Socket {
   static func setNoDelay(_ target: Int32) { setOption(target, Int32(IPPROTO_TCP), TCP_NODELAY, 1) }
 
   static func apply(_ options: ConnectionOptions, to target: Int32) {
-    setUnsentMax(target)
+    setUnsentMax(target, options.unsentBytesMax)
     if let longest = options.unacknowledgedMax { setUnacknowledgedMax(target, longest) }
   }
 
   /// How much the kernel takes before it can be sent: more would tell us nothing of whether the peer reads, and would stand
   /// before whatever is sent next (tcp(7) has the default: megabytes).
-  static func setUnsentMax(_ target: Int32) { setOption(target, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, 128 << 10) }
+  static func setUnsentMax(_ target: Int32, _ bytes: Int) {
+    setOption(target, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, Int32(bytes))
+  }
 
   /// Closes the socket with ETIMEDOUT when the other machine has acknowledged nothing for so long (tcp(7)).
   static func setUnacknowledgedMax(_ target: Int32, _ length: Interval) {

@@ -1,13 +1,15 @@
 import QuartetBase
 import QuartetNetwork
 import QuartetRights
+import QuartetWire
 
 /// Connections of clients, by a number that is never used again.
 struct ClientConnections {
   private struct Client {
     var connection: ConnectionID
     var number: UInt64
-    var hasPreamble = false
+    /// It is nil until the preamble has come.
+    var role: ConnectionPreamble.Role?
     var caller: Caller?
     /// The protocol version that was settled by the hello; who sends none speaks the first.
     var version: UInt16 = 1
@@ -33,9 +35,10 @@ struct ClientConnections {
     next += 1
   }
 
-  func awaitsPreamble(_ connection: ConnectionID) -> Bool { !(byConnection[connection]?.hasPreamble ?? true) }
-  mutating func passedPreamble(_ connection: ConnectionID, of caller: Caller? = nil) {
-    byConnection[connection]?.hasPreamble = true
+  func awaitsPreamble(_ connection: ConnectionID) -> Bool { byConnection[connection] != nil && role(connection) == nil }
+  func role(_ connection: ConnectionID) -> ConnectionPreamble.Role? { byConnection[connection]?.role }
+  mutating func passedPreamble(_ connection: ConnectionID, of caller: Caller? = nil, as role: ConnectionPreamble.Role = .client) {
+    byConnection[connection]?.role = role
     byConnection[connection]?.caller = caller
     if let caller { countsByName[caller.principal, default: 0] += 1 }
   }

@@ -65,6 +65,10 @@ extension NodeLog {
     case .leftJoint(let index): info("\(group) has left the joint configuration of entry \(index)")
     case .lostQuorum(let term): warning("\(group) leads no more in term \(term): no majority answers")
     case .abdicated(let replica): warning("\(group) hands over to replica \(replica), for the disk here hangs")
+    case .steppingDown(let replica, .drained): info("\(group) transfers leadership to replica \(replica): this node is drained")
+    case .steppingDown(let replica, _):
+      warning("\(group) transfers leadership to replica \(replica): this node fails its health probes")
+    case .resigned(let term): warning("\(group) resigns in term \(term): a quorum answers, but acknowledges no entries")
     // Under overload as often as there are turns: clients are told, and a log that grows with the load would fill the disk.
     case .tailFull, .skippedBack: break
     case .resumedVoting: info("\(group) has been caught up and votes again")

@@ -6,6 +6,7 @@ import QuartetWire
 /// What a node says about addresses that it cannot use, and what it tells programs that know no host names.
 extension NodeLoop {
   func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
+    if let event = probes.ended(connection, reason: "\(problem)") { events.append(event) }
     guard let node = peers.cannotDial(connection, problem) else { return }
     context.log.warning(NodeWarnings.undialled(node, problem))
   }

@@ -162,6 +162,7 @@ extension NodeLoop {
     guard now - shortagesLogged >= .seconds(10) else { return }
     shortagesLogged = now
     for warning in NodeWarnings.shares(callerUses(at: now)) { context.log.warning(warning) }
+    for warning in replicas.healthWarnings { context.log.warning(warning) }
     if replicas.isLowOnSpace { context.log.warning("its disk is low on space: see 'Full disks' in RECOVERY.md") }
   }
 
@@ -170,7 +171,7 @@ extension NodeLoop {
   }
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
-    var warnings = (context.tls?.warnings ?? []) + addressWarnings
+    var warnings = (context.tls?.warnings ?? []) + addressWarnings + replicas.healthWarnings
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
     if let warning = backups?.lossWarning { warnings.append(warning) }
     if !retentionProblem.isEmpty { warnings.append("[retention] compacts nothing: \(retentionProblem)") }

@@ -17,8 +17,14 @@ final class NodeLoop: ReactorHandler {
   var record: NodeRecord
   var peers: PeerLinks
   var clients = ClientConnections()
+  let clientListener: ListenerID
+  var probes = ProbeConnections()
+  var relays = RelayTable()
+  /// For the links to peers that can reassemble fragments.
+  var bulk: [ConnectionID: BulkQueue] = [:]
+  private var fragments: [ConnectionID: InputBuffer] = [:]
   private var ranges = RangeTurns()
-  private(set) var roundTrips = RoundTrips()
+  var roundTrips = RoundTrips()
   /// To be told in the next turn, as this one's effects may be under way.
   private var refusals: [(token: ClientToken, code: FailureCode, message: String)] = []
   /// Connections that had more to ask than a turn takes on; read on when it has ended.
@@ -54,7 +60,12 @@ final class NodeLoop: ReactorHandler {
 
   static let clientOptions = ConnectionOptions(outputBytesMax: 64 << 20, outputBytesLow: RangeTurns.unreadMax)
   /// A link whose machine is silent is dialled anew: the kernel alone would go on for minutes after a cut was mended.
-  static let peerOptions = ConnectionOptions(outputBytesMax: 64 << 20, unacknowledgedMax: .seconds(2))
+  static let peerOptions: ConnectionOptions = {
+    var options = ConnectionOptions(outputBytesMax: 64 << 20, unacknowledgedMax: .seconds(2))
+    // A heartbeat cannot overtake what the kernel has taken.
+    options.unsentBytesMax = BulkQueue.fragmentBytes
+    return options
+  }()
   private static let diskInterval = Interval.milliseconds(20)
   /// Requests that one turn takes on. A hundred connections that each send thousands of small ones would otherwise keep the
   /// reactor busy for longer than its followers wait for it.
@@ -68,8 +79,9 @@ final class NodeLoop: ReactorHandler {
 
   init(
     _ reactor: Reactor, _ mailbox: Mailbox<ReactorMessage>, _ context: NodeContext, _ record: NodeRecord,
-    _ replicas: Replicas, _ peers: PeerLinks
+    _ replicas: Replicas, _ peers: PeerLinks, clientListener: ListenerID
   ) {
+    self.clientListener = clientListener
     self.reactor = reactor
     self.mailbox = mailbox
     self.context = context
@@ -90,7 +102,7 @@ final class NodeLoop: ReactorHandler {
     if listener == peers.listener {
       peers.accepted(connection)
     } else {
-      guard clients.count < context.configuration.service.maxConnections else {
+      guard clients.count + relays.extraDescriptors < context.configuration.service.maxConnections else {
         reactor.close(connection)
         return noteCut()
       }
@@ -116,6 +128,7 @@ final class NodeLoop: ReactorHandler {
   }
 
   func connected(_ connection: ConnectionID) {
+    probes.connected(connection)
     guard let callee = peers.connected(connection, at: reactor.now) else { return }
     scratch.removeAll()
     scratch.raw(ConnectionPreamble(role: .peer).encoded)
@@ -128,6 +141,8 @@ final class NodeLoop: ReactorHandler {
     do {
       if peers.owns(connection) {
         try receivedFromPeer(connection, &bytes)
+      } else if probes.owns(connection) {
+        if let event = probes.received(connection, &bytes) { events.append(event) }
       } else {
         try receivedFromClient(connection, &bytes)
       }
@@ -140,12 +155,20 @@ final class NodeLoop: ReactorHandler {
 
   private func receivedFromPeer(_ connection: ConnectionID, _ bytes: inout InputBuffer) throws {
     if peers.awaitsPreamble(connection) {
-      guard try takePreamble(&bytes, .peer) else { return }
+      guard let role = try takePreamble(&bytes, .peer) else { return }
+      guard role == .peer else { return acceptTunnel(connection) }
       peers.passedPreamble(connection)
     }
     let sender = reactor.identity(of: connection)?.name
     while let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
       let (link, frame) = (peers.link(connection), try PeerFrame(decoding: payload))
+      if case .fragment(let part) = frame {
+        fragments[connection, default: InputBuffer()].append(part)
+        while let whole = try fragments[connection]?.nextFrame(max: QuartetWire.Frame.maximum) {
+          inbox.append((link, try PeerFrame(decoding: whole), sender, nil))
+        }
+        continue
+      }
       // Noted now: the end of the link may come together with the refusal, and then the link is forgotten before the turn.
       let refuser: NodeID? = if case .refused = frame { peers.refused(link, at: reactor.now) } else { nil }
       inbox.append((link, frame, sender, refuser))
@@ -154,9 +177,15 @@ final class NodeLoop: ReactorHandler {
 
   private func receivedFromClient(_ connection: ConnectionID, _ bytes: inout InputBuffer) throws {
     if clients.awaitsPreamble(connection) {
-      guard try takePreamble(&bytes, .client) else { return }
-      clients.passedPreamble(connection, of: caller(on: connection))
+      guard let role = try takePreamble(&bytes, .client) else { return }
+      clients.passedPreamble(connection, of: caller(on: connection), as: role)
       if let caller = clients.caller(connection), holdsTooManyConnections(caller) { return reactor.close(connection) }
+    }
+    switch clients.role(connection) {
+    case .probe: return echoProbe(connection, &bytes)
+    case .relay: return try relay(connection, &bytes)
+    case .client: break
+    default: return bytes.removeAll()
     }
     let (number, caller) = (clients.number(connection), clients.caller(connection))
     while requests.count + refusals.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
@@ -180,12 +209,12 @@ final class NodeLoop: ReactorHandler {
     crowded.append(connection)
   }
 
-  private func takePreamble(_ bytes: inout InputBuffer, _ role: ConnectionPreamble.Role) throws -> Bool {
+  private func takePreamble(_ bytes: inout InputBuffer, _ role: ConnectionPreamble.Role) throws -> ConnectionPreamble.Role? {
     var start: [UInt8] = []
     for position in 0..<min(bytes.count, ConnectionPreamble.byteCount) { start.append(bytes[position]) }
-    guard try ConnectionPreamble(parsing: start, expecting: role) != nil else { return false }
+    guard let preamble = try ConnectionPreamble(parsing: start, expecting: role) else { return nil }
     bytes.consume(ConnectionPreamble.byteCount)
-    return true
+    return preamble.role
   }
 
   /// A client takes its answers again.
@@ -197,7 +226,11 @@ final class NodeLoop: ReactorHandler {
   }
 
   func closed(_ connection: ConnectionID, reason: CloseReason) {
+    relays.closed(connection)
+    if let event = probes.ended(connection, reason: "\(reason)") { events.append(event) }
     if peers.owns(connection) {
+      bulk[connection] = nil
+      fragments[connection] = nil
       events.append(.linkClosed(peers.link(connection)))
       if let node = peers.closed(connection, at: reactor.now) { context.log.debug("link to \(node) is down: \(reason)") }
     } else if let number = clients.closed(connection) {
@@ -228,12 +261,11 @@ final class NodeLoop: ReactorHandler {
     reportDisk(at: now)
     replicas.endTurn(at: now, into: &effects)
     carryOut(at: now)
+    sendFragments()
     tendCertificates(at: now)
     tendBackups(at: now)
     logShortages(at: now)
-    peers.dial(reactor, options: Self.peerOptions.loopbackOnly(if: context.tls == nil), at: now) { callee in
-      context.tls.map { context.peerCertificates.options($0.credentials, callee: callee) }
-    }
+    peers.dial(reactor, options: Self.peerOptions.loopbackOnly(if: context.tls == nil), at: now, tls: tlsOptions)
     stopIfDone(at: now)
     relieve(at: now)
     // The first of them had its turn, and the others may have had none.
@@ -276,6 +308,7 @@ final class NodeLoop: ReactorHandler {
         replicas.handle(.welcomed(link, hello), at: now, into: &effects)
       case .timedWelcome(let hello, let reading):
         guard let greeted = peers.welcomed(link) else { continue }
+        if hello.versions.upperBound >= 5, let connection = peers.connection(link) { bulk[connection] = BulkQueue() }
         let clock = PeerClock(reading, greeted: greeted)
         replicas.handle(.welcomed(link, hello, clock), at: now, into: &effects)
         if let address = peers.address(of: hello.node) { replicas.handle(.reached(link, at: address), at: now, into: &effects) }
@@ -287,7 +320,8 @@ final class NodeLoop: ReactorHandler {
         roundTrips.received(messages, at: now)
         replicas.handle(.received(link, frame), at: now, into: &effects)
       case .admission(let genesis, let control): replicas.handle(.admitted(genesis, control), at: now, into: &effects)
-      case .snapshot, .digests, .space, .timedSpace, .links: replicas.handle(.received(link, frame), at: now, into: &effects)
+      case .snapshot, .digests, .space, .timedSpace, .links, .health, .fragment:
+        replicas.handle(.received(link, frame), at: now, into: &effects)
       }
     }
     inbox.removeAll(keepingCapacity: true)
@@ -370,6 +404,7 @@ final class NodeLoop: ReactorHandler {
       case .reply(let token, let reply): self.reply(token, reply)
       case .slowDown(let number, let time):
         if let connection = clients.rest(number, by: time, at: now) { reactor.pauseReading(connection) }
+      case .probe(let probe): begin(probe)
       case .control(let view): follow(view)
       case .join(let genesis, let control): join(genesis, control)
       case .note(.callerRefused(let reason)): context.tls?.noteRefusal(reason)
@@ -379,21 +414,6 @@ final class NodeLoop: ReactorHandler {
     effects.removeAll(keepingCapacity: true)
     context.readers.queue.put(contentsOf: reads)
     reads.removeAll(keepingCapacity: true)
-  }
-
-  private func send(_ frame: PeerFrame, to node: NodeID) {
-    guard let connection = peers.outbound(to: node) else { return }
-    scratch.removeAll()
-    switch frame {
-    case .messages(let messages):
-      roundTrips.sent(messages, to: node, at: reactor.now)
-      PeerFrame.appendFrames(of: messages, to: &scratch)
-    case .promises(let starts, let messages):
-      roundTrips.sent(messages, to: node, at: reactor.now)
-      PeerFrame.appendFrames(of: messages, knowing: starts, to: &scratch)
-    default: QuartetWire.Frame.append(frame, to: &scratch)
-    }
-    reactor.send(connection, scratch.bytes)
   }
 
   func reply(_ token: ClientToken, _ reply: ClientReply) {

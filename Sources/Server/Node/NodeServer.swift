@@ -99,6 +99,7 @@ public final class NodeServer: Sendable {
     let clientAddress: Address
     let peerAddress: Address
     let peerListener: ListenerID
+    let clientListener: ListenerID
     let states: [(group: GroupID, file: String, store: any StateStore)]
 
     init(
@@ -112,7 +113,7 @@ public final class NodeServer: Sendable {
       self.record = record
       let peerCertificates = PeerCertificates()
       let listenStates = ListenStates(log: log, hasTLS: tls != nil)
-      (_, clientAddress) = try Self.listen(
+      (clientListener, clientAddress) = try Self.listen(
         reactor, configuration.node.clientAddress, NodeLoop.clientOptions, tls.map { TLSOptions($0.credentials) }, .client,
         listenStates)
       (peerListener, peerAddress) = try Self.listen(
@@ -154,7 +155,7 @@ public final class NodeServer: Sendable {
       }
       let replicas = context.makeReplicas(record, states.map(\.store), at: Clock.now())
       let loop = NodeLoop(
-        reactor, mailbox, context, record, replicas, PeerLinks(listener: peerListener))
+        reactor, mailbox, context, record, replicas, PeerLinks(listener: peerListener), clientListener: clientListener)
       let workers = try startWorkers()
       let context = context
       let retention = context.configuration.history.map { history in

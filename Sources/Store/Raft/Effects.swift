@@ -145,6 +145,10 @@ public enum Note: Hashable, Sendable {
   case lostQuorum(Term)
   /// A leader whose disk hangs hands over to a peer.
   case abdicated(to: ReplicaID)
+  /// A leader that is failing or drained transfers leadership.
+  case steppingDown(to: ReplicaID, Fitness)
+  /// A quorum answers the leader's heartbeats, but acknowledges none of its entries.
+  case resigned(Term)
   /// A peer's hint about where its log may agree saved so many steps back.
   case skippedBack(ReplicaID, entries: UInt64)
   /// The uncommitted tail is at its bound: proposals were refused.

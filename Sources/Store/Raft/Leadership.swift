@@ -22,6 +22,10 @@ struct Leadership: Sendable {
   /// A peer was told to campaign in spite of this leader. That message may arrive late, so for the rest of the term no
   /// lease holds.
   var leaseForfeited = false
+  /// The voters that were asked to take over because this leader is unfit.
+  var triedSuccessors: [ReplicaID] = []
+  /// The index at which replication to a quorum has stood still, and since when.
+  var stall: (replicated: UInt64, since: Moment)?
 
   struct Transfer: Hashable, Sendable {
     var target: ReplicaID

@@ -57,7 +57,16 @@ extension RaftGroup {
 
   /// Draws a time-out afresh, so that two replicas that tied once do not tie again (trap 34).
   mutating func redrawElectionDeadline() {
-    electionDeadline = clock + random.interval(timing.electionMin, timing.electionMax)
+    let delay = campaignsLast ? timing.electionMax : .zero
+    electionDeadline = clock + delay + random.interval(timing.electionMin, timing.electionMax)
+  }
+
+  /// Gives the election in which it has just voted time to end. Votes wait for disks, which may be slower than any fixed
+  /// time-out, so the time doubles with each election that fails.
+  private mutating func awaitElection() {
+    let factor: Int64 = 1 << Int64(min(failedElections, 4))
+    electionDeadline = clock + random.interval(timing.electionMin, timing.electionMax) * factor
+    failedElections += 1
   }
 
   /// Asks whether an election could be won before disturbing anybody with a new term (TH 9.6).
@@ -80,7 +89,7 @@ extension RaftGroup {
   mutating func campaign(isTransfer: Bool, into effects: inout Effects) {
     precondition(mayCampaign || standsInAt != nil, "replica \(replica) may not campaign")
     become(.candidate, into: &effects)
-    redrawElectionDeadline()
+    awaitElection()
     hardState.term = hardState.term.next
     hardState.votedFor = replica
     unwritten.hardState = true
@@ -135,6 +144,10 @@ extension RaftGroup {
     retryForwardedReads(into: &effects)
     leaderMoved(from: leader, to: new)
     leader = new
+    if new != nil {
+      failedElections = 0
+      rejoining.passedOver = []
+    }
     isSuccessor = false
     leaderRound = Round(0)
     leaderQuorumAge = Self.ageUnknown
@@ -192,7 +205,7 @@ extension RaftGroup {
       unwritten.hardState = true
     }
     if role == .preCandidate { become(.follower, into: &effects) }
-    redrawElectionDeadline()
+    awaitElection()
     effects.sendsAfterPersist.append(
       message(to: candidate, .voteReply(VoteReply(granted: true, requestTerm: term))))
   }

@@ -109,17 +109,19 @@ extension RaftGroup {
     expireSuccession(into: &effects)
     guard role == .leader else { return }
     handOverAsStandIn()
-    if clock >= lead.nextUpkeep { keepUp() }
-    if clock >= lead.nextHeartbeat { beginHeartbeats(into: &effects) }
+    if clock >= lead.nextUpkeep { keepUp(into: &effects) }
+    if role == .leader, clock >= lead.nextHeartbeat { beginHeartbeats(into: &effects) }
   }
 
   /// What a leader sees to as often as it sends heartbeats, but not with them: where a majority confirms reads, each of
   /// these may send them and put off the regular ones, for ever if there are enough.
-  private mutating func keepUp() {
+  private mutating func keepUp(into effects: inout Effects) {
     lead.nextUpkeep = clock + heartbeatPause
     lead.peers.removeAll { $0.removed.map { clock >= $0.until } ?? false }
     lead.transfer?.told = false
     watchPreferred()
+    transferWhenUnfit(into: &effects)
+    resignWhenUnableToReplicate(into: &effects)
   }
 
   private var heartbeatPause: Interval {

@@ -33,6 +33,7 @@ public enum WayHome: Hashable, Sendable {
 /// Why a peer should not be handed leadership.
 public enum Ailment: Hashable, Sendable {
   case silent, suspended, behind, slowDisk, wrongClock
+  case unfit(Fitness)
 }
 
 /// Bringing leadership home: by transfer alone, never in votes or time-outs, which a preference could cost an
@@ -80,7 +81,9 @@ extension RaftGroup {
   }
 
   private func ailment(of peer: Progress) -> Ailment? {
-    peer.ailment(at: clock, last: log.lastIndex, timing) ?? (wrongClocks.contains(peer.replica) ? .wrongClock : nil)
+    if let ailment = peer.ailment(at: clock, last: log.lastIndex, timing) { return ailment }
+    if let unfit = fitness[peer.replica] { return .unfit(unfit) }
+    return wrongClocks.contains(peer.replica) ? .wrongClock : nil
   }
 
   /// With every heartbeat a leader looks how those are whom it would hand over to.
@@ -98,7 +101,7 @@ extension RaftGroup {
     let isUntouched = !homecoming.wasTried && isUntouched
     guard isUntouched || clock >= homecoming.notBefore else { return }
     var best: Progress?
-    for peer in preferredPeers {
+    for peer in preferredPeers where fitness(of: peer.replica) == .fit {
       guard let since = peer.wellSince, isUntouched ? peer.match == log.lastIndex : clock - since >= preference.patience
       else { continue }
       if best.map({ isBetter(peer, than: $0) }) ?? true { best = peer }

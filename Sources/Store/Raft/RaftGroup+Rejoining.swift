@@ -21,6 +21,10 @@ struct Rejoining: Sendable {
   var isWaiting = false
   /// The newest log end that it was told of, until its own log reaches it.
   var mustReach: EntryID?
+  /// The voter whose log ends there, if a majority has answered beside it.
+  var holder: ReplicaID?
+  /// Such voters that answered, and did not lead in time. They count as silent.
+  var passedOver: [ReplicaID] = []
   /// When the last inquiry ended.
   var ended = Moment.zero
   /// See ``Event/isolated(_:)``.
@@ -65,6 +69,8 @@ extension RaftGroup {
   /// Begins to ask, and takes no part before enough have answered.
   mutating func beginRejoining() {
     rejoining.isWaiting = true
+    rejoining.holder = nil
+    rejoining.passedOver = []
     beginInquiry()
   }
 
@@ -129,6 +135,7 @@ extension RaftGroup {
     let reach = inquiry.reach(for: replica, patience: patience, isolated: rejoining.isolated, at: clock)
     // Who asks again knows what some were told.
     guard reach >= (isRejoining ? .enough : .everybody) else { return }
+    passOverHolder(after: inquiry)
     rejoining.inquiry = nil
     rejoining.isWaiting = false
     rejoining.ended = clock
@@ -138,9 +145,24 @@ extension RaftGroup {
       unwritten.hardState = true
     }
     // Where nobody answers, nothing newer is known than its own end.
-    rejoining.mustReach = inquiry.newestEnd(reach) ?? log.lastID
+    let end = inquiry.newestEnd(reach, without: rejoining.passedOver) ?? log.lastID
+    rejoining.mustReach = end
+    rejoining.holder = inquiry.dispensableHolder(of: end, for: replica, without: rejoining.passedOver)
     redrawElectionDeadline()
   }
+
+  /// A voter that answers but cannot lead must block elections no longer than a silent one. Only one is passed over at a
+  /// time, because the next newest log may have acknowledged writes that this replica has forgotten.
+  private mutating func passOverHolder(after inquiry: Inquiry) {
+    guard !hardState.suspended, !isRefused, clock >= askingAgain, let end = rejoining.mustReach,
+      let holder = rejoining.holder,
+      holder == inquiry.dispensableHolder(of: end, for: replica, without: rejoining.passedOver)
+    else { return }
+    rejoining.passedOver.append(holder)
+  }
+
+  /// The voter with a longer log, which this replica expects to lead.
+  public var awaitedLeader: ReplicaID? { leader == nil && rejoining.mustReach != nil ? rejoining.holder : nil }
 
   /// The log reaches what was asked about, durably: this voter is as good as any.
   mutating func noteCaughtUp(into effects: inout Effects) {

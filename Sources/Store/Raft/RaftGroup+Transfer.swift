@@ -65,7 +65,7 @@ extension RaftGroup {
     lead.transfer = Leadership.Transfer(target: target, deadline: clock + timing.transfer)
   }
 
-  private func diskAnswers(of target: ReplicaID) -> Bool {
+  func diskAnswers(of target: ReplicaID) -> Bool {
     lead.place(of: target).map { lead.peers[$0].fsyncAge < timing.electionMin } ?? false
   }
 
@@ -119,11 +119,11 @@ extension RaftGroup {
   }
 
   /// A voter that was heard lately and whose log agrees with this one's as far as it goes. One that holds data comes
-  /// before a witness, one whose disk answers before one whose disk hangs, one whose clock is right before others; then one
+  /// before a witness, one whose disk answers before one whose disk hangs, a fitter one first, one whose clock is right before others; then one
   /// that stays a member, then the most caught up, then the one with the quickest disk.
   var bestTarget: ReplicaID? { bestTarget { _ in true } }
 
-  private func bestTarget(where isWanted: (Progress) -> Bool) -> ReplicaID? {
+  func bestTarget(where isWanted: (Progress) -> Bool) -> ReplicaID? {
     var best: Progress?
     for peer in lead.peers where isSuitable(peer.replica) && isWanted(peer) {
       if best.map({ isBetter(peer, than: $0) }) ?? true { best = peer }
@@ -138,6 +138,8 @@ extension RaftGroup {
     func answers(_ peer: Progress) -> Bool { peer.fsyncAge < timing.electionMin }
     if holdsData(peer) != holdsData(other) { return holdsData(peer) }
     if answers(peer) != answers(other) { return answers(peer) }
+    let isFitter = fitness(of: peer.replica) > fitness(of: other.replica)
+    if fitness(of: peer.replica) != fitness(of: other.replica) { return isFitter }
     let isWrong = wrongClocks.contains(peer.replica)
     if isWrong != wrongClocks.contains(other.replica) { return !isWrong }
     let isLeaving = leaving.contains(peer.replica)

@@ -62,6 +62,13 @@ public struct RaftGroup: Sendable {
   public var wrongClocks: [ReplicaID] = []
   /// Voters that a change of members will remove. They would transfer leadership again, and each transfer restarts snapshots.
   public var leaving: [ReplicaID] = []
+  /// The members that are less than ``Fitness/fit``.
+  public var fitness: [ReplicaID: Fitness] = [:]
+  var stepDownPace = StepDownPace()
+  /// When it last resigned because it could not replicate, and how often in a row.
+  var resigned: (at: Moment, count: Int)?
+  /// The elections in which it has voted since it last knew a leader.
+  var failedElections = 0
   /// ``Event/suspend(_:)``; not durable, unlike the one in ``hardState``.
   var isSuspendedByNode = false
   /// Whether it gives votes all the same: its log is whole, and it is the state that the node cannot vouch for. Its

@@ -87,12 +87,20 @@ struct Inquiry: Sendable {
   var highestTerm: Term { answers.map(\.term).max() ?? .zero }
 
   /// The newest log end that may hold a committed entry.
-  func newestEnd(_ reach: Reach) -> EntryID? {
+  func newestEnd(_ reach: Reach, without passedOver: [ReplicaID]) -> EntryID? {
     // What somebody was told of and nobody has would pass from one to the other for ever.
     let voters = voters
-    let answers = answers.filter { voters.contains($0.voter) }
+    let answers = answers.filter { voters.contains($0.voter) && !passedOver.contains($0.voter) }
     let ends = answers.map(\.last) + (reach == .everybody ? [] : answers.compactMap(\.mustReach))
     return ends.max { !$0.reaches($1) }
+  }
+
+  /// A voter whose log ends at `end`, if the others that have answered could elect a leader without it.
+  func dispensableHolder(of end: EntryID, for asker: ReplicaID, without passedOver: [ReplicaID]) -> ReplicaID? {
+    let counted = answers.filter { !passedOver.contains($0.voter) }
+    guard let holder = counted.filter({ $0.last == end }).map(\.voter).min() else { return nil }
+    let others = counted.map(\.voter).filter { $0 != holder } + [asker]
+    return halves.allSatisfy { $0.count(where: others.contains) > $0.count / 2 } ? holder : nil
   }
 
   mutating func record(_ answer: Answer, _ reported: [Standing.Placed]) {

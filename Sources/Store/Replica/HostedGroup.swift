@@ -42,6 +42,9 @@ struct HostedGroup {
   var proposals = ProposalTable()
   var pace = ProposalPace()
   var commits = CommitPace()
+  /// How long nothing was applied although entries were committed, and although entries were in the log.
+  var applyStall = StallTimer()
+  var writeStall = StallTimer()
   var reads: ReadTable
   var watches = WatchTable()
   var leaseTimer = LeaseTimer()

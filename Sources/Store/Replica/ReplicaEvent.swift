@@ -54,6 +54,10 @@ public enum ReplicaEvent: Sendable {
   case logDamaged(GroupID, LogLoad)
   /// What the shell saw of its disk since the last report.
   case disk(DiskReport)
+  /// The end of a ``ReplicaEffect/probe(_:)``. A probe without an end times out.
+  indirect case probed(ClientProbe, failure: String?)
+  /// A part of a large message has left for a peer.
+  case fragmentSent
   /// The node is about to stop: hand over what it leads.
   case stopping
   /// An administrator wants a group to be of these members; only its leader can do that. Refused as
@@ -172,6 +176,7 @@ public enum ReplicaEffect: Sendable {
   case read(ReadJob)
   case load(GroupID, LogLoad)
   case reply(ClientToken, ClientReply)
+  indirect case probe(ClientProbe)
   /// The connection's caller writes faster than its share allows. Read nothing of it for so much longer.
   case slowDown(connection: UInt64, by: Interval)
   /// The peers to dial, the certificates to refuse, or the rights have changed.

@@ -203,6 +203,10 @@ extension Replicas {
           into: &effects)
         return
       }
+      if case let fitness = fitness(of: member), fitness <= .drained {
+        let message = "\(fitness.text(of: target)), so it would not keep leadership: see 'quartet cluster status'"
+        return reply(slot, token, Failure(code: .invalidArgument, outcome: .notApplied, message: message), into: &effects)
+      }
       replica = member.replica
     }
     refusal = nil

@@ -84,7 +84,9 @@ extension Replicas {
       if let reason = whyNotServing(slot) { return reason }
       if let age = raft.quorumAge(at: now), age > configuration.timing.electionMax { return "the leader hears no majority" }
     }
-    guard let lack = lackOfRoom(slot) else { return "" }
+    guard let lack = lackOfRoom(slot) else {
+      return node(slot, leader).flatMap { measuredWriteFailure(slot, leader: $0, at: now) } ?? ""
+    }
     return lack.isTotal
       ? "the disks of too many nodes are full (\(lack.nodes))"
       : "too many nodes are low on disk space (\(lack.nodes)): see 'Full disks' in RECOVERY.md"
@@ -153,6 +155,7 @@ extension Replicas {
       case .suspended: return "\(name(replica)) may not lead just now"
       case .behind: return "\(name(replica)) is not caught up"
       case .slowDisk: return "the disk of \(name(replica)) is slow"
+      case .unfit(let fitness): return fitness.text(of: name(replica))
       case .wrongClock: return "the clock of \(name(replica)) is wrong"
       }
     case .waiting(let replica, let since):

@@ -54,6 +54,7 @@ public struct Replicas: Sendable {
   var jobs: [(id: UInt64, client: ClientToken, keyspace: String)] = []
   var disk = DiskReport(fsyncAge: .zero, isFull: false)
   var space = SpaceTable()
+  var health = HealthState()
   var isStopping = false
   /// A human's clock, told by the shell each turn; what entries are stamped with comes of it. In the log it orders and expires
   /// nothing.
@@ -165,6 +166,8 @@ public struct Replicas: Sendable {
     case .loaded(let group, let load, let entries): loaded(group, load, entries, at: now, into: &effects)
     case .logDamaged(let group, let load): logDamaged(group, load, at: now, into: &effects)
     case .disk(let report): diskReport(report, at: now, into: &effects)
+    case .probed(let probe, let failure): health.probes.finish(probe, failure: failure, at: health.runningTime)
+    case .fragmentSent: for slot in groups.indices { groups[slot].raft.noteTransmission() }
     case .stopping: stopping(at: now, into: &effects)
     case .changeMembership(let group, let configuration):
       changeMembership(group, configuration, at: now, into: &effects)
@@ -362,6 +365,7 @@ public struct Replicas: Sendable {
     if peerClocks.isDoubtOver(at: now) { putBack(at: now, into: &effects) }
     for slot in groups.indices where groups[slot].due <= now { step(slot, .tick, at: now, into: &effects) }
     guard now >= housekeepingDue else { return }
+    tendHealth(after: now - lastHousekeeping, at: now, into: &effects)
     lastHousekeeping = now
     links.forgetRefusals(at: now)
     for slot in groups.indices {

@@ -5,7 +5,7 @@ import QuartetBase
 /// | bytes | what |
 /// |---|---|
 /// | 7 | `QUARTET` |
-/// | 1 | role of the dialler: `P` peer, `C` client |
+/// | 1 | role of the dialler: `P` peer, `C` client; from protocol 5 on `E` probe, `R` relay, `T` tunnel |
 /// | 2 | version of the framing, little-endian |
 ///
 /// They tell at once that a browser, a TLS client or a peer of another role called the wrong port, so that the listener
@@ -15,6 +15,14 @@ public struct ConnectionPreamble: Hashable, Sendable {
   public enum Role: UInt8, Hashable, Sendable, CaseIterable {
     case peer = 0x50
     case client = 0x43
+    /// A node tests the client port, which echoes its bytes.
+    case probe = 0x45
+    /// A client wants to be relayed. A frame with the leader's name follows, and then the bytes of its own connection.
+    case relay = 0x52
+    /// A node brings such a connection to the leader's peer port.
+    case tunnel = 0x54
+
+    fileprivate var usesPeerPort: Bool { self == .peer || self == .tunnel }
   }
 
   public static let byteCount = 10
@@ -46,7 +54,7 @@ public struct ConnectionPreamble: Hashable, Sendable {
     }
     guard bytes.count > Self.magic.count else { return nil }
     guard let role = Role(rawValue: bytes[7]) else { throw .unknownRole(bytes[7]) }
-    guard role == expected else { throw .otherRole(role) }
+    guard role.usesPeerPort == expected.usesPeerPort else { throw .otherRole(role) }
     guard bytes.count >= Self.byteCount else { return nil }
     let version = UInt16(bytes[8]) | UInt16(bytes[9]) << 8
     guard version == Self.version else { throw .unknownVersion(version) }
@@ -84,8 +92,9 @@ public enum PreambleError: Error, Hashable, Sendable, CustomStringConvertible {
       "this looks like TLS, but the listener is a plaintext one: give the caller a plaintext address"
     case .notQuartet: "the first bytes are not Quartet's protocol"
     case .unknownRole(let role): "the caller's role \(role) is not known here"
-    case .otherRole(.peer): "a peer called the address for clients: correct its peer address of this node"
-    case .otherRole(.client): "a client called the address for peers: give it the client address of this node"
+    case .otherRole(.peer), .otherRole(.tunnel):
+      "a peer called the address for clients: correct its peer address of this node"
+    case .otherRole: "a client called the address for peers: give it the client address of this node"
     case .unknownVersion(let version):
       "the caller frames by version \(version), this node by \(ConnectionPreamble.version): upgrade the older program"
     }

@@ -3,7 +3,7 @@ public import QuartetBase
 /// | bytes | what |
 /// |---|---|
 /// | 1 | kind: 1 hello, 2 welcome, 3 refused, 4 messages, 5 snapshot, 6 digests, 7 space; from protocol 2 on 8 promises, 9 timed welcome, 10 timed
-/// space, 11 admission, 12 links |
+/// space, 11 admission, 12 links; from protocol 5 on 13 health, 14 fragment |
 /// | 2 | version, ``version`` |
 /// | … | the body |
 ///
@@ -27,6 +27,8 @@ extension PeerFrame: WireForm {
     case timedSpace = 10
     case admission = 11
     case links = 12
+    case health = 13
+    case fragment = 14
   }
 
   private var kind: Kind {
@@ -43,6 +45,8 @@ extension PeerFrame: WireForm {
     case .timedSpace: .timedSpace
     case .admission: .admission
     case .links: .links
+    case .health: .health
+    case .fragment: .fragment
     }
   }
 
@@ -65,6 +69,8 @@ extension PeerFrame: WireForm {
     case .admission(let genesis, let control):
       writer.blob(genesis.encoded)
       control.write(to: &writer)
+    case .health(let report): report.write(to: &writer)
+    case .fragment(let bytes): writer.blob(bytes)
     case .links(let stores):
       writer.count(stores.count)
       for store in stores { writer.identifier(store) }
@@ -101,6 +107,8 @@ extension PeerFrame: WireForm {
         stores.append(try reader.identifier("linked store"))
       }
       self = .links(stores)
+    case .health: self = .health(try HealthReport(from: &reader))
+    case .fragment: self = .fragment(try reader.blob("fragment", limit: BulkQueue.fragmentBytes))
     case .space: self = .space(try SpaceReport(from: &reader))
     case .timedSpace:
       let report = try SpaceReport(from: &reader)

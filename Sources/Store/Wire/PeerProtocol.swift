@@ -105,6 +105,9 @@ public enum PeerFrame: Hashable, Sendable {
   indirect case admission(Genesis, ControlCopy)
   /// The stores with which a node that is to become a voter has links both ways.
   case links([Identifier])
+  indirect case health(HealthReport)
+  /// The next bytes of a second stream of frames on the same connection. The shell reassembles them.
+  case fragment([UInt8])
 }
 
 extension PeerFrame {

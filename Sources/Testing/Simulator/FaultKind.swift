@@ -39,7 +39,7 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   case transfer, membershipChange, quietTime
   /// A leader that is asked for a change of membership before it has committed anything.
   case changeAtElection
-  case clientMoved, connectionBroken, clientCut
+  case clientMoved, clientRelayed, connectionBroken, clientCut
   /// A copy of a request that comes late, perhaps long after its answer.
   case requestRepeated
   /// A client that is gone while it waits; others ask for what it named.
@@ -90,7 +90,7 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   /// Whether anything is wrong when it happens; the others are times at which something may go wrong.
   public var isFault: Bool {
     switch self {
-    case .transfer, .membershipChange, .changeAtElection, .quietTime, .clientMoved, .heldReader: false
+    case .transfer, .membershipChange, .changeAtElection, .quietTime, .clientMoved, .clientRelayed, .heldReader: false
     default: true
     }
   }

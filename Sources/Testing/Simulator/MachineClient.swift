@@ -16,6 +16,8 @@ final class MachineClient {
   /// Which node each link that is being made goes to. A process that is gone leaves attempts behind, and the next one calls
   /// its links by the same names.
   var dials: [UInt64: Int] = [:]
+  /// The nodes that relay some of those links.
+  var relays: [UInt64: Int] = [:]
   var nextTick = Moment.never
 
   init(
@@ -59,6 +61,8 @@ struct ClientConnection {
   var link: UInt64
   var node: Int
   var incarnation: Int
+  /// The node that relays it, if any.
+  var relay: Int?
   /// Something of it was lost on the way: nothing passes any more, and neither end is told.
   var isDead = false
   var lastToNode = Moment.zero

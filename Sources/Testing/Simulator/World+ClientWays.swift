@@ -36,9 +36,12 @@ extension World {
   /// The same over a connection, which is dead once something of it was lost.
   func way(over connection: inout ClientConnection, toNode: Bool) -> Interval? {
     guard !connection.isDead else { return nil }
-    let way =
-      toNode
-      ? way(ofClient: connection.client, to: connection.node) : way(from: connection.node, toClient: connection.client)
+    let first = connection.relay ?? connection.node
+    var way = toNode ? way(ofClient: connection.client, to: first) : way(from: first, toClient: connection.client)
+    if let relay = connection.relay, let near = way {
+      let far = network.way(from: toNode ? relay : connection.node, to: toNode ? connection.node : relay, random: &random)
+      way = nodes[relay].isUp && nodes[relay].pausedUntil == nil ? far.map { near + $0 } : nil
+    }
     if way == nil { connection.isDead = true }
     return way
   }

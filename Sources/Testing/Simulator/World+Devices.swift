@@ -14,6 +14,7 @@ extension World {
       transmit(frame, from: node, to: link.peer, toIncarnation: link.peerIncarnation, link: link.peerLink)
     case .answer(let link, let frame): answer(node, link, frame)
     case .closeLink(let link): close(node, link)
+    case .probe(let probe): send(probe, from: node)
     case .closeAllLinks: closeAllLinks(of: node)
     case .slowDown: preconditionFailure("simulated callers have no share")
     case .log(let sequence, let operations): log(node, sequence, operations)

@@ -123,7 +123,7 @@ extension World {
       }
       arrive(to, .refused(node: nodes[from].id, refusal))
     case .admission(let genesis, let control): arrive(to, .admitted(genesis, control))
-    case .messages, .promises, .snapshot, .digests, .space, .timedSpace, .links:
+    case .messages, .promises, .snapshot, .digests, .space, .timedSpace, .links, .health, .fragment:
       guard nodes[from].incarnation == fromIncarnation else { return }
       if case .digests = frame { meet(.digestsCompared) }
       arrive(to, .received(link, frame))

@@ -93,6 +93,13 @@ extension World {
       guard let node = nodes.firstIndex(where: { MachineClient.address($0.id) == address }) else { return }
       clients[position].machine?.dials[link.rawValue] = node
       queue.schedule(.clientConnects(client: position, link: link.rawValue, node: node), at: now + (way(ofClient: position, to: node) ?? .seconds(3)))
+    case .connectThrough(let link, let address, let name):
+      guard let relay = nodes.firstIndex(where: { MachineClient.address($0.id) == address }),
+        let node = nodes.firstIndex(where: { $0.id.name == name }), let way = way(ofClient: position, to: relay)
+      else { return }
+      clients[position].machine?.dials[link.rawValue] = node
+      clients[position].machine?.relays[link.rawValue] = relay
+      queue.schedule(.clientConnects(client: position, link: link.rawValue, node: node), at: now + way)
     case .disconnect(let link):
       guard let id = clients[position].machine?.connections[link.rawValue] else { return }
       close(id, tellsNode: true)
@@ -100,7 +107,10 @@ extension World {
       guard let id = clients[position].machine?.connections[link.rawValue], var connection = connections[id] else {
         return
       }
-      if loses(request.body, ofClient: position, to: connection.node) { connection.isDead = true }
+      if loses(request.body, ofClient: position, to: connection.relay ?? connection.node) { connection.isDead = true }
+      if let relay = connection.relay, partialFailure?.drops(request.body, from: relay, to: connection.node) == true {
+        connection.isDead = true
+      }
       guard let way = way(over: &connection, toNode: true) else { return connections[id] = connection }
       connection.lastToNode = max(connection.lastToNode, now + way)
       connections[id] = connection
@@ -115,13 +125,16 @@ extension World {
   func clientConnects(_ position: Int, _ link: UInt64, _ node: Int) {
     guard clients[position].machine?.dials[link] == node else { return }
     clients[position].machine?.dials[link] = nil
-    guard nodes[node].isUp, way(ofClient: position, to: node) != nil else {
+    let relay = clients[position].machine?.relays.removeValue(forKey: link)
+    let isRefused = relay.map { nodes[$0].replicas?.mayRelay(to: nodes[node].id, at: reading($0)) != true } == true
+    guard nodes[node].isUp, !isRefused, way(ofClient: position, to: relay ?? node) != nil else {
       return tell(position, .closed(QuartetClientCore.LinkID(link), reason: "refused"))
     }
     let id = nextConnection
     nextConnection += 1
     connections[id] = ClientConnection(
-      client: position, link: link, node: node, incarnation: nodes[node].incarnation)
+      client: position, link: link, node: node, incarnation: nodes[node].incarnation, relay: relay)
+    if relay != nil { count(.clientRelayed) }
     clients[position].machine?.connections[link] = id
     tell(position, .connected(QuartetClientCore.LinkID(link)))
   }
@@ -150,7 +163,7 @@ extension World {
 
   /// A process went: some of its clients learn it at once, others by silence, or when they next speak.
   func breakClientConnections(of node: Int) {
-    for (id, connection) in connections.sorted(by: { $0.key < $1.key }) where connection.node == node {
+    for (id, connection) in connections.sorted(by: { $0.key < $1.key }) where connection.node == node || connection.relay == node {
       guard !random.oneIn(4) else { continue }
       queue.schedule(
         .clientConnectionBreaks(connection: id), at: now + random.interval(.microseconds(100), .milliseconds(6)))

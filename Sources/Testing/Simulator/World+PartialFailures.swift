@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetRaft
+import QuartetReplica
 import QuartetWire
 
 /// The last phase of a world: once it has recovered, one supplier half fails for good, and clients must still be served.
@@ -58,6 +59,21 @@ extension World {
 
   func isStuck(_ thread: PartialFailure.Thread, of node: Int) -> Bool {
     partialFailure?.blocks(thread, of: node) == true
+  }
+
+  /// A probe that does not pass gets no answer, and times out.
+  func send(_ probe: ClientProbe, from node: Int) {
+    guard let target = plan.topology.position(of: probe.node), nodes[target].isUp, nodes[target].pausedUntil == nil,
+      let there = network.way(from: node, to: target, random: &random),
+      let back = network.way(from: target, to: node, random: &random)
+    else { return }
+    if let failure = partialFailure,
+      failure.closesClientPort(of: target) || failure.dropsLargeRequests(from: node, to: target)
+    {
+      return
+    }
+    let passed = Happening.event(node: node, incarnation: nodes[node].incarnation, .probed(probe, failure: nil))
+    queue.schedule(passed, at: now + there + back)
   }
 
   /// Whether a request to the client port of `node` is lost.

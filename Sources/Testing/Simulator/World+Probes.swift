@@ -45,6 +45,7 @@ extension World {
       meet(.jointLeft)
       if entered[slot] != EntryPlace(index: index, node: node) { meet(.jointLeftByAnother) }
     case .lostQuorum: meet(.leaderUnheard)
+    case .steppingDown, .resigned: break
     case .abdicated: meet(.abdicated)
     case .skippedBack: meet(.hintUsed)
     case .tailFull: meet(.tailFull)

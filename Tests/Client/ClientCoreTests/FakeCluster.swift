@@ -20,6 +20,8 @@ final class FakeCluster {
     /// No peer hears it; clients do.
     var isCutOff = false
     var isUp = true
+    /// A firewall drops what the client sends to it, and its answers.
+    var isFirewalled = false
     /// The addresses that its maps name, if it has not heard of changes.
     var frozenListing: [String]?
     /// What came while it was hung.
@@ -81,6 +83,9 @@ final class FakeCluster {
   private(set) var overloads = 0
   private var commands: Set<[UInt8]> = []
   var links: [LinkID: Int] = [:]
+  /// The servers that relay some of the links.
+  var relays: [LinkID: Int] = [:]
+  var version: UInt16 = 1
 
   private var agenda: [(at: Moment, order: UInt64, what: Happening)] = []
   private var order: UInt64 = 0
@@ -159,6 +164,10 @@ final class FakeCluster {
         let server = servers.firstIndex { address == $0.address }
         links[link] = server
         after(delay(), .connecting(link))
+      case .connectThrough(let link, let relay, let node):
+        links[link] = servers.firstIndex { node == $0.name }
+        relays[link] = servers.firstIndex { relay == $0.address }
+        after(delay() * 4, .connecting(link))
       case .disconnect(let link): links[link] = nil
       case .send(let link, let request): after(delay(), .toServer(link, request))
       case .finish(let id, let result):
@@ -282,9 +291,17 @@ final class FakeCluster {
 
   // MARK: Nodes
 
+  private func isBlocked(_ link: LinkID) -> Bool {
+    guard let first = relays[link] ?? links[link] else { return false }
+    return servers[first].isFirewalled
+  }
+
   private func happen(_ what: Happening) {
     switch what {
     case .act(let act): act(self)
+    case .connecting(let link) where isBlocked(link), .toClient(let link, _) where isBlocked(link),
+      .toServer(let link, _) where isBlocked(link):
+      break
     case .connecting(let link):
       guard let server = links[link], servers[server].isUp else {
         links[link] = nil
@@ -373,7 +390,7 @@ final class FakeCluster {
 
   private func serve(_ server: Int, _ link: LinkID, _ request: ClientRequest) {
     switch request.body {
-    case .hello: answer(server, link, request.number, .hello(version: 1))
+    case .hello: answer(server, link, request.number, .hello(version: version))
     case .cluster: answer(server, link, request.number, .cluster(map(server)))
     case .propose(let keyspace, let command):
       guard servers[server].leader == server else {

@@ -46,6 +46,7 @@ private struct Story {
     cluster = FakeCluster(seed: seed) { $0.sessionTimeToLive = .seconds(30) }
     generator = SplitMix64(seed: seed ^ 0xABCD)
     cluster.duplication = 5
+    cluster.version = 5
     cluster.overload = generator.oneIn(3) ? 8 : 0
   }
 
@@ -88,7 +89,11 @@ private struct Story {
     let server = generator.below(3)
     let other = (server + 1 + generator.below(2)) % 3
     let pause = generator.interval(.milliseconds(100), .milliseconds(3_000))
-    switch generator.below(8) {
+    switch generator.below(9) {
+    case 8:
+      let leader = cluster.leader ?? server
+      cluster.servers[leader].isFirewalled = true
+      cluster.after(pause) { $0.servers[leader].isFirewalled = false }
     case 0: cluster.links(of: server).forEach { cluster.breakLink($0) }
     case 1: if let leader = cluster.leader { cluster.links(of: leader).forEach { cluster.breakLink($0) } }
     case 2:

@@ -58,6 +58,8 @@ final class World {
   var network: [Message] = []
   /// Ordered pairs between which messages vanish.
   var severed: Set<[ReplicaID]> = []
+  /// Replicas whose appends vanish if they carry entries.
+  var losesEntries: Set<ReplicaID> = []
   var trace: [String]?
   var laws = Laws()
   var timing = Timing()
@@ -231,6 +233,7 @@ final class World {
 
   private func route(_ message: Message) {
     if severed.contains([message.from, message.to]) || nodes[message.to] == nil { return }
+    if case .append(let append) = message.body, !append.entries.isEmpty, losesEntries.contains(message.from) { return }
     network.append(message)
   }
 

@@ -27,6 +27,7 @@ final class Bench {
   private(set) var replies: [ClientReply] = []
   private(set) var logged: [LogOperation] = []
   private(set) var notes: [ReplicaNote] = []
+  var probes: [ClientProbe] = []
   private(set) var slowedConnections: Set<UInt64> = []
   /// Reads are answered at once; else they wait in ``reads`` for the test to do so.
   var readsAtOnce = false
@@ -207,6 +208,7 @@ final class Bench {
       case .read(let job): reads.append(job)
       case .load(_, let load) where loadsAtOnce: events.append(loaded(load))
       case .load(_, let load): loads.append(load)
+      case .probe(let probe): probes.append(probe)
       case .note(let note): notes.append(note)
       case .slowDown(let connection, _): slowedConnections.insert(connection)
       case .answer, .closeLink, .closeAllLinks, .control, .join: break

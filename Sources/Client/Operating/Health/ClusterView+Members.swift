@@ -31,11 +31,32 @@ extension ClusterView {
     }
   }
 
-  private var isElecting: Bool { keyspaces.contains { $0.problem == .noLeader } }
+  private var isElecting: Bool { keyspaces.contains { $0.problem?.mayEndByElection == true } }
 
-  /// Asks the nodes of the file, and then the members that these know besides.
+  /// Asks all members. A leader that cannot be reached from here is asked through a relay, as writes reach it.
   package static func ask(
     _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
+  ) async -> ClusterView {
+    let direct = await askDirectly(client, cluster, timeout: timeout)
+    var nodes = direct.nodes
+    for place in nodes.indices where nodes[place].status == nil {
+      guard let keyspace = direct.keyspaces.first(where: { $0.leaderHeardByFollowers == nodes[place].name }),
+        let status = try? await client.status(ofLeaderOf: keyspace.name, timeout: timeout),
+        status.node == nodes[place].name
+      else { continue }
+      nodes[place].status = status
+      nodes[place].mayBeSlow = false
+      nodes[place].isRelayed = true
+    }
+    guard nodes.contains(where: \.isRelayed) else { return direct }
+    var view = ClusterView(nodes: nodes)
+    if !direct.dissenters.isEmpty { view.dissenters = direct.dissenters }
+    return view
+  }
+
+  /// Asks the nodes of the file, and then the members that these know besides.
+  private static func askDirectly(
+    _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval
   ) async -> ClusterView {
     let first = ClusterView(nodes: await answers(client, cluster.nodes, timeout: timeout))
     guard let members = first.bestInformed?.detail?.members else { return first }

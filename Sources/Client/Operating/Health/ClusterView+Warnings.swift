@@ -67,10 +67,16 @@ extension ClusterView {
       return ["\(node.name) is of another cluster: \(node.failure). See 'A disk of another cluster' in RECOVERY.md"]
     }
     guard let status = node.status else {
+      if let silence = silence(of: node.name), silence <= KeyspaceHealth.doubleSilenceMax, isHeard(node.name) {
+        return ["\(node.name) is unreachable from here, although the leaders hear it: \(node.failure)"]
+      }
       let silence = silence(of: node.name).map { " for \(Quantities.text($0))" } ?? ""
       return ["\(node.name) is unreachable\(silence): \(node.failure)"]
     }
     var lines: [String] = []
+    if node.isRelayed {
+      lines.append("\(node.name) is reached only through a relay: check the network from here to \(node.file.client)")
+    }
     let deaf = keyspaces.filter { $0.isCutOff(node.name) }.map(\.name)
     if !status.notServing.isEmpty {
       lines.append("\(node.name) does not serve: \(status.notServing)")

@@ -13,6 +13,8 @@ package struct NodeAnswer: Sendable {
   package var failure = ""
   /// Its time ran out, and nothing showed that it is down.
   var mayBeSlow = false
+  /// It answered only through another node.
+  var isRelayed = false
   /// It answered as a node of another cluster. Then it has no status here.
   package var isOfOtherCluster = false
   /// What the cluster has on record under its name.

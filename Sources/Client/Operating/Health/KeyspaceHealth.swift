@@ -155,6 +155,13 @@ package struct KeyspaceHealth {
     rivals = claimants.filter { $0.node != leader?.node && Set($0.group.voters) != Set(halves.first ?? []) }
   }
 
+  /// A node that does not answer the command, but that a follower has just heard as its leader.
+  var leaderHeardByFollowers: String? {
+    guard leader == nil else { return nil }
+    let following = replicas.map(\.group).filter { $0.role == "follower" && $0.lastContact <= Self.doubleSilenceMax }
+    return following.map(\.leader).first { !$0.isEmpty && node($0)?.status == nil }
+  }
+
   private func hasMajority(_ claimant: Replica) -> Bool {
     halves.allSatisfy { half in half.count { follows($0, claimant) } >= Electorate.quorum(of: half.count) }
   }
@@ -193,7 +200,7 @@ package struct KeyspaceHealth {
       let low = half.filter { node($0)?.lacksRoom == true }
       guard half.count - low.count >= needed else { return .noRoom(low) }
     }
-    guard let leader else { return .noLeader }
+    guard let leader else { return leaderHeardByFollowers.map { .leaderUnreachable($0) } ?? .noLeader }
     // The leader also knows what nodes said that do not answer now.
     return leader.detail.flatMap { $0.writeRefusal.isEmpty ? nil : .refusedByLeader($0.writeRefusal) }
   }

@@ -6,6 +6,8 @@ package enum WriteProblem: Hashable {
   case noMajority(Shortage)
   /// Enough voters are there, and none leads.
   case noLeader
+  /// Followers hear this leader, but it answers neither directly nor through a relay.
+  case leaderUnreachable(String)
   /// These voters are low on disk space, and the others are no majority.
   case noRoom([String])
   /// The disks of these voters are full, and the others are no majority.
@@ -48,7 +50,14 @@ package enum WriteProblem: Hashable {
   package var cause: String {
     switch self {
     case .noMajority(let shortage): return shortage.cause
-    case .noLeader: return "it has no leader. An election takes about a second: ask again, then see RECOVERY.md"
+    case .noLeader:
+      return
+        "it has no leader, although enough voters run. Check the disks and links under 'Look at' in the status, and "
+        + "see 'Writes are refused' in RECOVERY.md"
+    case .leaderUnreachable(let name):
+      return
+        "its leader \(name) runs, but cannot be reached from here. Repair or stop that node: see 'A node that half "
+        + "works' in RECOVERY.md"
     case .noRoom(let names):
       return "\(Self.list(names)) \(names.count == 1 ? "is" : "are") low on disk space: free space there, or add disks"
     case .full(let names):
@@ -59,12 +68,19 @@ package enum WriteProblem: Hashable {
     }
   }
 
+  var mayEndByElection: Bool {
+    switch self {
+    case .noLeader, .leaderUnreachable: true
+    case .noMajority, .noRoom, .full, .refusedByLeader: false
+    }
+  }
+
   /// What callers can still do.
   var rest: String {
     switch self {
     case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:
       "Reads are answered where a stale answer will do. If the nodes are lost for good, see 'A lost majority' in RECOVERY.md."
-    case .noMajority, .noLeader, .full: "Reads are answered where a stale answer will do."
+    case .noMajority, .noLeader, .leaderUnreachable, .full: "Reads are answered where a stale answer will do."
     case .noRoom: "Reads and deletes go on. Revert any damage before you compact: see 'Full disks' in RECOVERY.md."
     case .refusedByLeader: ""
     }

@@ -11,6 +11,8 @@ extension NodeLoop {
   func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
     if let listener {
       context.log.failure("a \(listener == peers.listener ? "peer" : "client") connection from", peer, error)
+    } else if let event = probes.ended(connection, reason: "\(error)") {
+      events.append(event)
     } else if let node = peers.failed(connection, error) {
       context.log.failure("the link to \(node) at", peer, error)
       if error.isOwnRevoked { events.append(.refusedAsRevoked(by: node)) }
@@ -19,6 +21,10 @@ extension NodeLoop {
   }
 
   // MARK: Peers
+
+  func tlsOptions(toReach node: NodeID) -> TLSOptions? {
+    context.tls.map { context.peerCertificates.options($0.credentials, callee: node) }
+  }
 
   /// Whether the holder of a certificate may send this frame. If it greets under a false name, its link is closed.
   func accepts(_ frame: PeerFrame, from name: TLSName, on link: LinkID, at now: Moment) -> Bool {

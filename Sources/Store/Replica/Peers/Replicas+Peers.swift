@@ -233,6 +233,7 @@ extension Replicas {
     }
     if ledger.accept(hello) { restarted(hello.store, at: now, into: &effects) }
     links.open(LinkTable.Link(link: link, node: hello.node, hello: hello, isOutbound: isOutbound))
+    health.probes.linked(hello.node, answersProbes: links.version(of: hello.node) >= 5)
     // Its history may have changed while there was no link.
     for slot in groups.indices { groups[slot].lineage.peers.removeAll { $0.store == hello.store } }
     // Before the first of its acknowledgements comes over this link.
@@ -281,7 +282,7 @@ extension Replicas {
     guard !isForsworn, let peer = links.node(of: link), let store = links.store(of: link) else { return }
     guard !cuts.silences(peer) else { return }
     switch frame {
-    case .hello, .welcome, .timedWelcome, .refused:
+    case .hello, .welcome, .timedWelcome, .refused, .fragment:
       effects.append(.closeLink(link))
     case .messages(let messages):
       for message in messages { deliver(message, from: peer, store, at: now, into: &effects) }
@@ -296,6 +297,7 @@ extension Replicas {
       for report in reports { compare(report, from: peer, store, at: now, into: &effects) }
     case .admission(let genesis, let copy): admitted(genesis, copy, at: now, into: &effects)
     case .links(let stores): control.linked[store] = (stores, now)
+    case .health(let report): heard(report, from: peer, at: now)
     case .space(let report): space.heard(report, from: peer)
     case .timedSpace(let report, let reading):
       space.heard(report, from: peer)

@@ -36,6 +36,8 @@ struct TraceWords {
       reports.map { "\(name($0.group)) digests at \($0.index) \($0.chainHead.short) \($0.setHash.short)" }
         .joined(separator: "; ")
     case .admission(_, let control): "control rows of revision \(control.revision)"
+    case .health(let report): "health: cannot reach \(report.unreachable)\(report.isStalled ? ", stalled" : "")"
+    case .fragment(let bytes): "a fragment of \(bytes.count) bytes"
     case .links(let stores): "links with \(stores.count) stores"
     case .space(let report), .timedSpace(let report, _): "space, \(report.free) bytes free\(report.isLow ? ", low" : "")"
     }
@@ -199,6 +201,8 @@ struct TraceWords {
     case .transferEnded(let succeeded): "transfer \(succeeded ? "succeeded" : "failed")"
     case .leftJoint(let index): "leaves the joint configuration of \(index)"
     case .lostQuorum(let term): "is answered by no majority in t\(term)"
+    case .steppingDown(let replica, let fitness): "is \(fitness), and transfers to replica \(replica)"
+    case .resigned(let term): "cannot replicate, and resigns in t\(term)"
     case .abdicated(let replica): "hands over to replica \(replica), for its disk hangs"
     case .skippedBack(let replica, let entries): "goes \(entries) entries further back for replica \(replica)"
     case .tailFull: "has too much uncommitted"

@@ -65,7 +65,7 @@ extension World {
     case .reply(let token, let reply):
       tell("\(nodes[node].id) answers \(Self.text(token)): \(TraceWords.text(reply.body)) at \(reply.header.revision)")
     case .note(let what): tell("\(nodes[node].id) \(words.text(what))")
-    case .send, .answer, .closeLink, .closeAllLinks, .state, .read, .load, .control, .join, .slowDown: break
+    case .send, .answer, .closeLink, .closeAllLinks, .state, .read, .load, .control, .join, .slowDown, .probe: break
     }
   }
 

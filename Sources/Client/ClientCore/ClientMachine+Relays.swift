@@ -1,0 +1,85 @@
+import QuartetBase
+import QuartetWire
+
+/// Reaches a leader through another node while the direct connection does not work.
+///
+/// A relayed connection has an entry of its own among the nodes. That entry is retired, so that no search by name finds
+/// it, and the direct entry goes on dialling. A change of path is handled like a change of leader: writes are sent again
+/// under the same session and sequence number, and so have one effect.
+extension ClientMachine {
+  private static let reviewInterval: Interval = .milliseconds(500)
+
+  /// The entry on which requests for the leader `name` travel.
+  func path(to name: String) -> Int? {
+    guard let direct = node(named: name) else { return nil }
+    guard let relayed = nodes[direct].relayedEntry, nodes[relayed].relay?.isInUse == true else { return direct }
+    return relayed
+  }
+
+  /// `teller` has just named `leader`, so it probably reaches that node.
+  mutating func relayIfNeeded(
+    _ slot: Int, to leader: String, through teller: Int, at now: Moment, into effects: inout [ClientEffect]
+  ) {
+    guard routes[slot].leader == leader, nodes[teller].isUsable, nodes[teller].version >= 5,
+      let direct = node(named: leader), direct != teller, let path = path(to: leader)
+    else { return }
+    let isAwaited = !routes[slot].stalled.isEmpty || routes[slot].waitingWrites > 0 || nodes[path].holdsTooLong
+    guard isAwaited, isUnresponsive(path, at: now) else { return }
+    let entry = relayedEntry(of: direct)
+    if nodes[entry].state == .ready { drop(entry, "the relay is silent", at: now, into: &effects) }
+    guard nodes[entry].state == .down, now >= nodes[entry].avoidUntil else { return }
+    nodes[entry].name = leader
+    nodes[entry].relay = KnownNode.Relay(address: nodes[teller].address)
+    connect(entry, at: now, into: &effects)
+  }
+
+  private func isUnresponsive(_ node: Int, at now: Moment) -> Bool {
+    guard nodes[node].state == .ready else {
+      return nodes[node].failures > 0 || now - nodes[node].lastHeard >= configuration.doubtAfter
+    }
+    guard nodes[node].isSuspect else { return false }
+    // A large write keeps a slow link silent, and a second copy would only slow it down. Each MB gets a second.
+    let upload = Interval.microseconds(Int64(routes.reduce(0) { $0 + $1.bytesOut }))
+    return nodes[node].silence >= configuration.hedgeAfter + upload
+  }
+
+  private mutating func relayedEntry(of direct: Int) -> Int {
+    if let entry = nodes[direct].relayedEntry { return entry }
+    var entry = KnownNode(address: "")
+    entry.isRetired = true
+    nodes[direct].relayedEntry = nodes.count
+    nodes.append(entry)
+    return nodes.count - 1
+  }
+
+  mutating func greetedThroughRelay(
+    _ entry: Int, by name: String, version: UInt16, at now: Moment, into effects: inout [ClientEffect]
+  ) {
+    guard name == nodes[entry].name, !nodes[entry].isForeign else {
+      return drop(entry, "another node answers behind the relay", at: now, into: &effects)
+    }
+    nodes[entry].state = .ready
+    nodes[entry].version = version
+    nodes[entry].failures = 0
+    reviewRelay(nodes[entry].link, at: now, into: &effects)
+  }
+
+  /// Uses the relayed connection while it is needed, and closes it after its last answer.
+  mutating func reviewRelay(_ link: LinkID, at now: Moment, into effects: inout [ClientEffect]) {
+    guard let entry = links[link] else { return }
+    let name = nodes[entry].name
+    let led = routes.indices.filter { routes[$0].leader == name }
+    let isDirectWorking = nodes.contains { $0.name == name && $0.isUsable && !$0.isSuspect }
+    let isNeeded = !led.isEmpty && !isDirectWorking
+    if isNeeded != nodes[entry].relay?.isInUse {
+      nodes[entry].relay?.isInUse = isNeeded
+      for slot in led {
+        beginEpoch(slot)
+        reroute(slot, at: now, into: &effects)
+        releaseStalled(slot, at: now, into: &effects)
+      }
+    }
+    guard isNeeded || nodes[entry].live > 0 else { return drop(entry, "not needed", at: now, into: &effects) }
+    agenda.add(.reviewRelay(link), at: now + Self.reviewInterval)
+  }
+}

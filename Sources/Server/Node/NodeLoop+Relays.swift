@@ -1,0 +1,61 @@
+import QuartetBase
+import QuartetNetwork
+import QuartetReplica
+import QuartetTopology
+import QuartetWire
+
+/// Counts the relayed connections that pass through this node or end here.
+struct RelayTable {
+  /// The holder is nil in plaintext.
+  private var holders: [ConnectionID: Principal?] = [:]
+
+  /// Each needs up to two descriptors more than a direct connection.
+  var extraDescriptors: Int { 2 * holders.count }
+
+  /// Relays get an eighth of `maxConnections`, and one certificate gets half of that.
+  mutating func admit(_ connection: ConnectionID, of holder: Principal?, maxConnections: Int) -> Bool {
+    let limit = maxConnections / 8
+    let isWithinQuota = holder == nil || holders.values.count { $0 == holder } < limit / 2
+    guard holders.count < limit, isWithinQuota else { return false }
+    holders.updateValue(holder, forKey: connection)
+    return true
+  }
+
+  mutating func closed(_ connection: ConnectionID) { holders.removeValue(forKey: connection) }
+}
+
+/// Relays clients that cannot reach a leader. The client and the leader do their own TLS handshake through the relay,
+/// which can neither read their connection nor speak for either of them.
+extension NodeLoop {
+  /// Connects a client to the peer port of the leader that it names. A refusal just closes the connection, and the
+  /// client tries another node.
+  func relay(_ connection: ConnectionID, _ bytes: inout InputBuffer) throws {
+    guard let name = try bytes.nextFrame(max: Bounds.nameBytesMax) else { return }
+    guard revocationWait == nil, let leader = NodeID(String(decoding: name, as: UTF8.self)),
+      replicas.mayRelay(to: leader, at: reactor.now), let address = peers.address(of: leader), admitRelay(connection)
+    else { return reactor.close(connection) }
+    var tls = tlsOptions(toReach: leader)
+    // The handshakes of Raft's own links go first.
+    tls?.isUrgent = false
+    let options = Reactor.spliceOptions.loopbackOnly(if: tls == nil)
+    let tunnel = reactor.connect(to: try Address(parsing: address), options: options, tls: tls)
+    reactor.send(tunnel, ConnectionPreamble(role: .tunnel).encoded)
+    reactor.splice(connection, tunnel)
+    context.log.info("relays a client that cannot reach \(leader)")
+  }
+
+  func acceptTunnel(_ connection: ConnectionID) {
+    if let sender = reactor.identity(of: connection)?.name {
+      guard let node = NodeID(sender.name), replicas.acceptsTunnel(from: node) else { return reactor.close(connection) }
+    }
+    guard admitRelay(connection) else { return reactor.close(connection) }
+    reactor.accept(through: connection, on: clientListener)
+  }
+
+  private func admitRelay(_ connection: ConnectionID) -> Bool {
+    let holder = reactor.identity(of: connection)?.name.principal
+    let isAdmitted = relays.admit(connection, of: holder, maxConnections: context.configuration.service.maxConnections)
+    if !isAdmitted { context.log.warning("refuses a relayed connection: max-connections allows no more of them") }
+    return isAdmitted
+  }
+}

@@ -1,0 +1,82 @@
+import QuartetBase
+
+/// How suitable a replica's node is as a leader, from worst to best. It never affects a vote.
+public enum Fitness: Hashable, Comparable, Sendable {
+  /// The node does not serve clients.
+  case failing
+  /// An administrator keeps leadership away from the node.
+  case drained
+  /// The node failed a short while ago. It may keep leadership, but is not preferred.
+  case recovering
+  case fit
+}
+
+/// Spaces out a leader's attempts to step down, so that a fault of all nodes does not pass leadership round in a circle.
+struct StepDownPace: Sendable {
+  private static let pauses: ClosedRange<Interval> = Interval.milliseconds(500)...Interval.seconds(32)
+
+  private(set) var notBefore: Moment?
+  private var pause: Interval = .zero
+
+  mutating func noteAttempt(at now: Moment) {
+    if let notBefore, now - notBefore > Self.pauses.upperBound { pause = .zero }
+    pause = min(max(pause * 2, Self.pauses.lowerBound), Self.pauses.upperBound)
+    notBefore = now + pause
+  }
+}
+
+/// A leader that a quorum still answers gives up leadership if it does not serve, or if it is drained.
+extension RaftGroup {
+  func fitness(of voter: ReplicaID) -> Fitness { fitness[voter] ?? .fit }
+
+  /// Such a replica campaigns after the others have had their turn, so it leads only if they cannot.
+  var campaignsLast: Bool {
+    if let resigned, clock - resigned.at < timing.patience { return true }
+    return fitness(of: replica) <= .drained
+  }
+
+  mutating func transferWhenUnfit(into effects: inout Effects) {
+    let own = fitness(of: replica)
+    guard own <= .drained, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
+    func isFitter(_ peer: Progress) -> Bool {
+      guard fitness(of: peer.replica) > own, diskAnswers(of: peer.replica) else { return false }
+      // A drained leader serves, so it can wait for a successor that will not transfer leadership back.
+      return own == .failing || (peer.wellSince != nil && !leaving.contains(peer.replica))
+    }
+    let untried = bestTarget { isFitter($0) && !lead.triedSuccessors.contains($0.replica) }
+    guard let target = untried ?? bestTarget(where: isFitter) else { return }
+    if untried == nil { lead.triedSuccessors = [] }
+    lead.triedSuccessors.append(target)
+    stepDownPace.noteAttempt(at: clock)
+    effects.notes.append(.steppingDown(to: target, own))
+    planTransfer(to: target)
+  }
+
+  /// A transfer needs a successor with the whole log, so a leader whose appends do not arrive can only resign.
+  mutating func resignWhenUnableToReplicate(into effects: inout Effects) {
+    let replicated = quorum.reached { voter in
+      voter == replica ? log.lastIndex.rawValue : progress(of: voter)?.match.rawValue ?? 0
+    }
+    let isBlocked = replicated < log.lastIndex.rawValue && quorum.tally(couldAcknowledge) == .won
+    guard isBlocked, let stall = lead.stall, stall.replicated == replicated else {
+      lead.stall = isBlocked ? (replicated, clock) : nil
+      return
+    }
+    var earlier = 0
+    if let resigned, clock - resigned.at < timing.patience * 6 { earlier = min(resigned.count, 3) }
+    guard clock - stall.since >= timing.electionMax * (3 << Int64(earlier)) else { return }
+    resigned = (clock, earlier + 1)
+    effects.notes.append(.resigned(hardState.term))
+    become(.follower, into: &effects)
+  }
+
+  /// A large message is still being transmitted. A slow link is no reason to resign.
+  public mutating func noteTransmission() { lead.stall = nil }
+
+  /// False if the voter has a reason of its own to lag, which another leader would meet too.
+  private func couldAcknowledge(_ voter: ReplicaID) -> Bool {
+    guard let peer = progress(of: voter) else { return voter == replica }
+    let isHeard = clock - peer.contact < timing.electionMax
+    return isHeard && !peer.isSuspended && peer.state != .snapshot && diskAnswers(of: voter)
+  }
+}

@@ -1,0 +1,73 @@
+public import QuartetBase
+import QuartetRaft
+
+/// Asks the shell to connect to a peer's client port as a client does, and to have a message of realistic size echoed.
+public struct ClientProbe: Hashable, Sendable {
+  /// Several full packets, so that a wrong MTU shows.
+  public static let byteCount: Int = 4_096
+
+  public let node: NodeID
+  public let address: String
+  public let number: UInt64
+  /// An open connection outlives an expired certificate, and many firewall rules.
+  public let needsNewConnection: Bool
+}
+
+/// When this node probes its peers, and which of them fail.
+struct ProbeTable: Sendable {
+  struct Failure: Sendable {
+    let since: Moment
+    let address: String
+    let reason: String
+  }
+
+  private struct Peer: Sendable {
+    var pending: (probe: ClientProbe, deadline: Moment)?
+    var hasConnection: Bool = false
+    var failure: Failure?
+  }
+
+  /// A handshake costs a hundred times as much as an echo, so only every sixth round has one.
+  private static let roundsPerConnection: UInt64 = 6
+
+  private var peers: [NodeID: Peer] = [:]
+  private var round: UInt64 = 0
+  private(set) var nextRound: Moment = .zero
+
+  var nodes: [NodeID] { peers.keys.sorted() }
+
+  func failure(of node: NodeID) -> Failure? { peers[node]?.failure }
+
+  /// A new peer link follows a restart or a partition, so earlier failures say nothing about the client port.
+  mutating func linked(_ node: NodeID, answersProbes: Bool) { peers[node] = answersProbes ? Peer() : nil }
+
+  /// Returns a probe for each member that has none under way.
+  mutating func beginRound(addresses: [String: String], _ timing: Timing, at now: Moment) -> [ClientProbe] {
+    round += 1
+    nextRound = now + timing.electionMin
+    var probes: [ClientProbe] = []
+    for node in nodes where peers[node]?.pending == nil {
+      guard let address = addresses[node.name] else {
+        peers[node] = Peer()
+        continue
+      }
+      let isNew = peers[node]?.hasConnection == false || round % Self.roundsPerConnection == 0
+      let probe = ClientProbe(node: node, address: address, number: round, needsNewConnection: isNew)
+      peers[node]?.pending = (probe, now + timing.electionMax * (isNew ? 2 : 1))
+      probes.append(probe)
+    }
+    return probes
+  }
+
+  mutating func expire(at now: Moment) {
+    for (probe, deadline) in peers.values.compactMap(\.pending) where now >= deadline {
+      finish(probe, failure: "no answer to a message of \(ClientProbe.byteCount >> 10) KiB", at: now)
+    }
+  }
+
+  mutating func finish(_ probe: ClientProbe, failure reason: String?, at now: Moment) {
+    guard let peer = peers[probe.node], peer.pending?.probe == probe else { return }
+    let failure = reason.map { Failure(since: peer.failure?.since ?? now, address: probe.address, reason: $0) }
+    peers[probe.node] = Peer(hasConnection: failure == nil, failure: failure)
+  }
+}

@@ -1,0 +1,111 @@
+import QuartetAdministration
+public import QuartetBase
+import QuartetRaft
+import QuartetWire
+
+struct HealthState: Sendable {
+  var probes = ProbeTable()
+  var verdicts = HealthVerdicts()
+  /// A clock that skips the pauses of this process, so that it blames nobody else for them.
+  var runningTime: Moment = .zero
+  var lastSent: (report: HealthReport, at: Moment) = (HealthReport(), .zero)
+}
+
+/// Measures whether nodes serve, shares the results, and tells each group which of its members should not lead.
+extension Replicas {
+  /// A follower lets entries gather before it applies them, which is no stall.
+  var stallLimit: Interval { configuration.timing.electionMax * 2 + configuration.followerRest }
+
+  mutating func tendHealth(after pause: Interval, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard genesis != nil, !isForsworn else { return }
+    let elapsed = min(pause, .milliseconds(150))
+    health.runningTime = health.runningTime + elapsed
+    for slot in groups.indices { groups[slot].measureStalls(after: elapsed) }
+    health.probes.expire(at: health.runningTime)
+    if health.runningTime >= health.probes.nextRound {
+      let addresses = Dictionary(knownNodes.map { ($0.name, $0.client) }) { first, _ in first }
+      let probes = health.probes.beginRound(addresses: addresses, configuration.timing, at: health.runningTime)
+      effects += probes.map { .probe($0) }
+    }
+    publish(ownReport, at: now, into: &effects)
+    judgeHealth(at: now)
+  }
+
+  private var ownReport: HealthReport {
+    var report = HealthReport(unreachable: health.probes.nodes.filter { health.probes.failure(of: $0) != nil })
+    // The fault that fails these probes may also hold up a second supplier's report, so this node stands in for it.
+    if !report.unreachable.isEmpty, reachesNoOtherSupplier { report.unreachable.append(configuration.node) }
+    for slot in groups.indices {
+      if groups[slot].applyStall.duration >= stallLimit { report.isStalled = true }
+      if groups[slot].writeStall.duration >= stallLimit * 2, groups[slot].raft.role == .leader {
+        report.blockedGroups.append(groups[slot].group)
+      }
+    }
+    return report
+  }
+
+  private var reachesNoOtherSupplier: Bool {
+    let others = knownNodes.filter { $0.supplier.lowercased() != configuration.supplier.lowercased() }
+    return !others.isEmpty && others.allSatisfy { NodeID($0.name).flatMap(health.probes.failure) != nil }
+  }
+
+  private mutating func publish(_ report: HealthReport, at now: Moment, into effects: inout [ReplicaEffect]) {
+    health.verdicts.record(report, from: configuration.node, of: configuration.supplier, at: now)
+    let isRepeatDue = report != HealthReport() && now - health.lastSent.at >= HealthVerdicts.repetition
+    guard report != health.lastSent.report || isRepeatDue else { return }
+    health.lastSent = (report, now)
+    for node in links.nodes where links.version(of: node) >= 5 && !cuts.silences(node) {
+      effects.append(.send(node, .health(report)))
+    }
+  }
+
+  mutating func heard(_ report: HealthReport, from peer: NodeID, at now: Moment) {
+    guard let supplier = placement(of: peer)?.supplier else { return }
+    health.verdicts.record(report, from: peer, of: supplier, at: now)
+  }
+
+  private mutating func judgeHealth(at now: Moment) {
+    health.verdicts.judge(probation: configuration.preferences.patience, at: now)
+    for slot in groups.indices {
+      var unfit: [ReplicaID: Fitness] = [:]
+      for member in groups[slot].raft.configuration.members {
+        let fitness = fitness(of: member)
+        if fitness != .fit { unfit[member.replica] = fitness }
+      }
+      groups[slot].raft.fitness = unfit
+    }
+  }
+
+  func fitness(of member: Member) -> Fitness {
+    if health.verdicts.failingSince[member.node] != nil { return .failing }
+    //DRAIN if control.rows.isDrained(member.node) { return .drained }
+    // The other nodes of a failing leader's supplier often have the same fault, and are reported a moment later.
+    let mayShareFault =
+      health.verdicts.failingSince[configuration.node] != nil && member.supplier == configuration.supplier
+    return mayShareFault || health.verdicts.lastFailed[member.node] != nil ? .recovering : .fit
+  }
+
+  /// Whether clients may be relayed to the node: it leads a group, and has just been heard.
+  public func mayRelay(to node: NodeID, at now: Moment) -> Bool {
+    guard acceptsTunnel(from: node), links.version(of: node) >= 5 else { return false }
+    return groups.indices.contains { slot in
+      guard let leader = groups[slot].raft.leader, let heard = groups[slot].raft.lastContactWithLeader else {
+        return false
+      }
+      return self.node(slot, leader) == node && now - heard < configuration.timing.electionMin
+    }
+  }
+
+  /// Whether the node may bring relayed clients here. Only members have a link.
+  public func acceptsTunnel(from node: NodeID) -> Bool { links.hello(of: node) != nil && !cuts.silences(node) }
+}
+
+extension HostedGroup {
+  fileprivate mutating func measureStalls(after elapsed: Interval) {
+    let applied = applied
+    // A replica that is out of service applies nothing, and does not lead anyway.
+    let isInService = isStateReadable
+    applyStall.observe(applied, goal: isInService ? raft.commit : applied, after: elapsed)
+    writeStall.observe(applied, goal: raft.lastIndex, after: raft.leader == nil ? .zero : elapsed)
+  }
+}

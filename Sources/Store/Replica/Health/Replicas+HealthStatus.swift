@@ -1,0 +1,76 @@
+import QuartetBase
+import QuartetRaft
+import QuartetWire
+
+/// What status, readiness and metrics say about the measurements.
+extension Replicas {
+  private static let runbook: String = "see 'A node that half works' in RECOVERY.md"
+
+  /// Why writes fail under this leader; nil if nothing shows that they do.
+  func measuredWriteFailure(_ slot: Int, leader: NodeID, at now: Moment) -> String? {
+    if leader != configuration.node, let heard = groups[slot].raft.lastContactWithLeader, now - heard >= stallLimit {
+      return "the leader \(leader) is not heard"
+    }
+    let report = health.verdicts.report(of: leader)
+    if report.blockedGroups.contains(groups[slot].group) {
+      let laggards = laggards(slot)
+      let cause = laggards.isEmpty ? "" : ", which waits for \(laggards.joined(separator: ", "))"
+      return "writes do not complete at the leader \(leader)\(cause): \(Self.runbook)"
+    }
+    guard !report.isStalled, let since = health.verdicts.failingSince[leader], now - since >= stallLimit else {
+      return nil
+    }
+    return "clients cannot reach the leader \(leader), and no other voter has taken over: \(Self.runbook)"
+  }
+
+  /// At a leader, the voters that lack the next entry to commit.
+  private func laggards(_ slot: Int) -> [String] {
+    let raft = groups[slot].raft
+    guard raft.commit < raft.lastIndex else { return [] }
+    let members = raft.progress.filter { $0.match <= raft.commit }.compactMap { raft.configuration.member($0.replica) }
+    return members.filter(\.votes).map(\.node.name)
+  }
+
+  /// Sentences for an administrator, each with the node at fault and the next step.
+  public var healthWarnings: [String] {
+    var warnings: [String] = []
+    let own = health.verdicts.report(of: configuration.node)
+    if own.isStalled {
+      warnings.append(
+        "does not apply committed writes: its disk or a thread hangs. \(advice(for: configuration.node))")
+    }
+    for node in health.probes.nodes {
+      // Status already says of a peer without a link that it is down or partitioned.
+      guard let failure = health.probes.failure(of: node), health.runningTime - failure.since >= stallLimit,
+        links.outbound(to: node) != nil
+      else { continue }
+      let next =
+        health.verdicts.failingSince[node] != nil
+        ? advice(for: node) : "Other suppliers do not report this, so check the network between them: \(Self.runbook)"
+      warnings.append("cannot reach \(node) as a client at \(failure.address) (\(failure.reason)). \(next)")
+    }
+    for slot in groups.indices {
+      guard let holder = groups[slot].raft.awaitedLeader.flatMap({ node(slot, $0) }) else { continue }
+      warnings.append(
+        "waiting for \(holder) to lead \(groups[slot].keyspace), because it has the longest log. If that lasts, check "
+          + "its disk")
+    }
+    return warnings
+  }
+
+  private func advice(for node: NodeID) -> String {
+    "Have supplier \(placement(of: node)?.supplier ?? "") repair it. 'quartet cluster drain \(node)' keeps leadership "
+      + "away meanwhile: \(Self.runbook)"
+  }
+}
+
+extension Fitness {
+  func text(of node: String) -> String {
+    switch self {
+    case .failing: "\(node) fails its health probes"
+    case .drained: "\(node) is drained"
+    case .recovering: "\(node) failed its health probes a moment ago"
+    case .fit: "\(node) passes its health probes"
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import QuartetBase
+import QuartetClient
+import QuartetNetwork
+import QuartetTestSupport
+import QuartetWire
+import Testing
+
+extension ClusterScenarios {
+  @Suite("Nodes that half work", .serialized)
+  struct PartialFailures {
+    @Test("A relay reaches only leaders, only for a certificate, and vouches for nobody", .timeLimit(.minutes(3)))
+    func relayGuards() async throws {
+      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+        let person = try #require(lab.certificates).person
+        let leader = lab.node(try await lab.homeLeader(of: "england").node)
+        let relay = lab.node("wales-1").client
+        func send(_ bytes: [UInt8], to address: String, as files: TLSFiles?) async throws -> RawConnection.Record {
+          try await RawConnection(to: address, as: files, sending: bytes).end()
+        }
+        func request(_ target: String) -> [UInt8] {
+          var bytes = ConnectionPreamble(role: .relay).encoded
+          QuartetNetwork.Frame.append(Array(target.utf8), to: &bytes)
+          return bytes + ConnectionPreamble(role: .client).encoded
+        }
+
+        for target in ["wales-9", "wales-1", leader.peer] {
+          #expect(try await send(request(target), to: relay, as: person).received.isEmpty)
+        }
+        #expect(try await !send(request(leader.name), to: relay, as: nil).failure.isEmpty)
+        #expect(try await !send(ConnectionPreamble(role: .tunnel).encoded, to: leader.peer, as: person).failure.isEmpty)
+        #expect(try await send(ConnectionPreamble(role: .probe).encoded + [1], to: relay, as: person).received.isEmpty)
+
+        // The leader answers plaintext with a TLS alert: it wants the client's own handshake.
+        let answer = try await eventually("the leader answers through the relay") {
+          try await send(request(leader.name), to: relay, as: person).received.first
+        }
+        #expect(answer == 0x15)
+      }
+    }
+
+    @Test("Health turns red while a leader with a quorum completes no write", .timeLimit(.minutes(3)))
+    func measuredHealth() async throws {
+      try await LabCluster.with(LabCluster.Options(usesFaultFiles: true)) { lab in
+        _ = try await lab.homeLeader(of: "england")
+        let hung = ["scotland-1", "wales-1", "northern-ireland-1"]
+        for name in hung { try lab.setFaults(name, "hang\n") }
+        _ = try await eventually("a write fails") {
+          let options = WriteOptions(timeout: .milliseconds(500))
+          return (try? await lab.client.keyspace("england").put("k", "v", options: options)) == nil ? true : nil
+        }
+        for node in lab.nodes {
+          let body = try await eventually("\(node.name) is not ready for writes") { () -> String? in
+            let answer = try RawHTTP(node.http).get("/readyz?writes")
+            return answer.status == 503 ? String(decoding: answer.body, as: UTF8.self) : nil
+          }
+          #expect(body.contains("england takes no writes"))
+        }
+        for name in hung { try lab.setFaults(name, "clear\n") }
+        try await lab.untilWriting()
+      }
+    }
+
+    @Test("A drained supplier leads nothing, still votes, and leads again after the undo", .timeLimit(.minutes(3)))
+    func drain() async throws {
+      try await LabCluster.with(LabCluster.Options(settings: ["raft.leader-patience": "1s"])) { lab in
+        _ = try await lab.homeLeader(of: "england")
+        try await lab.does("cluster", "drain", "--supplier", "A")
+        let refused = try await lab.quartet("cluster", "transfer", "england", "england-1")
+        #expect(refused.code != 0 && refused.errors.contains("drained"), "\(refused.errors)")
+
+        try await lab.kill("scotland-1", "wales-1")
+        _ = try await lab.client.keyspace("england").put("k", "v")
+        _ = try await eventually("the only voter that is not drained leads") {
+          await lab.leader(of: "england")?.node == "northern-ireland-1" ? true : nil
+        }
+        try await lab.does("cluster", "drain", "--supplier", "A", "--undo")
+        _ = try await lab.homeLeader(of: "england")
+      }
+    }
+  }
+}

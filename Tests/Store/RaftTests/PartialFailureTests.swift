@@ -1,0 +1,113 @@
+import QuartetBase
+import QuartetRaft
+import Testing
+
+@Suite struct PartialFailureTests {
+  private let stage = Stage()
+  private var world: World { stage.world }
+
+  private func play(_ lines: String..., at place: SourceLocation = #_sourceLocation) {
+    for line in lines { #expect(stage.perform(line) + world.laws.broken == [], "\(line)", sourceLocation: place) }
+  }
+
+  private func rate(_ fitness: [UInt64: Fitness]) {
+    let byReplica = Dictionary(uniqueKeysWithValues: fitness.map { (World.id($0.key), $0.value) })
+    for id in world.up { world.nodes[id]!.group!.fitness = byReplica }
+  }
+
+  @Test("An unfit leader transfers to the fittest voter", arguments: [Fitness.failing, .drained])
+  func transfers(_ own: Fitness) {
+    play("cluster 1 2 3", "elect 1")
+    rate([1: own, 2: .recovering])
+    play("run 200", "expect 3 role=leader term=2")
+  }
+
+  @Test("A failing leader stays if no voter passes, and a drained voter leads if nobody else can")
+  func lastResort() {
+    play("cluster 1 2 3", "elect 1")
+    rate([1: .failing, 2: .failing, 3: .failing])
+    play("run 5000", "expect 1 role=leader term=1")
+    rate([1: .failing, 2: .drained, 3: .failing])
+    play("run 5000", "expect 2 role=leader term=2")
+    rate([1: .drained, 3: .drained])
+    play("crash 2", "run 2000")
+    #expect(world.leader != nil)
+  }
+
+  @Test("A fault that follows the leader moves leadership ever more rarely")
+  func growingPauses() throws {
+    play("cluster 1 2", "elect 1")
+    for _ in 0..<300 {
+      rate([try #require(world.leader).rawValue: .failing])
+      play("run 100")
+    }
+    #expect((6...14).contains(world.group(World.id(1)).term.rawValue))
+  }
+
+  @Test("A node that failed is not preferred until it is fit")
+  func probation() {
+    play("prefer 1000", "cluster 1 2 3h")
+    rate([3: .recovering])
+    play("elect 1", "run 5000", "expect 1 role=leader")
+    rate([:])
+    play("run 200", "expect 3 role=leader")
+  }
+
+  @Test("A leader whose entries are lost resigns, unless they are still being transmitted")
+  func resigns() {
+    play("cluster 1 2 3", "elect 1")
+    world.losesEntries = [World.id(1)]
+    play("propose 1 a")
+    for _ in 0..<5 {
+      play("run 1000", "expect 1 role=leader term=1")
+      world.nodes[World.id(1)]!.group!.noteTransmission()
+    }
+    play("run 3000", "expect 1 role=follower term=2")
+  }
+
+  @Test("A leader does not resign because its followers' disks hang")
+  func staysBesideHungDisks() {
+    play("cluster 1 2 3", "elect 1", "hang 2", "hang 3", "propose 1 a", "run 8000", "expect 1 role=leader term=1")
+  }
+
+  @Test("An election ends although a vote takes longer than any first time-out")
+  func slowVotes() {
+    play("cluster 1 2 3", "elect 1", "crash 1", "hang 2")
+    let slow = World.id(2)
+    for _ in 0..<400 where world.leader == nil {
+      play("run 50")
+      guard let since = world.nodes[slow]!.waitsSince, world.now - since >= .milliseconds(900) else { continue }
+      play("answer 2", "persist 2 1", "hang 2", "stabilize")
+    }
+    #expect(world.leader != nil)
+  }
+
+  private func restartBehindLongestLog() {
+    play("cluster 1 2 3", "elect 1", "crash 2", "crash 3", "propose 1 a", "run 1000", "suspend 1")
+  }
+
+  @Test("The longest log blocks elections for ten seconds if its holder cannot lead")
+  func holderIsPassedOver() {
+    restartBehindLongestLog()
+    play("start 2 asks", "start 3 asks", "run 9000")
+    #expect(world.leader == nil && world.group(World.id(2)).awaitedLeader == World.id(1))
+    play("run 3000")
+    #expect(world.leader != nil)
+  }
+
+  @Test("A replica that knows of its loss keeps waiting for that holder")
+  func knownLossWaits() {
+    restartBehindLongestLog()
+    play("lose 2 3", "start 2 asks", "start 3 asks", "run 40000")
+    #expect(world.leader == nil)
+  }
+
+  @Test("After the holder, the next newest log counts, so restored disks lose no acknowledged write")
+  func nextNewestEnd() {
+    play("cluster 1 2 3 4 5", "elect 1", "copy 3", "crash 4", "crash 5", "propose 1 kept", "stabilize")
+    play("expect 1 commit=3", "crash 3", "restore 3", "sever 1 2", "propose 1 b", "run 1000", "suspend 1", "suspend 2")
+    play("heal", "start 3 asks", "start 4 asks", "start 5 asks", "run 15000")
+    #expect(world.leader == nil)
+    play("resume 2", "run 2000", "expect 2 role=leader")
+  }
+}
