@@ -17,8 +17,6 @@ public struct ConnectionOptions: Hashable, Sendable {
   public var unacknowledgedMax: Interval?
   /// Whether only loopback addresses are dialled or listened at. For a host name, what it resolves to counts.
   public var isLoopbackOnly = false
-  /// How many bytes the kernel takes that it cannot send yet.
-  package var unsentBytesMax = 128 << 10
 
   /// `outputBytesLow` is a quarter of `outputBytesMax` if not given.
   public init(

@@ -103,12 +103,12 @@ extension Reactor {
     }
   }
 
-  /// Writes what waits without waiting for the end of the turn. Returns whether the socket has taken all of it; if not, a
-  /// turn follows when it takes more.
-  package func writeNow(_ id: ConnectionID) -> Bool {
-    guard let connection = find(id), connection.state == .open, connection.endReason == nil else { return false }
+  /// Writes what waits without waiting for the end of the turn. Returns how many bytes the other machine has yet to
+  /// acknowledge, or nil if the connection has ended.
+  package func writeNow(_ id: ConnectionID) -> Int? {
+    guard let connection = find(id), connection.state == .open, connection.endReason == nil else { return nil }
     if !connection.isBlockedOnWrite, connection.waiting > 0 { write(connection) }
-    return connection.state == .open && connection.waiting == 0
+    return connection.state == .open ? connection.waiting + Socket.queuedBytes(connection.descriptor) : nil
   }
 
   private func write(_ connection: Connection) {

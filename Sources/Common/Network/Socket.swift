@@ -35,14 +35,18 @@ enum Socket {
   static func setNoDelay(_ target: Int32) { setOption(target, Int32(IPPROTO_TCP), TCP_NODELAY, 1) }
 
   static func apply(_ options: ConnectionOptions, to target: Int32) {
-    setUnsentMax(target, options.unsentBytesMax)
+    setUnsentMax(target)
     if let longest = options.unacknowledgedMax { setUnacknowledgedMax(target, longest) }
   }
 
   /// How much the kernel takes before it can be sent: more would tell us nothing of whether the peer reads, and would stand
   /// before whatever is sent next (tcp(7) has the default: megabytes).
-  static func setUnsentMax(_ target: Int32, _ bytes: Int) {
-    setOption(target, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, Int32(bytes))
+  static func setUnsentMax(_ target: Int32) { setOption(target, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, 128 << 10) }
+
+  /// The bytes in the kernel's send queue, which keeps them until they are acknowledged (SIOCOUTQ in tcp(7)).
+  static func queuedBytes(_ target: Int32) -> Int {
+    var count: Int32 = 0
+    return ioctl(target, UInt(TIOCOUTQ), &count) == 0 ? Int(count) : 0
   }
 
   /// Closes the socket with ETIMEDOUT when the other machine has acknowledged nothing for so long (tcp(7)).

@@ -1,12 +1,13 @@
 import QuartetBase
 import QuartetNetwork
 import QuartetReplica
+import QuartetTopology
 import QuartetWire
 
-/// Sends frames to peers. Large ones go in fragments, and only as fast as the socket takes them.
+/// Sends frames to peers. Large ones go in fragments, and only as fast as the link delivers them.
 extension NodeLoop {
   /// For one peer in one turn.
-  private static let fragmentsMax: Int = 32
+  private static let fragmentsMax: Int = 64
 
   func send(_ frame: PeerFrame, to node: NodeID) {
     guard let connection = peers.outbound(to: node) else { return }
@@ -29,18 +30,24 @@ extension NodeLoop {
     PeerFrame.appendFrames(of: immediate, knowing: starts, to: &scratch)
   }
 
-  /// The event that this leaves brings another turn at once, which sends the next fragments.
-  func sendFragments() {
-    var hasSent = false
-    for connection in bulk.compactMap({ $0.value.isEmpty ? nil : $0.key }) {
-      for _ in 0..<Self.fragmentsMax {
-        guard reactor.writeNow(connection), let fragment = bulk[connection]?.nextFragment() else { break }
+  /// Returns when to call it again. The kernel does not report acknowledgements, so they are polled.
+  func sendFragments(at now: Moment) -> Moment {
+    let busy = bulk.compactMap { $0.value.isEmpty ? nil : $0.key }
+    for connection in busy {
+      var window = bulkWindows[connection] ?? SendWindow(delay: context.configuration.raft.heartbeat, at: now)
+      for count in 0..<Self.fragmentsMax {
+        guard let unacknowledged = reactor.writeNow(connection) else { break }
+        window.observe(unacknowledged: unacknowledged, at: now)
+        guard window.isOpen, let fragment = bulk[connection]?.nextFragment() else { break }
         scratch.removeAll()
         QuartetWire.Frame.append(fragment, to: &scratch)
+        window.noteSent(scratch.count)
         reactor.send(connection, scratch.bytes)
-        hasSent = true
+        if count == 0 { events.append(.fragmentSent) }
       }
+      // The link may be slower the next time.
+      bulkWindows[connection] = bulk[connection]?.isEmpty == false ? window : nil
     }
-    if hasSent { events.append(.fragmentSent) }
+    return busy.isEmpty ? .never : now + .milliseconds(1)
   }
 }

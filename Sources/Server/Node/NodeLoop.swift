@@ -22,6 +22,7 @@ final class NodeLoop: ReactorHandler {
   var relays = RelayTable()
   /// For the links to peers that can reassemble fragments.
   var bulk: [ConnectionID: BulkQueue] = [:]
+  var bulkWindows: [ConnectionID: SendWindow] = [:]
   private var fragments: [ConnectionID: InputBuffer] = [:]
   private var ranges = RangeTurns()
   var roundTrips = RoundTrips()
@@ -60,12 +61,7 @@ final class NodeLoop: ReactorHandler {
 
   static let clientOptions = ConnectionOptions(outputBytesMax: 64 << 20, outputBytesLow: RangeTurns.unreadMax)
   /// A link whose machine is silent is dialled anew: the kernel alone would go on for minutes after a cut was mended.
-  static let peerOptions: ConnectionOptions = {
-    var options = ConnectionOptions(outputBytesMax: 64 << 20, unacknowledgedMax: .seconds(2))
-    // A heartbeat cannot overtake what the kernel has taken.
-    options.unsentBytesMax = BulkQueue.fragmentBytes
-    return options
-  }()
+  static let peerOptions = ConnectionOptions(outputBytesMax: 64 << 20, unacknowledgedMax: .seconds(2))
   private static let diskInterval = Interval.milliseconds(20)
   /// Requests that one turn takes on. A hundred connections that each send thousands of small ones would otherwise keep the
   /// reactor busy for longer than its followers wait for it.
@@ -230,6 +226,7 @@ final class NodeLoop: ReactorHandler {
     if let event = probes.ended(connection, reason: "\(reason)") { events.append(event) }
     if peers.owns(connection) {
       bulk[connection] = nil
+      bulkWindows[connection] = nil
       fragments[connection] = nil
       events.append(.linkClosed(peers.link(connection)))
       if let node = peers.closed(connection, at: reactor.now) { context.log.debug("link to \(node) is down: \(reason)") }
@@ -261,7 +258,7 @@ final class NodeLoop: ReactorHandler {
     reportDisk(at: now)
     replicas.endTurn(at: now, into: &effects)
     carryOut(at: now)
-    sendFragments()
+    let nextFragments = sendFragments(at: now)
     tendCertificates(at: now)
     tendBackups(at: now)
     logShortages(at: now)
@@ -277,7 +274,7 @@ final class NodeLoop: ReactorHandler {
     crowded.removeAll(keepingCapacity: true)
     // An answer may have made room for a range that waits.
     guard events.isEmpty, refusals.isEmpty else { return now }
-    return min(replicas.deadline, min(peers.nextDial, clients.firstEndOfRest, now + Self.diskInterval * 5))
+    return min(replicas.deadline, nextFragments, min(peers.nextDial, clients.firstEndOfRest, now + Self.diskInterval * 5))
   }
 
   /// Each connection may be within its own bound and all together hold more than the node has: a few hundred that ask for large rows

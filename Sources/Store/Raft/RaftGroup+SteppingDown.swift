@@ -30,9 +30,11 @@ extension RaftGroup {
   func fitness(of voter: ReplicaID) -> Fitness { fitness[voter] ?? .fit }
 
   /// Such a replica campaigns after the others have had their turn, so it leads only if they cannot.
-  var campaignsLast: Bool {
-    if let resigned, clock - resigned.at < timing.patience { return true }
-    return fitness(of: replica) <= .drained
+  var campaignsLast: Bool { hasJustResigned || fitness(of: replica) <= .drained }
+
+  public var hasJustResigned: Bool {
+    guard let resigned else { return false }
+    return clock - resigned.at < timing.patience
   }
 
   mutating func transferWhenUnfit(into effects: inout Effects) {

@@ -4,7 +4,9 @@ import QuartetRaft
 /// Holds the appends and snapshots for one peer connection, and hands them out in fragments. Heartbeats and votes pass
 /// between the fragments, so they never wait for a whole large message. A group's appends and snapshots keep their order.
 package struct BulkQueue: Sendable {
-  package static let fragmentBytes: Int = 32 << 10
+  package static let fragmentBytes: Int = 16 << 10
+  /// Appends go at once while no more than this waits on the connection.
+  private static let immediateBytesMax: Int = 64 << 10
 
   private struct Item: Sendable {
     let group: GroupID
@@ -31,7 +33,7 @@ package struct BulkQueue: Sendable {
   ///
   /// - Parameter backlog: the bytes that already wait on the connection.
   package mutating func divert(_ messages: [GroupMessage], backlog: Int) -> [GroupMessage] {
-    var room = 2 * Self.fragmentBytes - backlog
+    var room = Self.immediateBytesMax - backlog
     return messages.filter { message in
       guard case .append(let append) = message.message.body else { return true }
       let size = message.byteCountMax

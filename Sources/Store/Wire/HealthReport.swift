@@ -4,7 +4,7 @@ public import QuartetBase
 public struct HealthReport: Hashable, Sendable {
   /// The nodes that fail the sender's probes. The sender names itself if it reaches no other supplier.
   public var unreachable: [NodeID]
-  /// The sender does not apply committed entries.
+  /// The sender does not apply committed entries, or has just resigned because it could not replicate.
   public var isStalled: Bool
   /// The groups that the sender leads, and in which writes do not complete.
   public var blockedGroups: [GroupID]

@@ -36,7 +36,7 @@ extension Replicas {
     // The fault that fails these probes may also hold up a second supplier's report, so this node stands in for it.
     if !report.unreachable.isEmpty, reachesNoOtherSupplier { report.unreachable.append(configuration.node) }
     for slot in groups.indices {
-      if groups[slot].applyStall.duration >= stallLimit { report.isStalled = true }
+      if groups[slot].applyStall.duration >= stallLimit || groups[slot].raft.hasJustResigned { report.isStalled = true }
       if groups[slot].writeStall.duration >= stallLimit * 2, groups[slot].raft.role == .leader {
         report.blockedGroups.append(groups[slot].group)
       }

@@ -34,8 +34,9 @@ extension Replicas {
   /// Sentences for an administrator, each with the node at fault and the next step.
   public var healthWarnings: [String] {
     var warnings: [String] = []
-    let own = health.verdicts.report(of: configuration.node)
-    if own.isStalled {
+    if groups.contains(where: \.raft.hasJustResigned) {
+      warnings.append("resigned as leader, because its entries did not arrive. \(advice(for: configuration.node))")
+    } else if health.verdicts.report(of: configuration.node).isStalled {
       warnings.append(
         "does not apply committed writes: its disk or a thread hangs. \(advice(for: configuration.node))")
     }
