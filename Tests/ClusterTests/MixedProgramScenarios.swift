@@ -82,7 +82,7 @@ extension ClusterScenarios.FromRelease {
 }
 
 extension ClusterScenarios.FromRelease {
-  @Test("Its program works on a clear store, and names its failure on an encrypted one", .timeLimit(.minutes(10)))
+  @Test("Its program works on a clear store, and on an encrypted one or says why not", .timeLimit(.minutes(10)))
   func encryptedStore() async throws {
     let old = try #require(Lab.environment("QUARTET_RELEASED"))
     let place = try LabFiles.temporaryDirectory()
@@ -109,9 +109,11 @@ extension ClusterScenarios.FromRelease {
       }
 
       _ = try await store.encrypt(timeout: .seconds(60))
+      let knowsEncryption = !["0.2.0", "0.3.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
       for words in commands {
         let (code, text) = try await run(words)
-        #expect(code != 0 && text.contains("upgrade this program"), "\(words): \(text)")
+        let isRefused = code != 0 && text.contains("upgrade this program")
+        #expect(knowsEncryption ? code == 0 : isRefused, "\(words): \(text)")
       }
       try await lab.does("encounters", "check")
 

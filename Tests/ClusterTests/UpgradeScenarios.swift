@@ -4,7 +4,7 @@ import QuartetWire
 import Testing
 
 extension ClusterScenarios {
-  /// `Tests/run --long upgrade` runs these with the program of the last release, and then with that of 0.2.0.
+  /// `Tests/run --long upgrade` runs these with the program of each release, from the last one back to 0.2.0.
   @Suite("From a release", .serialized, .enabled(if: Lab.environment("QUARTET_RELEASED") != nil))
   struct FromRelease {
     private let released = Lab.environment("QUARTET_RELEASED") ?? ""
@@ -27,10 +27,12 @@ extension ClusterScenarios {
         let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
         #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
         #expect(table.count { $0.contains(version) } == 2, "\(table)")
-        try await lab.refuses("role", "set", "bulk", "--sessions", "5", saying: "needs feature level 3")
+        if version == "0.3.0" {
+          try await lab.refuses("role", "set", "bulk", "--sessions", "5", saying: "needs feature level 3")
+        }
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
         try await restart(lab.nodes, of: lab, with: nil)
-        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 3 now"))
+        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level \(Versions.featureLevel) now"))
 
         try await lease.renew()
         #expect(try await wales.get("leased").value?.modRevision == first.revision)
@@ -83,7 +85,7 @@ extension ClusterScenarios {
         try await wales.put("level", "1")
         #expect(
           await #expect(throws: QuartetError.self) { try await wales.grantLease(.seconds(60)) }?.code == .unsupported)
-        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level 3 now"))
+        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level \(Versions.featureLevel) now"))
         _ = try await eventually("a write is stamped") {
           try await wales.put("level", "2")
           return try await wales.history("level").value.items.first?.stamp

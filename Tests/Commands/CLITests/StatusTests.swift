@@ -109,6 +109,14 @@ struct MadeUpCluster {
     #expect(silent?.message.contains("no answer") == true)
   }
 
+  @Test("The upgrade table tells the protocol of this version from that of 0.4.0")
+  func protocolVersion() throws {
+    var status = try #require(MadeUpCluster().view { _, facts in facts.callers = [] }.nodes[0].status)
+    #expect(UpgradeCommand.protocolVersion(of: status) == Versions.protocolRange.upperBound)
+    status.detail?.featureLevel = 3
+    #expect(UpgradeCommand.protocolVersion(of: status) == 4)
+  }
+
   @Test("The margin counts what is healthy and caught up now")
   func margin() {
     #expect(MadeUpCluster().view.keyspaces.map(\.margin.nodes) == [2, 2])

@@ -74,7 +74,7 @@ struct ProtocolVersionTests {
 
   @Test(
     "Each client is answered in the highest version that it knows: a status has its detail from version 2 on, its facts from 3 on",
-    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (2...9, 4)] as [(ClosedRange<UInt16>, UInt16)])
+    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (2...9, 5)] as [(ClosedRange<UInt16>, UInt16)])
   func status(_ offered: ClosedRange<UInt16>, _ agreed: UInt16) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {
@@ -85,8 +85,8 @@ struct ProtocolVersionTests {
     let greeting = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: offered, name: "test"))))
     #expect(greeting.body == .hello(version: agreed))
     let bytes = try client.ask(.status)
-    // The version of a reply stands behind its kind.
-    #expect(bytes[1...2] == [UInt8(agreed), 0])
+    // The version of a reply stands behind its kind. The status last changed in version 4.
+    #expect(bytes[1...2] == [UInt8(min(agreed, 4)), 0])
     guard case .status(let status) = try ClientReply(decoding: bytes).body else {
       Issue.record("no status")
       return
@@ -111,6 +111,6 @@ struct ProtocolVersionTests {
       return
     }
     #expect(failure.code == .unsupported)
-    #expect(failure.message.contains("1 to 4"))
+    #expect(failure.message.contains("1 to 5"))
   }
 }

@@ -29,14 +29,20 @@ enum UpgradeCommand {
       }
     })
 
+  /// A status does not state the protocol, so it is inferred from what each version has added.
+  static func protocolVersion(of status: NodeStatus) -> UInt16 {
+    guard let detail = status.detail else { return 1 }
+    guard let facts = detail.facts else { return 2 }
+    guard facts.callers != nil else { return 3 }
+    return detail.featureLevel < 4 ? 4 : 5
+  }
+
   private static func show(_ view: ClusterView, _ level: UInt16, isRaised: Bool, _ invocation: Invocation) {
     var table = TextTable(["NODE", "VERSION", ">PROTOCOL", ">HIGHEST LEVEL", "MAY STOP NOW"])
     var list: [JSONValue] = []
     for node in view.nodes {
       let highest = node.status.map { $0.detail?.featureLevel ?? 1 }
-      let version = node.status.map {
-        $0.detail.map { $0.facts == nil ? "2" : $0.facts?.callers == nil ? "3" : "4" } ?? "1"
-      }
+      let version = node.status.map { "\(protocolVersion(of: $0))" }
       let mayStop = view.bearsLoss(of: node.name)
       table.add([
         node.name, node.status?.version ?? "unreachable", version ?? "-", highest.map { "\($0)" } ?? "-",
