@@ -179,7 +179,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "BadRowTests",
       [
         "QuartetCLI", "Serve", "Simulator", "QuartetTesting", "QuartetClient", "Import", "Encounters", "Identifiers", "Rights",
-        "HTTP", "JSON", "Wire", "Model", "Base", "System", "TestSupport", "CQuartetLinux",
+        "HTTP", "Network", "JSON", "Wire", "Model", "Base", "System", "TestSupport", "CQuartetLinux",
       ]),
   ],
   "Testing": [

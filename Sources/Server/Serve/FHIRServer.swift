@@ -163,7 +163,7 @@ package final class FHIRServer: Sendable {
     if path.last == "" { path.removeLast() }
     // Probes come by whatever address the machine has, and their answers hold nothing of patients.
     if path == ["metrics"] {
-      if request.isEncrypted { _ = try callers?.admit(request) }
+      if request.isEncrypted { try callers?.requireAuthentication(of: request) }
       return metrics()
     }
     let base = try settings.address(seenBy: request) + "/fhir/R4"

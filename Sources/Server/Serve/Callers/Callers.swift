@@ -91,8 +91,21 @@ final class Callers: Sendable {
     return share.isBounded ? share.name : nil
   }
 
-  /// A token counts before a certificate, which may be that of a proxy.
+  /// Refuses nodes. The access rules let a node read what it stores anyway, but this server would decrypt it.
   func admit(_ request: HTTPRequest) throws(Problem) -> Pass {
+    let pass = try authenticate(request)
+    guard pass.caller.principal.kind != .node else {
+      let advice = "use a service's or a person's certificate, or a token"
+      throw Problem(.forbidden, "unauthorised", "a node's certificate gives no access to records: \(advice)")
+    }
+    return pass
+  }
+
+  /// For answers that hold no patient data, and that any valid certificate or token may get.
+  func requireAuthentication(of request: HTTPRequest) throws(Problem) { _ = try authenticate(request) }
+
+  /// A token counts before a certificate, which may be that of a proxy.
+  private func authenticate(_ request: HTTPRequest) throws(Problem) -> Pass {
     func refusal(_ message: String) -> Problem { Problem(.unauthorized, "unauthenticated", message) }
     let known = try known.withLock { $0 }.get()
     let now = Clock.wall().milliseconds
