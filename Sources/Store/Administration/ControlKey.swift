@@ -20,6 +20,8 @@ public enum ControlKey: Hashable, Sendable {
   case supplier(String)
   /// The last drill of a supplier's loss, by its label.
   case drill(String)
+  /// A node or supplier that should not lead.
+  case drain(DrainTarget)
 
   public static let keyspace = "system"
 
@@ -47,6 +49,7 @@ public enum ControlKey: Hashable, Sendable {
       case "token": Digest(hexadecimal: name).map { .token($0) }
       case "supplier": Principal.isPart(name) ? .supplier(name) : nil
       case "drill": Principal.isPart(name) ? .drill(name) : nil
+      case "drain": DrainTarget(path: name).map { .drain($0) }
       default: nil
       }
     guard let found, found.key == key else { return nil }
@@ -74,6 +77,7 @@ public enum ControlKey: Hashable, Sendable {
     case .token(let hash): Key("c/token/\(hash)")
     case .supplier(let label): Key("c/supplier/\(label)")
     case .drill(let label): Key("c/drill/\(label)")
+    case .drain(let target): Key("c/drain/\(target.path)")
     }
   }
 
@@ -81,7 +85,7 @@ public enum ControlKey: Hashable, Sendable {
   public var isPermanent: Bool {
     switch self {
     case .node, .group, .nextReplica, .level, .supplier: true
-    case .goals, .revoked, .revokedName, .role, .grant, .token, .drill: false
+    case .goals, .revoked, .revokedName, .role, .grant, .token, .drill, .drain: false
     }
   }
 
@@ -90,6 +94,7 @@ public enum ControlKey: Hashable, Sendable {
     switch self {
     case .node, .group, .nextReplica, .goals, .level, .revoked: 1
     case .revokedName, .role, .grant, .token, .supplier, .drill: 2
+    case .drain: 4
     }
   }
 
@@ -97,7 +102,7 @@ public enum ControlKey: Hashable, Sendable {
   public var isRevocation: Bool {
     switch self {
     case .revoked, .revokedName, .supplier: true
-    case .node, .group, .nextReplica, .goals, .level, .role, .grant, .token, .drill: false
+    case .node, .group, .nextReplica, .goals, .level, .role, .grant, .token, .drill, .drain: false
     }
   }
 }

@@ -24,6 +24,8 @@ public struct ControlRows: Hashable, Sendable {
   /// By label.
   public private(set) var suppliers: [String: SupplierRow] = [:]
   public private(set) var drills: [String: DrillRow] = [:]
+  public private(set) var drains: [DrainTarget: DrainRow] = [:]
+  private var drainedNodes: Set<NodeID> = []
   /// What the roles, grants and tokens above allow.
   public private(set) var access = AccessRules()
   /// Whom the revocations and suppliers above shut out.
@@ -52,6 +54,7 @@ public struct ControlRows: Hashable, Sendable {
     case token(Digest, AccessRules.Token)
     case supplier(SupplierRow)
     case drill(supplier: String, DrillRow)
+    case drain(DrainTarget, DrainRow)
     case deletion(ControlKey)
     /// The row is not written, but the transaction fails if it has changed.
     case unchanged(ControlKey)
@@ -90,6 +93,7 @@ public struct ControlRows: Hashable, Sendable {
         case .token(let hash): tokens[hash] = try AccessRules.Token(from: bytes)
         case .supplier(let label): suppliers[label] = try SupplierRow(from: bytes)
         case .drill(let label): drills[label] = try DrillRow(from: bytes)
+        case .drain(let target): drains[target] = try DrainRow(from: bytes)
         }
       } catch { throw Unreadable(key: key, error: error) }
       revisions[key] = item.modRevision
@@ -101,6 +105,12 @@ public struct ControlRows: Hashable, Sendable {
       !revocations.keys.contains(hash) && suppliers[token.principal.supplier]?.state != .isolated
     }
     access = AccessRules(grants: grants, roles: Array(roles.values), tokens: valid)
+    drainedNodes = Set(drains.keys.flatMap(members(drainedBy:)))
+  }
+
+  /// Whether the member is drained, by its own name or with its supplier. It should lead only if no other voter can.
+  public func isDrained(_ node: NodeID) -> Bool {
+    drainedNodes.contains(node)
   }
 
   /// What callers may do at `quartet serve`. The roles that were given for it alone count too.
@@ -148,6 +158,7 @@ public struct ControlRows: Hashable, Sendable {
       case .token(let hash, let token): puts[.token(hash)] = token.json.serialized()
       case .supplier(let row): puts[.supplier(Principal.label(ofSupplier: row.name))] = row.json.serialized()
       case .drill(let label, let row): puts[.drill(label)] = row.json.serialized()
+      case .drain(let target, let row): puts[.drain(target)] = row.json.serialized()
       case .deletion(let key): puts.updateValue(nil, forKey: key)
       case .unchanged(let key): read.insert(key)
       }

@@ -47,7 +47,7 @@ extension Replicas {
     facts.rows.revision = control.copy.revision
     facts.rows.rows = control.copy.rows.filter { row in
       switch ControlKey(row.key) {
-      case .node, .goals, .level, .supplier, .drill: true
+      case .node, .goals, .level, .supplier, .drill, .drain: true
       case .group(let keyspace): control.rows.groups[keyspace]?.home != nil
       default: false
       }

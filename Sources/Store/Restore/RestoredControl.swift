@@ -50,6 +50,9 @@ struct RestoredControl {
       notes.append(
         "supplier \(supplier.name) stays isolated: found the new cluster without its nodes")
     }
+    for drain in parsedNewest.drains.values {
+      notes.append("the drain of \(drain.name) is not restored: repeat 'quartet cluster drain' if you still need it")
+    }
     notes.sort()
   }
 
@@ -59,7 +62,7 @@ struct RestoredControl {
 
   private mutating func decide(_ key: ControlKey) {
     switch key {
-    case .node, .group, .nextReplica, .level:
+    case .node, .group, .nextReplica, .level, .drain:
       // The new cluster has its own members and its own feature level.
       break
     case .goals, .drill:

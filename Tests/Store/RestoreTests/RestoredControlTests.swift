@@ -50,6 +50,14 @@ struct RestoredControlTests {
       ])
   }
 
+  @Test("A drain is dropped with the members, and the report says so")
+  func drain() {
+    let rows: RestoredControl.Rows = [.drain(.supplier("b")): #"{"name":"B","by":"","at_ms":1,"nodes":[]}"#]
+    let control = RestoredControl(atPoint: rows, newest: rows)
+    #expect(control.rows.isEmpty)
+    #expect(control.notes.contains { $0.hasPrefix("the drain of B") })
+  }
+
   @Test("A supplier or a key that was let back in after the point stays out")
   func readmitted() throws {
     func supplier(_ state: String) -> Value {

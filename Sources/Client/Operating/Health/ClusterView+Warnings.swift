@@ -7,7 +7,7 @@ extension ClusterView {
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
-      + leaderWarnings + accessWarnings
+      + leaderWarnings + drainWarnings + accessWarnings
   }
 
   private var leaderWarnings: [String] {

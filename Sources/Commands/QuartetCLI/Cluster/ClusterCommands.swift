@@ -16,7 +16,8 @@ enum ClusterCommands {
       .init("quartet cluster status --watch", "Who leads, who lags, what may be lost now, once a second."),
       .init("quartet cluster verify", "Recompute every digest on every node and compare."),
     ],
-    children: [StatusCommand.spec, CallersCommand.spec, VerifyCommand.spec, transfer, initialise] + MembershipCommands.specs + SupplierCommands.specs)
+    children: [StatusCommand.spec, CallersCommand.spec, VerifyCommand.spec, transfer, DrainCommand.spec, initialise]
+      + MembershipCommands.specs + SupplierCommands.specs)
 
   private static let transfer = CommandSpec(
     "transfer", "Hand over the leadership of a keyspace",

@@ -9,7 +9,7 @@ extension ClusterView {
   /// For people.
   var text: String {
     var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + placementLines + supplierLines
-    lines += spaceLines + backupLines + [""]
+    lines += drainLines + spaceLines + backupLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Members are being changed:"] + changes.map { "  \($0)" } + [""] }
@@ -99,10 +99,22 @@ extension ClusterView {
       "writes_possible": .bool(writesPossible),
       "goals": .array(rows.goals.map { ["goal": .string($0.word), "met": .bool(meets($0))] }),
       "suppliers": suppliersJSON,
+      "drains": drainsJSON,
       "warnings": .array(warnings.map { .string($0) }),
       "nodes": .array(nodes.map { json($0) }),
       "keyspaces": .array(keyspaces.map { json($0) }),
     ]
+  }
+
+  private var drainsJSON: JSONValue {
+    .array(
+      Drain.recorded(in: rows).map { drain, row in
+        var json = drain.json
+        json.setMember("by", to: row.by.isEmpty ? .null : .string(row.by))
+        json.setMember("at", to: .string(UTCText.time(row.at)))
+        json.setMember("undo", to: .string(drain.undoCommand))
+        return json
+      })
   }
 
   private var suppliersJSON: JSONValue {
@@ -124,6 +136,7 @@ extension ClusterView {
       JSONMember("supplier", .string(node.file.supplier)), JSONMember("client", .string(node.file.client)),
       JSONMember("peer", .string(node.file.peer)), JSONMember("http", .string(node.file.http)),
       JSONMember("reachable", .bool(node.status != nil)), JSONMember("state", .string(state(of: node))),
+      JSONMember("drained", .bool(isDrained(node.name))),
     ]
     guard let status = node.status else {
       let silence = silence(of: node.file.name)

@@ -113,7 +113,8 @@ enum HelpCommand {
     "previous", "row" are null where there is none.
 
       cluster status    {"summary", "cluster", "margin", "writes_possible", "goals": […], "warnings": […],
-                        "suppliers": […], "nodes": […], "keyspaces": […]}
+                        "suppliers": […], "nodes": […], "keyspaces": […],
+                        "drains": [{"kind", "name", "nodes": […], "by", "at", "undo"}]}
       cluster callers   {"callers": [{"name", "keyspace", "used", "share", "refused", "met": […]}],
                         "untold": […]}; "used" and "share" have "bytes", "sessions", "leases",
                         "watchers" and "remembered", and a share of null has no bound.
@@ -125,6 +126,9 @@ enum HelpCommand {
       cluster verify    {"verified", "keyspaces": [{"name", "revision", "rows", "nodes": [{"name", "verdict", …}]}]}
       cluster init      {"cluster", "epoch", "nodes": […], "keyspaces": […]}
       cluster transfer  {"keyspace", "leader", "term"}
+      cluster drain     {"kind", "name", "nodes": […], "changed", "state",
+                        "pending": [{"keyspace", "leader", "cause"}]}; "state" is "done" or "partly".
+                        With --undo, "still_drained": […] takes the place of "pending".
       cluster replace   {"state", "steps": […], "margin", "members": […], "not_working": […]}; also add,
                         remove and apply. "state" is planned, recorded or done.
       cluster upgrade   {"feature_level", "raised", "margin",

@@ -34,6 +34,14 @@ struct ControlWriteTests {
     #expect(try refusal([grant, .level(2)], level: 1) == nil)
   }
 
+  @Test("A drain needs level 4, and can be deleted")
+  func drain() throws {
+    let drain = ControlRows.Change.drain(.supplier("b"), DrainRow(name: "B", by: own, at: .zero, nodes: []))
+    #expect(try refusal([drain], level: 3)?.contains("needs feature level 4") == true)
+    #expect(try refusal([drain], level: 4) == nil)
+    #expect(try refusal([.deletion(.drain(.supplier("b")))], after: [drain], level: 4) == nil)
+  }
+
   @Test("A role's share needs level 3")
   func share() throws {
     let role = ControlRows.Change.role(Role("bulk", [], share: ResourceAmounts([.sessions: 5])))

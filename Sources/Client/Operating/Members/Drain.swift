@@ -1,0 +1,69 @@
+package import QuartetAdministration
+package import QuartetBase
+import QuartetTopology
+
+/// A node or supplier that is drained, or is to be. A command only writes the row: the leaders hand over by themselves.
+package struct Drain {
+  package let target: DrainTarget
+  package let name: String
+  /// The members that it covers.
+  package let nodes: [NodeID]
+
+  package var isOfSupplier: Bool { if case .supplier = target { true } else { false } }
+  package var subject: String { "\(isOfSupplier ? "supplier" : "node") \(name)" }
+  package var undoCommand: String { "quartet cluster drain \(isOfSupplier ? "--supplier " : "")\(name) --undo" }
+
+  package static func recorded(in rows: ControlRows) -> [(drain: Drain, row: DrainRow)] {
+    rows.drains.sorted { $0.key < $1.key }.map { target, row in
+      (Drain(target: target, name: row.name, nodes: rows.members(drainedBy: target)), row)
+    }
+  }
+
+  /// Finds a name in any letter case. Recorded drains count too, so that one can be undone after its nodes have left.
+  package static func find(_ name: String, isSupplier: Bool, members: [NodeRow], rows: ControlRows)
+    throws(OperatingError) -> Drain
+  {
+    let nodes = members.map(\.node)
+    let ofNodes = nodes.map { Drain(target: .node($0.id), name: $0.id.name, nodes: [$0.id]) }
+    let ofSuppliers = Dictionary(grouping: nodes, by: \.supplier.label).map { label, nodes in
+      Drain(target: .supplier(label), name: nodes[0].supplier.name, nodes: nodes.map(\.id))
+    }
+    let known = (ofNodes + ofSuppliers + recorded(in: rows).map(\.drain)).filter { $0.isOfSupplier == isSupplier }
+    if let exact = known.first(where: { $0.name == name }) { return exact }
+    if let similar = known.first(where: { $0.name.lowercased() == name.lowercased() }) { return similar }
+
+    let names = Set(known.map(\.name)).sorted().joined(separator: ", ")
+    throw isSupplier
+      ? OperatingError(.notApplied, "unknownSupplier", "there is no supplier '\(name)'; there are \(names)")
+      : OperatingError(.notApplied, "unknownNode", "there is no node '\(name)'; there are \(names)")
+  }
+
+  /// The row to write. A repeat keeps the administrator and the time of the first.
+  package func beginning(in rows: ControlRows, level: UInt16, by caller: Principal?, at now: WallTime)
+    throws(OperatingError) -> ControlRows.Change
+  {
+    // An older leader does not know the row, so it would store it unchecked.
+    let needed = ControlKey.drain(target).level
+    guard level >= needed else {
+      throw .refused(
+        "a drain needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'")
+    }
+    let row = rows.drains[target] ?? DrainRow(name: name, by: caller?.description ?? "", at: now, nodes: nodes)
+    return .drain(target, row)
+  }
+
+  /// The row to delete. Throws for a node that would stay drained with its supplier.
+  package func ending(in rows: ControlRows) throws(OperatingError) -> ControlRows.Change {
+    if let wider = overlapping(in: rows).first(where: \.isOfSupplier) {
+      throw OperatingError(
+        .notApplied, "supplierDrained",
+        "nothing was changed: \(name) is drained with \(wider.subject). First run '\(wider.undoCommand)'")
+    }
+    return .deletion(.drain(target))
+  }
+
+  /// The other recorded drains that cover one of these nodes.
+  package func overlapping(in rows: ControlRows) -> [Drain] {
+    Self.recorded(in: rows).map(\.drain).filter { $0.target != target && $0.nodes.contains(where: nodes.contains) }
+  }
+}
