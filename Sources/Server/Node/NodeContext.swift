@@ -77,6 +77,7 @@ final class UsageGauge: Sendable {
     /// nil until it was measured.
     var free: UInt64?
     var used: UInt64 = 0
+    var files: [String: UInt64] = [:]
     var fullIn: Interval?
   }
   private let usage = Mutex(Usage())

@@ -173,6 +173,7 @@ extension NodeLoop {
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     var warnings = (context.tls?.warnings ?? []) + addressWarnings + replicas.healthWarnings
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
+    warnings += replicas.snapshotShortages.map(NodeWarnings.snapshot)
     if let warning = backups?.lossWarning { warnings.append(warning) }
     if !retentionProblem.isEmpty { warnings.append("[retention] compacts nothing: \(retentionProblem)") }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }

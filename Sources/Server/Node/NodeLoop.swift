@@ -359,8 +359,9 @@ final class NodeLoop: ReactorHandler {
   private func reportDisk(at now: Moment) {
     guard now - lastDisk >= Self.diskInterval else { return }
     lastDisk = now
+    let usage = context.usage.latest()
     let report = DiskReport(
-      fsyncAge: context.gauge.age(at: now), isFull: context.gauge.isFull, free: context.usage.latest().free)
+      fsyncAge: context.gauge.age(at: now), isFull: context.gauge.isFull, free: usage.free, files: usage.files)
     replicas.handle(.disk(report), at: now, into: &effects)
   }
 

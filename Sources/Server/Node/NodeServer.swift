@@ -242,6 +242,7 @@ public final class NodeServer: Sendable {
           if let disk = try? stores.value.diskUsage() {
             latest.free = disk.free
             latest.used = disk.used
+            latest.files = disk.files
             latest.fullIn = forecast.timeLeft(free: disk.free, at: Clock.now())
           }
           usage.store(latest)

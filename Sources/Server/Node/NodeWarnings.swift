@@ -50,6 +50,17 @@ enum NodeWarnings {
       + "by itself"
   }
 
+  static func snapshot(_ shortage: SnapshotShortage) -> String {
+    let snapshot = "a snapshot of '\(shortage.keyspace)' (\(Quantities.bytes(shortage.needed)))"
+    let free = Quantities.bytes(shortage.free)
+    let advice = "Enlarge that disk, or see 'No room for a snapshot' in RECOVERY.md"
+    if let waiting = shortage.waiting {
+      return "\(waiting) cannot catch up: \(shortage.node) has \(free) free, and no room for \(snapshot). \(advice)"
+    }
+    let room = shortage.free < shortage.needed ? "no room" : "barely room"
+    return "its disk has \(free) free, and \(room) for \(snapshot), which a new or lagging node needs. \(advice)"
+  }
+
   /// - Parameter lack: how far the node's clock is behind the others'.
   static func clock(_ lack: Interval) -> String {
     let seconds = (abs(lack.nanoseconds) + 500_000_000) / 1_000_000_000

@@ -73,10 +73,13 @@ public struct DiskReport: Hashable, Sendable {
   public var isFull: Bool
   /// Free bytes of the volume; nil when nobody has looked yet.
   public var free: UInt64?
-  public init(fsyncAge: Interval, isFull: Bool, free: UInt64? = nil) {
+  /// The sizes of the files in the data directory, by name.
+  public var files: [String: UInt64]
+  public init(fsyncAge: Interval, isFull: Bool, free: UInt64? = nil, files: [String: UInt64] = [:]) {
     self.fsyncAge = fsyncAge
     self.isFull = isFull
     self.free = free
+    self.files = files
   }
 }
 

@@ -113,10 +113,14 @@ struct SpaceTable: Sendable {
   var own = SpaceReport(free: 0, isLow: false)
   /// Peers that said that they are low. One that is away keeps what it said last: its disk has not grown meanwhile.
   private(set) var low: [(node: NodeID, report: SpaceReport)] = []
+  /// The free bytes that each peer has reported last.
+  private(set) var free: [NodeID: UInt64] = [:]
 
   var isAnyLow: Bool { own.isLow || !low.isEmpty }
 
   mutating func heard(_ report: SpaceReport, from node: NodeID) {
+    let isMeasured = report.isLow || report.free > 0
+    free[node] = isMeasured ? report.free : nil
     low.removeAll { $0.node == node }
     if report.isLow { low.append((node, report)) }
   }

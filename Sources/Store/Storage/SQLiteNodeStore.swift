@@ -264,8 +264,8 @@ public final class SQLiteNodeStore: NodeStore {
 
   // MARK: space
 
-  public func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64) {
-    var used: UInt64 = 0
+  public func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64, files: [String: UInt64]) {
+    var sizes: [String: UInt64] = [:]
     for name in try files.list(directory) where name != "lock" {
       let size: Int64
       do throws(StorageError) {
@@ -276,9 +276,10 @@ public final class SQLiteNodeStore: NodeStore {
         // Another thread removes a snapshot meanwhile; and a directory of somebody's is no file.
         continue
       }
-      used += UInt64(max(0, size))
+      let owner = name.hasSuffix("-wal") ? String(name.dropLast("-wal".count)) : name
+      sizes[owner, default: 0] += UInt64(max(0, size))
     }
-    return (UInt64(max(0, try files.freeSpace(directory))), used)
+    return (UInt64(max(0, try files.freeSpace(directory))), sizes.values.reduce(0, +), sizes)
   }
 
   public func setReserve(_ held: Bool) throws(StorageError) {

@@ -268,7 +268,7 @@ public final class MemoryNodeStore: NodeStore {
 
   // MARK: space
 
-  public func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64) {
+  public func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64, files: [String: UInt64]) {
     let (capacity, states) = disk.withLock { disk in
       (
         disk.capacity,
@@ -278,7 +278,7 @@ public final class MemoryNodeStore: NodeStore {
       )
     }
     let used = states + UInt64(exports.byteCount) + memoryLog.bytesOnDisk
-    return (capacity > used ? capacity - used : 0, used)
+    return (capacity > used ? capacity - used : 0, used, [:])
   }
 
   public func setReserve(_ held: Bool) throws(StorageError) { disk.withLock { $0.isReserveHeld = held } }

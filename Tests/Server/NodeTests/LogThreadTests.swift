@@ -60,7 +60,7 @@ struct LogThreadTests {
     func verifySnapshot(_ name: String, _ description: SnapshotDescription) throws(StorageError) {}
     func remove(_ name: String) throws(StorageError) {}
     func removeAllBut(_ names: [String]) throws(StorageError) {}
-    func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64) { (0, 0) }
+    func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64, files: [String: UInt64]) { (0, 0, [:]) }
     func close() {}
   }
 

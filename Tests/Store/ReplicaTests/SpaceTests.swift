@@ -189,4 +189,35 @@ struct SpaceTests {
     bench.feed(.disk(DiskReport(fsyncAge: .zero, isFull: false)))
     #expect(propose(bench, put) == nil)
   }
+
+  private func report(_ bench: Bench, free: UInt64, stateBytes: UInt64) {
+    let files = [bench.replicas.groups[0].stateFile: stateBytes]
+    bench.feed(.disk(DiskReport(fsyncAge: .zero, isFull: false, free: free, files: files)))
+  }
+
+  @Test("A leader begins a snapshot only when it fits on its own disk and on the receiver's")
+  func snapshotMustFit() throws {
+    let bench = try leader()
+    func begins(own: UInt64, receiver: UInt64) -> Bool {
+      report(bench, free: own, stateBytes: 8_000)
+      hear(bench, from: 2, isLow: false, free: receiver)
+      bench.call { $0.snapshotNeeded(0, ReplicaID(2), at: $1, into: &$2) }
+      return bench.replicas.groups[0].sending != nil
+    }
+    #expect(!begins(own: 7_999, receiver: 8_000))
+    #expect(!begins(own: 8_000, receiver: 7_999))
+    #expect(bench.replicas.groups[0].holds.isEmpty)
+    #expect(begins(own: 8_000, receiver: 8_000))
+    // A second receiver shares the copy.
+    #expect(bench.replicas.snapshotShortage(0, for: ReplicaID(3)) == nil)
+  }
+
+  @Test("Any node warns before its disk is too small for a snapshot")
+  func snapshotWarning() throws {
+    let bench = try Bench()
+    report(bench, free: 10_000, stateBytes: 8_000)
+    #expect(bench.replicas.snapshotShortages.isEmpty)
+    report(bench, free: 9_999, stateBytes: 8_000)
+    #expect(bench.replicas.snapshotShortages.map(\.needed) == [8_000])
+  }
 }

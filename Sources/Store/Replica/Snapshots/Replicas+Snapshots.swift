@@ -20,6 +20,9 @@ extension Replicas {
     guard groups[slot].mayGiveOutState, isVouchedFor(slot, at: now, into: &effects) else {
       return step(slot, .snapshotSent(to: peer, nil), at: now, into: &effects)
     }
+    guard snapshotShortage(slot, for: peer) == nil else {
+      return step(slot, .snapshotSent(to: peer, nil), at: now, into: &effects)
+    }
     let transfer = nextTransfer
     nextTransfer += 1
     let entry = SnapshotSending.Peer(replica: peer, transfer: transfer, lastProgress: now)

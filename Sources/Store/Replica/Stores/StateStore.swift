@@ -210,8 +210,8 @@ public protocol NodeStore: AnyObject {
   /// Removes every state and snapshot file but these; what is set aside stays.
   func removeAllBut(_ names: [String]) throws(StorageError)
 
-  /// Bytes free on the volume and used by the node.
-  func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64)
+  /// Bytes free on the volume and used by the node, and the size of each file. A database's size includes its WAL.
+  func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64, files: [String: UInt64])
   /// Ends the use of the stores; states are closed by their owner before.
   func close()
 

@@ -250,6 +250,7 @@ struct SQLiteNodeStoreTests {
     #expect(held.count == 3 << 20)
     #expect(held.filter { $0 == 0 }.count < held.count / 100)
     let before = try store.diskUsage()
+    #expect(before.files["raft.db"] != nil && before.files["raft.db-wal"] == nil)
     #expect(before.used > 3 << 20)
     try store.setReserve(false)
     #expect(try !files.exists(path("reserve")))
