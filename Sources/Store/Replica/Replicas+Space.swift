@@ -34,8 +34,8 @@ extension Replicas {
   public var isLowOnSpace: Bool { space.own.isLow }
 
   /// Why `command` is refused for want of room; nil when it may go on.
-  func refusalForSpace(_ slot: Int, _ command: Command, by caller: Caller?) -> Failure? {
-    guard let lack = lackOfRoom(slot) else { return nil }
+  func refusalForSpace(_ slot: Int, _ command: Command, by caller: Caller?, at now: Moment) -> Failure? {
+    guard let lack = lackOfRoom(slot, at: now) else { return nil }
     let keyspace = groups[slot].keyspace
     func refusal(_ reason: String) -> Failure {
       Failure(code: .noSpace, outcome: .notApplied, message: reason + "; see 'Full disks' in RECOVERY.md")
@@ -52,7 +52,7 @@ extension Replicas {
         "too many nodes of '\(keyspace)' are low on disk space (\(lack.nodes)): new data is refused. Free space on them, or "
           + "have an administrator first revert any damage and then compact")
     }
-    guard let nodes = majorityWithout(slot, isNearlyFull) else { return nil }
+    guard let nodes = majorityWithout(slot, at: now, isNearlyFull) else { return nil }
     return refusal(
       "the disks of too many nodes of '\(keyspace)' are nearly full (\(nodes)): even an administrator's new data is refused. "
         + "Free space on them or add disks, and do not compact what you still need to revert")
@@ -68,24 +68,34 @@ extension Replicas {
   /// The last quarter of `low-space` is kept for deletes and compaction, which need room too.
   private func isNearlyFull(_ report: SpaceReport) -> Bool { report.isLow && report.free < configuration.lowSpaceBytes / 4 }
 
-  /// The voters that lack room, when the others are no majority. A leader that is low itself goes on while a majority is not: only
-  /// that majority must hold the data.
-  func lackOfRoom(_ slot: Int) -> LackOfRoom? {
+  /// The voters that lack room, when the others that answer are no majority. A leader that is low itself goes on while a
+  /// majority is not: only that majority must hold the data.
+  func lackOfRoom(_ slot: Int, at now: Moment) -> LackOfRoom? {
     guard space.isAnyLow else { return nil }
-    if let nodes = majorityWithout(slot, \.isFull) { return LackOfRoom(nodes: nodes, isTotal: true) }
-    return majorityWithout(slot, \.isLow).map { LackOfRoom(nodes: $0, isTotal: false) }
+    if let nodes = majorityWithout(slot, at: now, \.isFull) { return LackOfRoom(nodes: nodes, isTotal: true) }
+    return majorityWithout(slot, at: now, \.isLow).map { LackOfRoom(nodes: $0, isTotal: false) }
   }
 
-  private func majorityWithout(_ slot: Int, _ lacks: (SpaceReport) -> Bool) -> String? {
+  private func majorityWithout(_ slot: Int, at now: Moment, _ lacks: (SpaceReport) -> Bool) -> String? {
     let membership = groups[slot].raft.configuration
     for voters in [membership.incoming, membership.outgoing] where !voters.isEmpty {
       let short = voters.filter { voter in
         membership.member(voter).flatMap { report(of: $0.node) }.map(lacks) ?? false
       }
-      guard voters.count - short.count < voters.count / 2 + 1 else { continue }
-      return short.compactMap { node(slot, $0)?.name }.joined(separator: ", ")
+      let down = voters.filter { !short.contains($0) && isDown(slot, $0, at: now) }
+      guard !short.isEmpty, voters.count - short.count - down.count < voters.count / 2 + 1 else { continue }
+      func names(_ replicas: [ReplicaID]) -> String { replicas.compactMap { node(slot, $0)?.name }.joined(separator: ", ") }
+      return down.isEmpty ? names(short) : "\(names(short)); no answer from \(names(down))"
     }
     return nil
+  }
+
+  /// Only a leader can tell, because followers do not hear each other.
+  private func isDown(_ slot: Int, _ voter: ReplicaID, at now: Moment) -> Bool {
+    guard groups[slot].raft.role == .leader, voter != groups[slot].replica,
+      let progress = groups[slot].raft.progress(of: voter)
+    else { return false }
+    return now - progress.contact > SpaceTable.silenceMax
   }
 
   private func report(of node: NodeID) -> SpaceReport? {
@@ -108,6 +118,8 @@ extension SpaceReport {
 struct SpaceTable: Sendable {
   /// What was told may have been lost with its link.
   static let repetition = Interval.seconds(5)
+  /// After this long without an answer, a voter's room is of no use. Status counts it as down after the same time.
+  static let silenceMax = Interval.seconds(2)
   /// When the peers were last told of this node; nil: they are to be told.
   var toldAt: Moment?
   var own = SpaceReport(free: 0, isLow: false)

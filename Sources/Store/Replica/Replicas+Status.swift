@@ -84,7 +84,7 @@ extension Replicas {
       if let reason = whyNotServing(slot) { return reason }
       if let age = raft.quorumAge(at: now), age > configuration.timing.electionMax { return "the leader hears no majority" }
     }
-    guard let lack = lackOfRoom(slot) else {
+    guard let lack = lackOfRoom(slot, at: now) else {
       return node(slot, leader).flatMap { measuredWriteFailure(slot, leader: $0, at: now) } ?? ""
     }
     return lack.isTotal

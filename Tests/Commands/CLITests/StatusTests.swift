@@ -259,6 +259,13 @@ struct MadeUpCluster {
     #expect(MadeUpCluster(leaders: [:]).view.lackOfRoom.isEmpty)
   }
 
+  @Test("Voters that are down do not count as having room")
+  func roomOfDeadVoters() {
+    #expect(MadeUpCluster(down: ["england-2"], lowOnSpace: ["wales-1"]).view.writesPossible)
+    let view = MadeUpCluster(down: ["england-2", "scotland-1"], lowOnSpace: ["wales-1"]).view
+    #expect(view.keyspaces[0].problem == .noRoom(["wales-1"]))
+  }
+
   @Test("What all nodes warn of is said once")
   func warnedOnce() {
     let view = MadeUpCluster(refusals: [:], warnings: ["the memory is half full"]).view

@@ -1,11 +1,11 @@
 import QuartetAdministration
 import QuartetBase
 import QuartetModel
-import QuartetRaft
 import QuartetRights
 import Testing
 import QuartetWire
 
+@testable import QuartetRaft
 @testable import QuartetReplica
 
 @Suite("Room on the disks")
@@ -50,6 +50,23 @@ struct SpaceTests {
       if own { report(bench, free: Self.low - 1) } else { hear(bench, from: 2, isLow: true) }
       #expect(propose(bench, put) == nil)
     }
+  }
+
+  @Test("A voter that is down does not count as having room")
+  func deadVoter() throws {
+    let bench = try leader()
+    let reply = AppendReply(round: Round(1), result: .matched(LogIndex(2)), fsyncAge: .zero)
+    for _ in 0..<25 {
+      let round = bench.replicas.groups[0].raft.lead.rounds.newest
+      bench.receive(from: 2, term: 2, .appendReply(AppendReply(round: round, result: reply.result, fsyncAge: .zero)))
+      bench.wait(.milliseconds(100))
+    }
+    #expect(propose(bench, put) == nil)
+    hear(bench, from: 2, isLow: true)
+    #expect(propose(bench, put) == .noSpace && propose(bench, delete) == nil)
+    #expect(bench.replicas.groupDetails(at: bench.now)[0].writeRefusal.contains("scotland-1; no answer from wales-1"))
+    bench.receive(from: 3, term: 2, .appendReply(reply))
+    #expect(propose(bench, put) == nil)
   }
 
   @Test("When a majority is low new data is refused, and what makes room is not")

@@ -196,9 +196,9 @@ package struct KeyspaceHealth {
       let able = leader.map { leader in half.filter { takesEntries($0, from: leader) } } ?? electors(among: half)
       guard able.count >= needed else { return .noMajority(shortage(of: half, able: able)) }
       let full = half.filter { node($0)?.status?.facts.isDiskFull == true }
-      guard half.count - full.count >= needed else { return .full(full) }
+      guard Set(able).subtracting(full).count >= needed else { return .full(full) }
       let low = half.filter { node($0)?.lacksRoom == true }
-      guard half.count - low.count >= needed else { return .noRoom(low) }
+      guard Set(able).subtracting(low).count >= needed else { return .noRoom(low) }
     }
     guard let leader else { return leaderHeardByFollowers.map { .leaderUnreachable($0) } ?? .noLeader }
     // The leader also knows what nodes said that do not answer now.

@@ -44,7 +44,7 @@ extension Replicas {
     groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
     var caller = caller
     var command: Command?
-    if let refusal = inadmissible(bytes, slot, &command, &caller, into: &effects) {
+    if let refusal = inadmissible(bytes, slot, &command, &caller, at: now, into: &effects) {
       reply(slot, token, refusal, into: &effects)
       return
     }
@@ -69,7 +69,8 @@ extension Replicas {
   /// - Parameter decoded: becomes the command.
   /// - Parameter caller: becomes the one for whom a node passes the command on.
   private func inadmissible(
-    _ bytes: [UInt8], _ slot: Int, _ decoded: inout Command?, _ caller: inout Caller?, into effects: inout [ReplicaEffect]
+    _ bytes: [UInt8], _ slot: Int, _ decoded: inout Command?, _ caller: inout Caller?, at now: Moment,
+    into effects: inout [ReplicaEffect]
   ) -> Failure? {
     guard bytes.count <= Limits.commandBytesMax else {
       return Failure(
@@ -106,9 +107,9 @@ extension Replicas {
       let check = ControlWriteCheck(copy: control.copy, rows: control.rows, level: groups[slot].raft.featureLevel)
       if let refusal = check.refusal(of: command, by: caller) { return refusal }
       // Nodes that are low on space must be replaceable by larger ones.
-      if control.isControl(command), lackOfRoom(slot)?.isTotal == false { return nil }
+      if control.isControl(command), lackOfRoom(slot, at: now)?.isTotal == false { return nil }
     }
-    return refusalForSpace(slot, command, by: caller)
+    return refusalForSpace(slot, command, by: caller, at: now)
   }
 
   mutating func proposeQueued(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
