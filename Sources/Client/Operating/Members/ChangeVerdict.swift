@@ -8,6 +8,8 @@ import QuartetWire
 package struct ChangeVerdict {
   /// Why each loss must be accepted, by its name.
   private var costs: [String: String] = [:]
+  /// Losses that would stop writes already. They cost nothing, but leaders wait unless the rows accept them.
+  private var existingLosses: Set<NamedLoss> = []
   private let members: [NodeDescription]
   private let outlook: ChangeOutlook
 
@@ -62,7 +64,12 @@ package struct ChangeVerdict {
     case nil, .newcomers: break
     case let obstacle?: throw OperatingError.refused("in \(keyspace.name) the change could not end: \(obstacle)")
     }
-    for loss in forecast.losses { costs["\(loss)"] = "the loss of \(loss) would stop writes; now it would not" }
+    existingLosses.formUnion(forecast.existingLosses)
+    // A keyspace with voters of its own may bear a loss that the others do not.
+    let scope = keyspace.home == nil ? "" : " in \(keyspace.name)"
+    for loss in forecast.losses.subtracting(forecast.existingLosses) {
+      costs["\(loss)"] = "the loss of \(loss) would stop writes\(scope); now it would not"
+    }
   }
 
   private var electorate: Electorate { Electorate(voters: members.map { Voter($0) }) }
@@ -92,6 +99,7 @@ package struct ChangeVerdict {
     }
     // Leaders may see a loss that this command does not, for example of a node that answers and lags.
     let possible = members.flatMap { [NamedLoss.node($0.id), .supplier($0.supplier), .nation($0.nation)] }
-    return costs.keys.compactMap { NamedLoss($0) } + possible.filter { named.contains("\($0)".lowercased()) }
+    return Array(existingLosses.union(costs.keys.compactMap { NamedLoss($0) }))
+      + possible.filter { named.contains("\($0)".lowercased()) }
   }
 }
