@@ -20,6 +20,8 @@ extension Reactor {
         continue
       }
       connection.partner = partner
+      // Nobody else watches it, so a machine that has vanished would keep it open for ever.
+      if connection.descriptor >= 0 { Socket.setUnacknowledgedMax(connection.descriptor, .seconds(20)) }
       noteReadable(connection)
     }
   }

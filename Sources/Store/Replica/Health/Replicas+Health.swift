@@ -16,6 +16,9 @@ extension Replicas {
   /// A follower lets entries gather before it applies them, which is no stall.
   var stallLimit: Interval { configuration.timing.electionMax * 2 + configuration.followerRest }
 
+  /// A stalled leader has had time to step down by then.
+  func areWritesStalled(_ slot: Int) -> Bool { groups[slot].writeStall.duration >= stallLimit * 2 }
+
   mutating func tendHealth(after pause: Interval, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard genesis != nil, !isForsworn else { return }
     let elapsed = min(pause, .milliseconds(150))
@@ -27,17 +30,18 @@ extension Replicas {
       let probes = health.probes.beginRound(addresses: addresses, configuration.timing, at: health.runningTime)
       effects += probes.map { .probe($0) }
     }
-    publish(ownReport, at: now, into: &effects)
+    publish(ownReport(at: now), at: now, into: &effects)
     judgeHealth(at: now)
   }
 
-  private var ownReport: HealthReport {
+  private func ownReport(at now: Moment) -> HealthReport {
     var report = HealthReport(unreachable: health.probes.nodes.filter { health.probes.failure(of: $0) != nil })
     // The fault that fails these probes may also hold up a second supplier's report, so this node stands in for it.
     if !report.unreachable.isEmpty, reachesNoOtherSupplier { report.unreachable.append(configuration.node) }
     for slot in groups.indices {
       if groups[slot].applyStall.duration >= stallLimit || groups[slot].raft.hasJustResigned { report.isStalled = true }
-      if groups[slot].writeStall.duration >= stallLimit * 2, groups[slot].raft.role == .leader {
+      guard groups[slot].raft.role == .leader else { continue }
+      if areWritesStalled(slot) || lackOfRoom(slot, at: now) != nil {
         report.blockedGroups.append(groups[slot].group)
       }
     }
@@ -78,7 +82,7 @@ extension Replicas {
 
   func fitness(of member: Member) -> Fitness {
     if health.verdicts.failingSince[member.node] != nil { return .failing }
-    //DRAIN if control.rows.isDrained(member.node) { return .drained }
+    if control.rows.isDrained(member.node) { return .drained }
     // The other nodes of a failing leader's supplier often have the same fault, and are reported a moment later.
     let mayShareFault =
       health.verdicts.failingSince[configuration.node] != nil && member.supplier == configuration.supplier

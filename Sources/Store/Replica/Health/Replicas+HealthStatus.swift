@@ -12,7 +12,10 @@ extension Replicas {
       return "the leader \(leader) is not heard"
     }
     let report = health.verdicts.report(of: leader)
-    if report.blockedGroups.contains(groups[slot].group) {
+    if leader != configuration.node, report.blockedGroups.contains(groups[slot].group) {
+      return "writes do not complete at the leader \(leader): 'quartet cluster status' says why"
+    }
+    if leader == configuration.node, areWritesStalled(slot) {
       let laggards = laggards(slot)
       let cause = laggards.isEmpty ? "" : ", which waits for \(laggards.joined(separator: ", "))"
       return "writes do not complete at the leader \(leader)\(cause): \(Self.runbook)"
