@@ -170,32 +170,32 @@ public struct RunOptions: Hashable, Sendable {
 
   private mutating func set(_ name: String, _ value: String) throws(UsageError) {
     switch name {
-    case "--target": target = try choice(name, value)
-    case "--protocol": transport = try choice(name, value)
-    case "--standbys": standbys = try choice(name, value)
-    case "--kill": kill = try choice(name, value) as KillKind
-    case "--nodes": nodes = try number(name, value, in: 3...7)
+    case "--target": target = try OptionValue.choice(name, value)
+    case "--protocol": transport = try OptionValue.choice(name, value)
+    case "--standbys": standbys = try OptionValue.choice(name, value)
+    case "--kill": kill = try OptionValue.choice(name, value) as KillKind
+    case "--nodes": nodes = try OptionValue.number(name, value, in: 3...7)
     case "--workload": workload = value
-    case "--clients": clients = try number(name, value, in: 1...100_000)
-    case "--connections": connections = try number(name, value, in: 1...1_000)
-    case "--keyspaces": keyspaces = try number(name, value, in: 1...4)
-    case "--seconds": seconds = try number(name, value, in: 1...86_400)
-    case "--warm-up": warmUp = try number(name, value, in: 0...3_600)
-    case "--value-size": valueSize = try number(name, value, in: 16...1_000_000)
-    case "--keys": keys = try number(name, value, in: 1...1_000_000_000)
-    case "--timeout": timeout = try number(name, value, in: 1...3_600_000)
-    case "--hour": hour = try number(name, value, in: 0...23)
-    case "--backlog": backlog = try number(name, value, in: 0...10_000)
-    case "--kills": kills = try number(name, value, in: 0...10_000)
-    case "--transfers": transfers = try number(name, value, in: 0...10_000)
-    case "--rounds": rounds = try number(name, value, in: 1...100)
+    case "--clients": clients = try OptionValue.number(name, value, in: 1...100_000)
+    case "--connections": connections = try OptionValue.number(name, value, in: 1...1_000)
+    case "--keyspaces": keyspaces = try OptionValue.number(name, value, in: 1...4)
+    case "--seconds": seconds = try OptionValue.number(name, value, in: 1...86_400)
+    case "--warm-up": warmUp = try OptionValue.number(name, value, in: 0...3_600)
+    case "--value-size": valueSize = try OptionValue.number(name, value, in: 16...1_000_000)
+    case "--keys": keys = try OptionValue.number(name, value, in: 1...1_000_000_000)
+    case "--timeout": timeout = try OptionValue.number(name, value, in: 1...3_600_000)
+    case "--hour": hour = try OptionValue.number(name, value, in: 0...23)
+    case "--backlog": backlog = try OptionValue.number(name, value, in: 0...10_000)
+    case "--kills": kills = try OptionValue.number(name, value, in: 0...10_000)
+    case "--transfers": transfers = try OptionValue.number(name, value, in: 0...10_000)
+    case "--rounds": rounds = try OptionValue.number(name, value, in: 1...100)
     case "--seed":
       guard let seed = UInt64(value) else { throw UsageError("--seed needs a whole number") }
       self.seed = seed
-    case "--rate": rate = try quantity(name, value)
-    case "--scale": scale = try quantity(name, value)
+    case "--rate": rate = try OptionValue.quantity(name, value)
+    case "--scale": scale = try OptionValue.quantity(name, value)
     case "--surge":
-      surge = try quantity(name, value)
+      surge = try OptionValue.quantity(name, value)
       guard surge >= 1 else { throw UsageError("--surge needs a number from 1") }
     case "--cluster": cluster = value
     case "--data": data = value
@@ -204,29 +204,6 @@ public struct RunOptions: Hashable, Sendable {
     case "--thresholds": thresholds = value
     default: preconditionFailure("option \(name) of the table is not set")
     }
-  }
-
-  private func choice<Choice: RawRepresentable & CaseIterable>(
-    _ name: String, _ value: String
-  ) throws(UsageError) -> Choice where Choice.RawValue == String {
-    guard let choice = Choice(rawValue: value) else {
-      throw UsageError("\(name) is one of \(Choice.allCases.map(\.rawValue).joined(separator: ", "))")
-    }
-    return choice
-  }
-
-  private func quantity(_ name: String, _ value: String) throws(UsageError) -> Double {
-    guard let number = Double(value), number.isFinite, number > 0 else {
-      throw UsageError("\(name) needs a number above 0")
-    }
-    return number
-  }
-
-  private func number(_ name: String, _ value: String, in range: ClosedRange<Int>) throws(UsageError) -> Int {
-    guard let number = Int(value), range.contains(number) else {
-      throw UsageError("\(name) needs a whole number from \(range.lowerBound) to \(range.upperBound)")
-    }
-    return number
   }
 
   /// What `failover` takes: a load of puts on one keyspace of a cluster of its own.
