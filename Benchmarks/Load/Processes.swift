@@ -30,6 +30,15 @@ enum System {
     text.withUTF8 { _ = Glibc.write(2, $0.baseAddress, $0.count) }
   }
 
+  /// Sleeps. It blocks the thread, so it is not for tasks.
+  static func block(until moment: Moment) {
+    while true {
+      let left = min(moment - Clock.now(), .seconds(1))
+      guard left > .zero else { return }
+      usleep(UInt32(left.nanoseconds / 1_000))
+    }
+  }
+
   static func names(in directory: String) -> [String] { (try? LocalFiles.names(in: directory)) ?? [] }
 
   /// Bytes of the blocks under a path.
@@ -239,7 +248,8 @@ struct Meter {
 /// Child processes of this run; all are stopped when it ends, also by a signal.
 final class Children: Sendable {
   static let all = Children()
-  private let pids = Mutex<[Int32]>([])
+  /// The signal that stops each child, by process id.
+  private let stopSignals = Mutex<[Int32: Int32]>([:])
   private let lastCommands = Mutex<[[String]]>([])
   private let ending = Atomic<Bool>(false)
 
@@ -256,23 +266,30 @@ final class Children: Sendable {
 
   /// Starts a program in a process group of its own.
   /// - Parameter log: the file that takes its output, or, with `pipes`, its errors alone.
-  func start(_ words: [String], log: String, pipes: Bool = false) throws -> (pid: Int32, pipes: Pipes?) {
+  func start(
+    _ words: [String], log: String, pipes: Bool = false, stopSignal: Int32 = SIGTERM
+  ) throws -> (pid: Int32, pipes: Pipes?) {
     let (program, rest) = (words[0], Array(words.dropFirst()))
-    let piped = pipes ? try ChildProcess.spawnWithPipes(program, rest, errors: .file(log)) : nil
-    let pid = try piped?.pid ?? ChildProcess.spawn(program, rest, log: log, isDetached: false)
-    pids.withLock { $0.append(pid) }
-    return (pid, piped.map { Pipes(input: $0.input, output: $0.output) })
+    // Under the lock, or a child that starts just after a signal would outlive this program.
+    return try stopSignals.withLock { stopSignals in
+      guard !isEnding else { throw Problem("interrupted") }
+      let piped = pipes ? try ChildProcess.spawnWithPipes(program, rest, errors: .file(log)) : nil
+      let pid = try piped?.pid ?? ChildProcess.spawn(program, rest, log: log, isDetached: false)
+      stopSignals[pid] = stopSignal
+      return (pid, piped.map { Pipes(input: $0.input, output: $0.output) })
+    }
   }
 
   /// Waits for a child's end and gives its exit code, or 128 and the signal.
   @discardableResult
   func wait(_ pid: Int32) -> Int32 {
-    defer { pids.withLock { $0.removeAll { $0 == pid } } }
+    defer { stopSignals.withLock { $0[pid] = nil } }
     return ChildProcess.wait(pid).shellCode
   }
 
   func stop(_ pid: Int32) {
-    kill(pid, SIGTERM)
+    guard let signal = stopSignals.withLock({ $0[pid] }) else { return }
+    kill(pid, signal)
     wait(pid)
   }
 
@@ -301,11 +318,14 @@ final class Children: Sendable {
     _ = try WorkerThread(name: "signals") { [signals] in
       _ = signals.wait()
       self.ending.store(true, ordering: .releasing)
-      let pids = self.pids.withLock { $0 }
+      let children = self.stopSignals.withLock { $0 }
       // A script's own children are of its group.
-      for pid in pids { kill(-pid, SIGTERM) }
-      for pid in pids { ChildProcess.wait(pid) }
-      for words in self.lastCommands.withLock({ $0 }) { _ = try? self.output(words, log: "/dev/null") }
+      for (pid, signal) in children { kill(-pid, signal) }
+      for pid in children.keys { ChildProcess.wait(pid) }
+      for words in self.lastCommands.withLock({ $0 }) {
+        let pid = try? ChildProcess.spawn(words[0], Array(words.dropFirst()), output: .null, errors: .null)
+        if let pid { ChildProcess.wait(pid) }
+      }
       _exit(130)
     }
   }
