@@ -1,0 +1,55 @@
+/// The machines of `quartet-bench faults`: the nodes of `cluster/five-nodes.topology`, and one for the callers.
+public enum FaultTopology {
+  public enum Supplier: String, Hashable, Sendable, CaseIterable {
+    case a = "A"
+    case b = "B"
+    case c = "C"
+
+    public var nodes: [Node] { FaultTopology.nodes.filter { $0.supplier == self } }
+
+    /// A keyspace whose preferred leaders all belong to this supplier.
+    public var keyspace: String { nodes[0].nation }
+
+    /// The supplier that plays B when this one plays A.
+    public var next: Supplier {
+      switch self {
+      case .a: .b
+      case .b: .c
+      case .c: .a
+      }
+    }
+
+    /// The supplier that plays C when this one plays A.
+    public var previous: Supplier { next.next }
+  }
+
+  public struct Node: Hashable, Sendable {
+    public let name: String
+    public let nation: String
+    public let supplier: Supplier
+    public let host: String
+
+    public var clientAddress: String { "\(host):\(clientPort)" }
+    public var peerAddress: String { "\(host):\(peerPort)" }
+    public var httpAddress: String { "\(host):\(httpPort)" }
+  }
+
+  public static let clientPort: UInt16 = 7400
+  public static let peerPort: UInt16 = 7401
+  public static let httpPort: UInt16 = 7402
+  public static let callersHost = "10.77.0.100"
+
+  /// The probe tries them in this order, so a retry always goes to another supplier.
+  public static let nodes = [
+    Node(name: "england-1", nation: "england", supplier: .a, host: "10.77.0.1"),
+    Node(name: "scotland-1", nation: "scotland", supplier: .b, host: "10.77.0.3"),
+    Node(name: "england-2", nation: "england", supplier: .a, host: "10.77.0.2"),
+    Node(name: "wales-1", nation: "wales", supplier: .b, host: "10.77.0.4"),
+    Node(name: "northern-ireland-1", nation: "northern-ireland", supplier: .c, host: "10.77.0.5"),
+  ]
+
+  /// All nodes in the probe's order, beginning with `first`.
+  public static func rotation(from first: Node) -> [Node] {
+    Array(nodes.drop { $0 != first } + nodes.prefix { $0 != first })
+  }
+}
