@@ -239,7 +239,7 @@ let package = Package(
       "quartet-bench",
       [
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
-        "QuartetClient", "System", "Encounters", "Identifiers",
+        "QuartetClient", "System", "Encounters", "Identifiers", "CQuartetTLS",
       ], path: "Benchmarks/Load", beside),
     // a prescribing service that tests kill
     program(

@@ -13,6 +13,8 @@ struct Main {
       quartet-bench versus etcd|postgres [OPTION …] pairs of runs that take turns, and their ratios
       quartet-bench failover [OPTION …]             kills the leader under a load of puts again and again, then hands
                                                     leadership over as planned: gaps and waits
+      quartet-bench faults [OPTION …]               the longest pause of writes while a supplier has partly failed,
+                                                    beside etcd; 'faults --help' lists its own options
       quartet-bench strain NAME [OPTION …]          the same cluster in turns without and with something that is wrong or
                                                     busy: \(Strain.allCases.map(\.rawValue).joined(separator: ", "))
       quartet-bench floor [OPTION …]                what the machine can do at best: fsync, SQLite, loopback
@@ -33,7 +35,7 @@ struct Main {
   static func main() {
     let words = Array(CommandLine.arguments.dropFirst())
     if words.isEmpty || words.contains("--help") || words.contains("-h") || words.first == "help" {
-      print(help + optionHelp)
+      print(words.prefix(2).contains("faults") ? FaultOptions.help : help + optionHelp)
       return
     }
     do {
@@ -57,7 +59,7 @@ struct Main {
       System.say("quartet-bench: \(error)")
       return 64
     } catch {
-      System.say("quartet-bench: \(error)")
+      if !Children.all.isEnding { System.say("quartet-bench: \(error)") }
       return 69
     }
   }
@@ -66,6 +68,7 @@ struct Main {
     switch command {
     case "run": return try await run(try RunOptions(words))
     case "failover": return try await failover(try RunOptions(words))
+    case "faults": return try await faults(try FaultOptions(words))
     case "versus": return try await versus(try RunOptions(words))
     case "strain": return try await strain(try RunOptions(words))
     case "floor": return try floor(try RunOptions(words))
@@ -95,6 +98,14 @@ struct Main {
     let report = try await FailoverRun.measure(options)
     print(options.isJSON ? report.json.text(.pretty) : report.lines.joined(separator: "\n"))
     return report.options.target != .quartet || report.holds ? 0 : 1
+  }
+
+  private static func faults(_ options: FaultOptions) async throws -> Int32 {
+    let command = try FaultsCommand(options)
+    Meter.warnUnlessQuiet()
+    let report = try await command.run()
+    print(options.isJSON ? report.json.text(.pretty) : report.lines.joined(separator: "\n"))
+    return report.exitCode
   }
 
   private static func strain(_ options: RunOptions) async throws -> Int32 {

@@ -20,7 +20,11 @@ enum Run {
 
   /// Where clusters keep their data; made, and looked at: it must be a disk.
   static func dataRoot(_ options: RunOptions) throws -> (path: String, fileSystem: String) {
-    let path = options.data ?? ".quartet-bench"
+    try dataRoot(at: options.data)
+  }
+
+  static func dataRoot(at chosen: String?) throws -> (path: String, fileSystem: String) {
+    let path = chosen ?? ".quartet-bench"
     try LocalFiles.makeDirectory(path)
     return (try System.absolute(path), try System.durableFileSystem(of: path))
   }

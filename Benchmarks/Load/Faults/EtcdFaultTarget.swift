@@ -1,0 +1,56 @@
+import QuartetBase
+import QuartetBenchmarking
+import QuartetJSON
+import QuartetNetwork
+import QuartetSystem
+
+/// Etcd with mutual TLS on both of its ports.
+struct EtcdFaultTarget: FaultTarget {
+  let usesQuartetTimeouts: Bool
+  let files: FaultFiles
+  let certificates: FaultCertificates
+  let basePath = "/v3"
+
+  func prepare(_ node: FaultTopology.Node) -> [String] {
+    let members = FaultTopology.nodes.map { "\($0.name)=https://\($0.peerAddress)" }
+    var words = [
+      "etcd",
+      "--name=\(node.name)",
+      "--data-dir=\(files.data)/\(node.name)",
+      "--listen-client-urls=https://\(node.httpAddress)",
+      "--advertise-client-urls=https://\(node.httpAddress)",
+      "--listen-peer-urls=https://\(node.peerAddress)",
+      "--initial-advertise-peer-urls=https://\(node.peerAddress)",
+      "--initial-cluster=\(members.joined(separator: ","))",
+      "--logger=zap",
+    ]
+    let tls = certificates.files(of: node)
+    for prefix in ["--", "--peer-"] {
+      words += [
+        "\(prefix)cert-file=\(tls.certificate)",
+        "\(prefix)key-file=\(tls.key)",
+        "\(prefix)trusted-ca-file=\(tls.root)",
+        "\(prefix)client-cert-auth",
+      ]
+    }
+    if usesQuartetTimeouts { words += ["--heartbeat-interval=50", "--election-timeout=300"] }
+    return words
+  }
+
+  /// Before a new member makes its log, it asks the others about the cluster. Members that start together wait four
+  /// seconds for each other's answers.
+  func mayStartNext(after node: FaultTopology.Node) -> Bool {
+    LocalFiles.exists("\(files.data)/\(node.name)/member/wal")
+  }
+
+  /// The members know each other from their command lines.
+  func bootstrap() {}
+
+  func transferLeadership(from leader: FaultTopology.Node, to successor: FaultTopology.Node) throws {
+    let client = try RetryingHTTPClient(certificates.probe, basePath: basePath)
+    let deadline = Clock.now() + .seconds(2)
+    let status = try client.post("maintenance/status", [:], to: [successor], until: deadline).body
+    let id = status["header"]?["member_id"] ?? .null
+    try client.post("maintenance/transfer-leadership", ["targetID": id], to: [leader], until: deadline)
+  }
+}

@@ -1,0 +1,20 @@
+import QuartetSystem
+
+/// The directories of one run.
+struct FaultFiles {
+  let data: String
+  let logs: String
+
+  /// - Parameter logs: nil if the logs are to be removed with the data.
+  init(data: String, logs: String?) throws {
+    self.data = data
+    self.logs = logs ?? data
+    try LocalFiles.makeDirectory(data)
+    try LocalFiles.makeDirectory(self.logs)
+  }
+
+  /// Runs a command to its end, and keeps its errors with the logs.
+  func run(_ words: [String]) throws {
+    _ = try Children.all.output(words, log: "\(logs)/commands.log")
+  }
+}

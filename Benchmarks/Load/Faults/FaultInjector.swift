@@ -1,0 +1,84 @@
+import Glibc
+import QuartetBase
+import QuartetBenchmarking
+import QuartetJSON
+import QuartetNetwork
+import QuartetSystem
+
+/// Carries out the steps of a fault on a cluster, and undoes them.
+final class FaultInjector {
+  private static let warmUp = Interval.seconds(1)
+  /// Quartet reads its certificate once a second, and would not load one that has already expired.
+  private static let certificateNotice = Interval.milliseconds(1_500)
+  /// Implementations differ in whether a certificate is valid during its last second.
+  private static let expiryTolerance = Interval.seconds(1)
+
+  /// When the fault is to begin.
+  let start: Moment
+  private let steps: [Fault.Step]
+  private let cluster: FaultCluster
+  private let leader: FaultTopology.Node
+  private var tracers: [Int32] = []
+
+  init(_ steps: [Fault.Step], on cluster: FaultCluster, leader: FaultTopology.Node) throws {
+    self.steps = steps
+    self.cluster = cluster
+    self.leader = leader
+    guard steps.contains(where: { $0.action == .expireLeaderCertificate }) else {
+      start = Clock.now() + Self.warmUp
+      return
+    }
+    // A certificate's dates are whole seconds.
+    let now = Clock.wall().milliseconds
+    let expiry = ((now + Self.certificateNotice.milliseconds) / 1_000 + 1) * 1_000
+    start = Clock.now() + .milliseconds(expiry - now)
+    try cluster.certificates.issue(to: leader, expiring: WallTime(milliseconds: expiry))
+  }
+
+  /// Returns after the last step.
+  func run() throws {
+    for step in steps {
+      System.block(until: start + step.offset)
+      switch step.action {
+      case .filter(let filter): try cluster.network.apply(filter)
+      case .delaySyncs(let supplier, let delay): try delaySyncs(at: supplier, by: delay)
+      case .expireLeaderCertificate: try confirmExpiry()
+      case .restart(let node): try cluster.restart(node)
+      }
+    }
+  }
+
+  func heal() throws {
+    stopTracers()
+    try cluster.network.apply(.open)
+    try cluster.certificates.issue(to: leader)
+  }
+
+  func stopTracers() {
+    for pid in tracers { Children.all.stop(pid) }
+    tracers = []
+  }
+
+  /// Uses strace, because Go makes its system calls directly and a preloaded library would not affect etcd.
+  private func delaySyncs(at supplier: FaultTopology.Supplier, by delay: Interval) throws {
+    let calls = "fsync,fdatasync"
+    let injection = "inject=\(calls):delay_enter=\(delay.milliseconds)ms"
+    let log = "\(cluster.files.data)/strace.log"
+    for pid in supplier.nodes.compactMap({ cluster.pids[$0] }) {
+      let words = ["strace", "-f", "-o", "/dev/null", "-e", "trace=\(calls)", "-e", injection, "-p", "\(pid)"]
+      tracers.append(try Children.all.start(words, log: log, stopSignal: SIGKILL).pid)
+      let isAttached = Polling.block(until: Clock.now() + .seconds(5), every: .milliseconds(5)) {
+        System.text(log)?.contains("Process \(pid) attached") == true
+      }
+      guard isAttached else { throw Problem("strace cannot attach to a node: \(System.text(log) ?? "")") }
+    }
+  }
+
+  /// A node that had kept its old certificate would pass this row without having had the fault.
+  private func confirmExpiry() throws {
+    System.block(until: start + Self.expiryTolerance)
+    let client = try cluster.makeClient()
+    let answer = try? client.post("maintenance/status", [:], to: [leader], until: Clock.now() + .seconds(1))
+    guard answer == nil else { throw Problem("\(leader.name) did not load the certificate that was to expire") }
+  }
+}

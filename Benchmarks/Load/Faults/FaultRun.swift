@@ -1,0 +1,63 @@
+import QuartetBase
+import QuartetBenchmarking
+import QuartetModel
+import QuartetNetwork
+
+/// One fault on one new cluster: start, probe, inject, heal and audit.
+struct FaultRun {
+  /// A busy machine can cause an election during the warm-up. The fault would then miss the leader.
+  struct LeaderMoved: Error, CustomStringConvertible {
+    let description = "leadership moved before the fault began"
+  }
+
+  /// The leader is checked so long before the fault, because nobody can ask it once its certificate has expired.
+  private static let checkLead = Interval.milliseconds(200)
+
+  let subject: FaultCase
+  let options: FaultOptions
+  let quartet: String
+  let files: FaultFiles
+
+  private var leader: FaultTopology.Node { subject.supplier.nodes[0] }
+
+  /// Blocks, and leaves the calling thread in another network namespace.
+  func measure() throws -> FaultReport.Run {
+    let cluster = try FaultCluster(for: subject, quartet: quartet, files)
+    defer { cluster.stop() }
+    try cluster.start(ledBy: leader)
+
+    let steps = subject.fault.steps(at: subject.supplier, lasting: options.duration)
+    let injector = try FaultInjector(steps, on: cluster, leader: leader)
+    defer { injector.stopTracers() }
+    let probe = try startProbe(on: cluster)
+    defer { probe.stop() }
+
+    System.block(until: injector.start - Self.checkLead)
+    guard try cluster.isLeader(leader) else { throw LeaderMoved() }
+    try injector.run()
+    System.block(until: injector.start + options.duration)
+    let record = try probe.finish()
+    let times = record.acknowledged.map(\.time)
+    guard !times.isEmpty else { throw Problem("the probe could not write even before the fault") }
+    let pause = Pause(acknowledgements: times, faultBegan: injector.start, gaveUp: record.gaveUp)
+
+    // A cluster that takes no writes may answer no reads either.
+    try injector.heal()
+    let versions = try cluster.versions(in: KeyRange(prefix: Key(FaultProbe.prefix)))
+    let audit = WriteAudit(acknowledged: record.acknowledged.map(\.key), storedVersions: versions)
+    return FaultReport.Run(subject, pause: pause, audit: audit)
+  }
+
+  private func startProbe(on cluster: FaultCluster) throws -> FaultProbe {
+    let tls = cluster.certificates.probe
+    let basePath = cluster.target.basePath
+    let reuses = !subject.fault.needsNewConnections
+    return try FaultProbe(patience: options.patience) {
+      if subject.system == .quartetLibrary {
+        return try LibraryProbeWriter(keyspace: subject.supplier.keyspace, tls: tls, reusesConnections: reuses)
+      }
+      let client = try RetryingHTTPClient(tls, basePath: basePath, reusesConnections: reuses)
+      return HTTPProbeWriter(client, startingAt: leader)
+    }
+  }
+}
