@@ -75,6 +75,23 @@ import Testing
     try await shift.json("encounter", "allocate", second, "--unit", "A1-1")
   }
 
+  @Test("A refused allocation can be repeated under its request id, and then has one effect")
+  func repeatedAfterRefusal() async throws {
+    let first = try await shift.ambulance(for: try await shift.call())
+    let second = try await shift.ambulance(for: try await shift.call())
+    let id = "2c3e1a520b1d4f7e9a515f2d8c1b9e77"
+    try await shift.json("encounter", "allocate", first, "--unit", "A1")
+    for _ in 0..<2 {
+      #expect(
+        try await shift.failure("encounter", "allocate", second, "--unit", "A1", "--request-id", id).code == "invariant"
+      )
+    }
+    try await shift.json("encounter", "allocate", first, "--stand-down", "--reason", "not needed")
+    let done = try await shift.json("encounter", "allocate", second, "--unit", "A1", "--request-id", id)
+    let again = try await shift.json("encounter", "allocate", second, "--unit", "A1", "--request-id", id)
+    #expect(done["task"] != nil && again["task"] == done["task"])
+  }
+
   @Test("A late crew or desk cannot take a task from its successor, and nobody can once the patient is on board")
   func reject() async throws {
     let task = try await shift.ambulance(for: try await shift.call())

@@ -96,26 +96,36 @@ extension EncounterDesk {
       report(done, [JSONMember("task", done.result.json)], ["\(unit.callsign) supports"])
       return .ok
     }
-    var lease = try invocation.integer("--lease", in: 1...UInt64.max)
-    let claims = lease == nil
-    if claims {
-      try await settleHandOver(of: task)
-      lease = try await perform(ClaimTask(task, holder: try holder()), step: "claim").result.lease
-    }
+    let lease: UInt64
     let done: Performed<VersionedID>
-    do throws(CommandFailure) {
+    if let given = try invocation.integer("--lease", in: 1...UInt64.max) {
+      lease = given
       done = try await perform(AllocateUnit(unit, to: task, lease: lease))
-    } catch {
-      // Nobody else would know of this claim, and it would keep every desk from the task for two minutes.
-      if claims, let lease, error.exit == .notApplied {
-        _ = try? await perform(ReleaseTask(task, lease: lease), step: "release")
-      }
-      throw error
+    } else {
+      try await settleHandOver(of: task)
+      (lease, done) = try await claimAndAllocate(unit, to: task)
     }
     report(
-      done, [JSONMember("task", done.result.json), JSONMember("lease", lease.map { .integer($0) } ?? .null)],
+      done, [JSONMember("task", done.result.json), JSONMember("lease", .integer(lease))],
       ["\(unit.callsign) is on it"])
     return .ok
+  }
+
+  private func claimAndAllocate(_ unit: Unit, to task: ResourceID) async throws -> (UInt64, Performed<VersionedID>) {
+    var attempt = ""
+    while true {
+      let lease = try await perform(ClaimTask(task, holder: try holder()), step: "claim" + attempt).result.lease
+      do throws(CommandFailure) {
+        return (lease, try await perform(AllocateUnit(unit, to: task, lease: lease)))
+      } catch {
+        guard error.exit == .notApplied else { throw error }
+        // Nobody else would know of this claim, and it would keep every desk from the task for two minutes.
+        let release = try? await perform(ReleaseTask(task, lease: lease), step: "release" + attempt)
+        guard release?.isRepeat == true else { throw error }
+        // An earlier run under this request id was refused and gave that claim up, so this run needs a new one.
+        attempt = " after \(lease)"
+      }
+    }
   }
 
   /// Of the service that has the task, unless the command line names another.
