@@ -15,6 +15,14 @@ groups:
           summary: The keyspace {{ $labels.keyspace }} takes no writes.
           runbook: RECOVERY.md#writes-are-refused
 
+      - alert: QuartetLeadersChangeOften
+        expr: max by (job, keyspace) (delta(quartet_group_term[10m])) > 8
+        labels:
+          severity: warning
+        annotations:
+          summary: The keyspace {{ $labels.keyspace }} keeps changing its leader.
+          runbook: RECOVERY.md#a-node-that-half-works
+
       - alert: QuartetIsNotWatched
         expr: absent(quartet_node_alive)
         for: 2m

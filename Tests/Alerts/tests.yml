@@ -161,3 +161,15 @@ tests:
           - {labels: '{alertname="QuartetCallerMeetsShare", keyspace="wales"}', value: 1}
           - {labels: '{alertname="QuartetNodeWarns", instance="a"}', value: 1}
           - {labels: '{alertname="QuartetReadsAreNotRecorded", instance="c"}', value: 1}
+
+  - name: repeated elections alert, and a restart does not
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x10}
+      - {series: 'quartet_group_term{job="q", instance="a", keyspace="wales"}', values: 3+2x10}
+      - {series: 'quartet_group_term{job="q", instance="a", keyspace="england"}', values: 3x4 5x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuartetLeadersChangeOften", keyspace="wales"}', value: 1}

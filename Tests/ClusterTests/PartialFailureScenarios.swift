@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetJSON
 import QuartetNetwork
 import QuartetTestSupport
 import QuartetWire
@@ -35,7 +36,27 @@ extension ClusterScenarios {
           try await send(request(leader.name), to: relay, as: person).received.first
         }
         #expect(answer == 0x15)
+        #expect(
+          try await lab.does("cluster", "status").contains("\(leader.name): some clients reach it only through relays"))
       }
+    }
+
+    @Test(
+      "Writes resume under a fault that lasts, and none is lost or doubled",
+      .enabled("needs network namespaces") { try Machines.arePossible() }, .timeLimit(.minutes(5)),
+      arguments: ["client-ports", "mtu", "partial-partition", "certificate"])
+    func lastingFault(_ fault: String) async throws {
+      let directory = try LabFiles.temporaryDirectory()
+      defer { try? LabFiles.remove(directory) }
+      let options = "--faults \(fault) --systems quartet-library --suppliers A --seconds 2 --json".split(separator: " ")
+      let words = [try #require(Lab.binary) + "-bench", "faults", "--data", directory] + options.map(String.init)
+      let bench = try LabProcess(words, output: "\(directory)/out", errors: "\(directory)/err", environment: [:])
+      defer { bench.destroy() }
+      let code = try await bench.end(within: .seconds(200))
+      let progress = LabFiles.text(of: "\(directory)/err")
+      try #require(code == 0, "\(progress)")
+      let report = try JSONValue(parsing: LabFiles.bytes(of: "\(directory)/out"))
+      #expect(report["single_faults"]?.array?.first?["runs_without_writes"] == .integer(0), "\(progress)")
     }
 
     @Test("Health turns red while a leader with a quorum completes no write", .timeLimit(.minutes(3)))

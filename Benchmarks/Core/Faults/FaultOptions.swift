@@ -3,7 +3,7 @@ public import QuartetBase
 /// The command line of `quartet-bench faults`.
 public struct FaultOptions: Hashable, Sendable {
   public var faults = Fault.allCases
-  public var systems: [FaultSystem] = [.quartet, .etcd, .etcdTuned]
+  public var systems: [FaultSystem] = FaultSystem.allCases
   public var suppliers = FaultTopology.Supplier.allCases
   public var runs = 1
   public var duration = Interval.seconds(6)
@@ -20,7 +20,7 @@ public struct FaultOptions: Hashable, Sendable {
     It needs root, and the programs ip, nft, nsenter, strace and etcd.
 
       --faults NAME,…     the faults to run (default all)
-      --systems NAME,…    the systems to measure (default quartet,etcd,etcd-tuned)
+      --systems NAME,…    the systems to measure (default all)
       --suppliers A,B,C   who has a single fault, in turn (default all); two faults always run at A
       --runs N            runs for each fault, supplier and system (default 1)
       --seconds N         how long a fault lasts, unless a write is still waiting (default 6)

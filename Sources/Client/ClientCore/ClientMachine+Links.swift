@@ -67,6 +67,7 @@ extension ClientMachine {
     }
     for slot in routes.indices where routes[slot].leader == nodes[node].name && (wasPath || nodes[node].isForeign) {
       beginEpoch(slot)
+      if nodes[node].relay != nil { awaitDirectCopies(of: slot) }
     }
     let sent = nodes[node].sent
     nodes[node].sent = []
@@ -278,7 +279,7 @@ extension ClientMachine {
       believe(slot, keyspace.leader, keyspace.term, isMap: true, at: now, into: &effects)
       routes[slot].leaderlessAt = keyspace.leader.isEmpty ? nodes[teller].name : nil
       releaseStalled(slot, at: now, into: &effects)
-      relayIfNeeded(slot, to: keyspace.leader, through: teller, at: now, into: &effects)
+      relayIfNeeded(slot, to: keyspace.leader, through: teller, map, at: now, into: &effects)
     }
     // A node that belongs to no cluster yet knows of no keyspace.
     guard !map.cluster.isZero else { return }

@@ -8,6 +8,8 @@ import QuartetWire
 /// under the same session and sequence number, and so have one effect.
 extension ClientMachine {
   private static let reviewInterval: Interval = .milliseconds(500)
+  /// A path with a wrong MTU passes a greeting, so each return to it may cost a write half a second.
+  private static let shortestUse: Interval = .seconds(30)
 
   /// The entry on which requests for the leader `name` travel.
   func path(to name: String) -> Int? {
@@ -18,7 +20,8 @@ extension ClientMachine {
 
   /// `teller` has just named `leader`, so it probably reaches that node.
   mutating func relayIfNeeded(
-    _ slot: Int, to leader: String, through teller: Int, at now: Moment, into effects: inout [ClientEffect]
+    _ slot: Int, to leader: String, through teller: Int, _ map: ClusterMap, at now: Moment,
+    into effects: inout [ClientEffect]
   ) {
     guard routes[slot].leader == leader, nodes[teller].isUsable, nodes[teller].version >= 5,
       let direct = node(named: leader), direct != teller, let path = path(to: leader)
@@ -29,8 +32,33 @@ extension ClientMachine {
     if nodes[entry].state == .ready { drop(entry, "the relay is silent", at: now, into: &effects) }
     guard nodes[entry].state == .down, now >= nodes[entry].avoidUntil else { return }
     nodes[entry].name = leader
-    nodes[entry].relay = KnownNode.Relay(address: nodes[teller].address)
+    let unpromising = unpromisingRelays(for: entry, map)
+    let hasBetter = nodes.contains { node in
+      node.isUsable && !node.isSuspect && node.version >= 5 && !node.leaderless.contains(slot)
+        && !unpromising.contains(node.name)
+    }
+    // Nodes are asked in turn, so a better one is about to name the leader too.
+    if unpromising.contains(nodes[teller].name), hasBetter, nodes[entry].failures < 3 { return }
+    nodes[entry].relay = KnownNode.Relay(address: nodes[teller].address, since: now)
     connect(entry, at: now, into: &effects)
+  }
+
+  /// The last relay, and the nodes of the leader's supplier, which are often behind the same broken path.
+  private func unpromisingRelays(for entry: Int, _ map: ClusterMap) -> [String] {
+    let supplier = map.nodes.first { $0.name == nodes[entry].name }?.supplier
+    let last = nodes.filter { $0.address == nodes[entry].relay?.address }
+    return map.nodes.filter { $0.supplier == supplier }.map(\.name) + last.map(\.name)
+  }
+
+  /// Counts the writes that still wait on the direct connection again, so that their silence brings another relay.
+  mutating func awaitDirectCopies(of slot: Int) {
+    guard let direct = routes[slot].leader.flatMap(node(named:)) else { return }
+    for number in nodes[direct].sent {
+      guard case .call(let id)? = outstanding[number]?.purpose, let call = calls[id], call.isWrite, call.slot == slot
+      else { continue }
+      outstanding[number]?.epoch = routes[slot].epoch
+      routes[slot].waitingWrites += 1
+    }
   }
 
   private func isUnresponsive(_ node: Int, at now: Moment) -> Bool {
@@ -66,12 +94,13 @@ extension ClientMachine {
 
   /// Uses the relayed connection while it is needed, and closes it after its last answer.
   mutating func reviewRelay(_ link: LinkID, at now: Moment, into effects: inout [ClientEffect]) {
-    guard let entry = links[link] else { return }
+    guard let entry = links[link], let relay = nodes[entry].relay else { return }
     let name = nodes[entry].name
     let led = routes.indices.filter { routes[$0].leader == name }
     let isDirectWorking = nodes.contains { $0.name == name && $0.isUsable && !$0.isSuspect }
-    let isNeeded = !led.isEmpty && !isDirectWorking
-    if isNeeded != nodes[entry].relay?.isInUse {
+    let isNew = relay.isInUse && now - relay.since < Self.shortestUse
+    let isNeeded = !led.isEmpty && (!isDirectWorking || isNew)
+    if isNeeded != relay.isInUse {
       nodes[entry].relay?.isInUse = isNeeded
       for slot in led {
         beginEpoch(slot)

@@ -13,6 +13,7 @@ struct KnownNode: Sendable {
   struct Relay: Sendable {
     /// The client address of the node that relays.
     let address: String
+    let since: Moment
     var isInUse = false
   }
 

@@ -18,7 +18,7 @@ package struct ImmediateBackup: Sendable {
   package init(
     _ client: QuartetClient, _ cluster: ClusterFile, wantsBase: Bool, patience: Interval, progress: (String) -> Void
   ) async throws {
-    let view = await ClusterView.ask(client, cluster)
+    let view = await ClusterView.askDirectly(client, cluster)
     for keyspace in ClusterFounder.keyspaces.map(\.name) {
       revisions.append((keyspace, try await client.keyspace(keyspace).get("?").revision))
     }

@@ -12,9 +12,11 @@ final class DiskGauge: Sendable {
   private let previousWorst = Atomic<Int64>(0)
   private let windowBegan = Atomic<Int64>(0)
   private let writes = Atomic<UInt64>(0)
+  private let slowWritesInRow = Atomic<Int>(0)
   private let logFull = Atomic<Bool>(false)
   private let stateFull = Atomic<Bool>(false)
   private let holdsNoReserve = Atomic<Bool>(false)
+  static let slowWrite = Interval.milliseconds(75)
   private static let window = Interval.seconds(60)
   /// Applying a batch is computing as well, so only when it takes longer than any batch does the disk count as the cause.
   private static let statePatience = Interval.seconds(1)
@@ -32,6 +34,7 @@ final class DiskGauge: Sendable {
     }
     if took > worst.load(ordering: .relaxed) { worst.store(took, ordering: .relaxed) }
     writes.add(1, ordering: .relaxed)
+    slowWritesInRow.store(took > Self.slowWrite.nanoseconds ? slowWritesInRow.load(ordering: .relaxed) + 1 : 0, ordering: .relaxed)
   }
 
   /// The log thread is about to use the disk for something that is no write of its own; the next write waits behind it
@@ -53,6 +56,8 @@ final class DiskGauge: Sendable {
   var lacksReserve: Bool { holdsNoReserve.load(ordering: .acquiring) }
   /// A write found no space and is being tried again.
   var isFull: Bool { logFull.load(ordering: .acquiring) || stateFull.load(ordering: .acquiring) }
+  /// Every disk has a slow write now and then, so only a run of them counts.
+  var isSlow: Bool { slowWritesInRow.load(ordering: .relaxed) >= 10 }
   var writeCount: UInt64 { writes.load(ordering: .relaxed) }
 
   /// How long the disk has owed an answer to anybody.

@@ -68,7 +68,7 @@ extension NodeLog {
     case .steppingDown(let replica, .drained): info("\(group) transfers leadership to replica \(replica): this node is drained")
     case .steppingDown(let replica, _):
       warning("\(group) transfers leadership to replica \(replica): this node fails its health probes")
-    case .resigned(let term): warning("\(group) resigns in term \(term): a quorum answers, but acknowledges no entries")
+    case .resigned(let term): warning("\(group) resigns in term \(term): a quorum answers, but its entries do not arrive in time")
     // Under overload as often as there are turns: clients are told, and a log that grows with the load would fill the disk.
     case .tailFull, .skippedBack: break
     case .resumedVoting: info("\(group) has been caught up and votes again")

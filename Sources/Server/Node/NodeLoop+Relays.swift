@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetNetwork
 import QuartetReplica
+import QuartetRights
 import QuartetTopology
 import QuartetWire
 
@@ -9,19 +10,38 @@ struct RelayTable {
   /// The holder is nil in plaintext.
   private var holders: [ConnectionID: Principal?] = [:]
 
+  private var tunnels: Set<ConnectionID> = []
+  private var lastTunnel: Moment?
+
+  /// Commands connect only for a moment, so a tunnel counts for a while after it began.
+  func hasRelayedClients(at now: Moment) -> Bool {
+    guard let lastTunnel else { return false }
+    return !tunnels.isEmpty || now - lastTunnel < .seconds(10)
+  }
+
+  mutating func noteTunnel(_ connection: ConnectionID, at now: Moment) {
+    tunnels.insert(connection)
+    lastTunnel = now
+  }
+
   /// Each needs up to two descriptors more than a direct connection.
   var extraDescriptors: Int { 2 * holders.count }
 
-  /// Relays get an eighth of `maxConnections`, and one certificate gets half of that.
+  /// Relays get an eighth of `maxConnections`. A node gets half of that, and any other certificate a quarter, so that one
+  /// caller cannot use up what the leader allows its relay.
   mutating func admit(_ connection: ConnectionID, of holder: Principal?, maxConnections: Int) -> Bool {
     let limit = maxConnections / 8
-    let isWithinQuota = holder == nil || holders.values.count { $0 == holder } < limit / 2
+    let quota = max(limit / (holder?.kind == .node ? 2 : 4), 1)
+    let isWithinQuota = holder == nil || holders.values.count { $0 == holder } < quota
     guard holders.count < limit, isWithinQuota else { return false }
     holders.updateValue(holder, forKey: connection)
     return true
   }
 
-  mutating func closed(_ connection: ConnectionID) { holders.removeValue(forKey: connection) }
+  mutating func closed(_ connection: ConnectionID) {
+    holders.removeValue(forKey: connection)
+    tunnels.remove(connection)
+  }
 }
 
 /// Relays clients that cannot reach a leader. The client and the leader do their own TLS handshake through the relay,
@@ -41,7 +61,8 @@ extension NodeLoop {
     let tunnel = reactor.connect(to: try Address(parsing: address), options: options, tls: tls)
     reactor.send(tunnel, ConnectionPreamble(role: .tunnel).encoded)
     reactor.splice(connection, tunnel)
-    context.log.info("relays a client that cannot reach \(leader)")
+    context.log.info(
+      "relays \(clients.caller(connection)?.principal.description ?? "a client"), which cannot reach \(leader)")
   }
 
   func acceptTunnel(_ connection: ConnectionID) {
@@ -49,6 +70,7 @@ extension NodeLoop {
       guard let node = NodeID(sender.name), replicas.acceptsTunnel(from: node) else { return reactor.close(connection) }
     }
     guard admitRelay(connection) else { return reactor.close(connection) }
+    relays.noteTunnel(connection, at: reactor.now)
     reactor.accept(through: connection, on: clientListener)
   }
 

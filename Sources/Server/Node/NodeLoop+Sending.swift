@@ -35,7 +35,7 @@ extension NodeLoop {
     let busy = bulk.compactMap { $0.value.isEmpty ? nil : $0.key }
     for connection in busy {
       var window = bulkWindows[connection] ?? SendWindow(delay: context.configuration.raft.heartbeat, at: now)
-      for count in 0..<Self.fragmentsMax {
+      for _ in 0..<Self.fragmentsMax {
         guard let unacknowledged = reactor.writeNow(connection) else { break }
         window.observe(unacknowledged: unacknowledged, at: now)
         guard window.isOpen, let fragment = bulk[connection]?.nextFragment() else { break }
@@ -43,7 +43,6 @@ extension NodeLoop {
         QuartetWire.Frame.append(fragment, to: &scratch)
         window.noteSent(scratch.count)
         reactor.send(connection, scratch.bytes)
-        if count == 0 { events.append(.fragmentSent) }
       }
       // The link may be slower the next time.
       bulkWindows[connection] = bulk[connection]?.isEmpty == false ? window : nil

@@ -147,7 +147,7 @@ public enum Note: Hashable, Sendable {
   case abdicated(to: ReplicaID)
   /// A leader that is failing or drained transfers leadership.
   case steppingDown(to: ReplicaID, Fitness)
-  /// A quorum answers the leader's heartbeats, but acknowledges none of its entries.
+  /// A quorum answers the leader's heartbeats, but does not acknowledge its entries in time.
   case resigned(Term)
   /// A peer's hint about where its log may agree saved so many steps back.
   case skippedBack(ReplicaID, entries: UInt64)

@@ -24,8 +24,8 @@ struct Leadership: Sendable {
   var leaseForfeited = false
   /// The voters that were asked to take over because this leader is unfit.
   var triedSuccessors: [ReplicaID] = []
-  /// The index at which replication to a quorum has stood still, and since when.
-  var stall: (replicated: UInt64, since: Moment)?
+  /// The leader resigns unless a quorum has this entry in time.
+  var replicationGoal: (index: UInt64, deadline: Moment)?
 
   struct Transfer: Hashable, Sendable {
     var target: ReplicaID

@@ -54,26 +54,35 @@ extension RaftGroup {
     planTransfer(to: target)
   }
 
-  /// A transfer needs a successor with the whole log, so a leader whose appends do not arrive can only resign.
+  /// A transfer needs a successor with the whole log, so a leader whose appends do not arrive in time can only resign.
   mutating func resignWhenUnableToReplicate(into effects: inout Effects) {
     let replicated = quorum.reached { voter in
       voter == replica ? log.lastIndex.rawValue : progress(of: voter)?.match.rawValue ?? 0
     }
-    let isBlocked = replicated < log.lastIndex.rawValue && quorum.tally(couldAcknowledge) == .won
-    guard isBlocked, let stall = lead.stall, stall.replicated == replicated else {
-      lead.stall = isBlocked ? (replicated, clock) : nil
+    guard replicated < log.lastIndex.rawValue, quorum.tally(couldAcknowledge) == .won else {
+      lead.replicationGoal = nil
       return
     }
     var earlier = 0
     if let resigned, clock - resigned.at < timing.patience * 6 { earlier = min(resigned.count, 3) }
-    guard clock - stall.since >= timing.electionMax * (3 << Int64(earlier)) else { return }
+    guard let goal = lead.replicationGoal, replicated < goal.index else {
+      // A voter that the quorum needs may be far behind, which is not this leader's fault. Then any progress will do.
+      let isCatchingUp = replicated < commit.rawValue
+      let index = isCatchingUp ? replicated + 1 : log.lastIndex.rawValue
+      let time = timeToReplicate(isCatchingUp ? capacity.appendBytes : lead.uncommittedBytes)
+      lead.replicationGoal = (index, clock + time * (1 << Int64(earlier)))
+      return
+    }
+    guard clock >= goal.deadline else { return }
     resigned = (clock, earlier + 1)
     effects.notes.append(.resigned(hardState.term))
     become(.follower, into: &effects)
   }
 
-  /// A large message is still being transmitted. A slow link is no reason to resign.
-  public mutating func noteTransmission() { lead.stall = nil }
+  /// Allows for 4 Mbit/s, up to the size of the largest transaction. Callers do not wait for a longer backlog.
+  private func timeToReplicate(_ bytes: Int) -> Interval {
+    timing.electionMax * 3 + .microseconds(2 * Int64(min(bytes, 4 << 20)))
+  }
 
   /// False if the voter has a reason of its own to lag, which another leader would meet too.
   private func couldAcknowledge(_ voter: ReplicaID) -> Bool {

@@ -42,7 +42,7 @@ struct HostedGroup {
   var proposals = ProposalTable()
   var pace = ProposalPace()
   var commits = CommitPace()
-  /// How long nothing was applied although entries were committed, and although entries were in the log.
+  /// How long nothing was applied although entries were committed, and how long new entries take to be applied.
   var applyStall = StallTimer()
   var writeStall = StallTimer()
   var reads: ReadTable

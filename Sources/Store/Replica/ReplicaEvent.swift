@@ -56,8 +56,6 @@ public enum ReplicaEvent: Sendable {
   case disk(DiskReport)
   /// The end of a ``ReplicaEffect/probe(_:)``. A probe without an end times out.
   indirect case probed(ClientProbe, failure: String?)
-  /// A part of a large message has left for a peer.
-  case fragmentSent
   /// The node is about to stop: hand over what it leads.
   case stopping
   /// An administrator wants a group to be of these members; only its leader can do that. Refused as

@@ -15,6 +15,7 @@ extension Replicas {
       reply(keyspace, token, refusal, into: &effects)
       return false
     }
+    health.lastClientRequest = now
     switch body {
     case .propose(let keyspace, let command): propose(token, keyspace, command, caller, at: now, into: &effects)
     case .read(let keyspace, let request):

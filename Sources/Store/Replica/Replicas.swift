@@ -167,7 +167,6 @@ public struct Replicas: Sendable {
     case .logDamaged(let group, let load): logDamaged(group, load, at: now, into: &effects)
     case .disk(let report): diskReport(report, at: now, into: &effects)
     case .probed(let probe, let failure): health.probes.finish(probe, failure: failure, at: health.runningTime)
-    case .fragmentSent: for slot in groups.indices { groups[slot].raft.noteTransmission() }
     case .stopping: stopping(at: now, into: &effects)
     case .changeMembership(let group, let configuration):
       changeMembership(group, configuration, at: now, into: &effects)

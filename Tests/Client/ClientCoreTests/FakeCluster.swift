@@ -22,6 +22,8 @@ final class FakeCluster {
     var isUp = true
     /// A firewall drops what the client sends to it, and its answers.
     var isFirewalled = false
+    /// The path from the client has a wrong MTU: a connection is dead after its first write.
+    var dropsWrites = false
     /// The addresses that its maps name, if it has not heard of changes.
     var frozenListing: [String]?
     /// What came while it was hung.
@@ -86,6 +88,7 @@ final class FakeCluster {
   /// The servers that relay some of the links.
   var relays: [LinkID: Int] = [:]
   var version: UInt16 = 1
+  private var deadLinks: Set<LinkID> = []
 
   private var agenda: [(at: Moment, order: UInt64, what: Happening)] = []
   private var order: UInt64 = 0
@@ -293,7 +296,7 @@ final class FakeCluster {
 
   private func isBlocked(_ link: LinkID) -> Bool {
     guard let first = relays[link] ?? links[link] else { return false }
-    return servers[first].isFirewalled
+    return servers[first].isFirewalled || deadLinks.contains(link)
   }
 
   private func happen(_ what: Happening) {
@@ -314,6 +317,10 @@ final class FakeCluster {
       if duplication > 0, generator.oneIn(duplication), links[link] != nil { tell(.received(link, reply)) }
     case .toServer(let link, let request):
       guard let server = links[link] else { return }
+      if case .propose = request.body, servers[relays[link] ?? server].dropsWrites {
+        deadLinks.insert(link)
+        return
+      }
       if servers[server].isHung { return servers[server].held.append(what) }
       serve(server, link, request)
     case .overdueRead(let server, let link, let request):

@@ -46,11 +46,20 @@ import Testing
     #expect(cluster.reply(3) != nil)
 
     cluster.servers[0].isFirewalled = false
-    cluster.run(for: .seconds(4))
+    cluster.run(for: .seconds(31))
     #expect(cluster.relays.keys.allSatisfy { cluster.links[$0] == nil })
     cluster.put(4)
     cluster.run(for: .milliseconds(50))
     #expect(cluster.reply(4) != nil)
+  }
+
+  @Test("A relay that passes a greeting but no write is replaced at once", arguments: [1, 2])
+  func wrongMTU(_ alsoBroken: Int) {
+    let cluster = working()
+    for server in [0, alsoBroken] { cluster.servers[server].dropsWrites = true }
+    cluster.put(2)
+    cluster.run(for: .milliseconds(2_500))
+    #expect(cluster.reply(2) != nil && cluster.executions(2) == 1)
   }
 
   @Test("A write that must not be resent does not change path")

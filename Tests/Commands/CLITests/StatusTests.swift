@@ -225,7 +225,8 @@ struct MadeUpCluster {
   func oneKeyspace() {
     expect(
       MadeUpCluster(leaders: ["wales": "wales-1"]),
-      "england takes no writes: it has no leader. An election takes about a second: ask again, then see RECOVERY.md. "
+      "england takes no writes: it has no leader, although enough voters run. Check the disks and links under 'Look at' in the "
+        + "status, and see 'Writes are refused' in RECOVERY.md. "
         + "Reads are answered where a stale answer will do. The other keyspace takes writes.", .unavailable)
     expect(
       MadeUpCluster(refusals: ["wales": "a majority of the replicas is out of service"]),

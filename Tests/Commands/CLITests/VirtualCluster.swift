@@ -193,6 +193,8 @@ final class VirtualCluster {
       events.append((link.to, .received(link.id, frame)))
     case .answer(let id, .timedWelcome(let hello, _)):
       if let link = links.first(where: { $0.id == id }) { events.append((link.from, .welcomed(id, hello))) }
+    case .probe(let probe) where self.node(probe.node.name).process != nil:
+      events.append((node, .probed(probe, failure: nil)))
     case .closeLink(let id): close { $0.id == id }
     case .log(let sequence, let operations) where !node.isDiskFull:
       try node.store.log.perform(operations)

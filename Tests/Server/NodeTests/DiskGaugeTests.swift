@@ -8,6 +8,17 @@ struct DiskGaugeTests {
   private let gauge = DiskGauge()
   private func at(_ milliseconds: Int64) -> Moment { Moment(nanoseconds: 1_000_000_000) + .milliseconds(milliseconds) }
 
+  @Test("A disk is slow after ten slow writes in a row, and until a quick one")
+  func slowRun() {
+    let gauge = DiskGauge()
+    let start = Moment(nanoseconds: 1)
+    for count in 1...11 {
+      gauge.begin(at: start)
+      gauge.end(at: start + .milliseconds(count <= 10 ? 200 : 2))
+      #expect(gauge.isSlow == (count == 10))
+    }
+  }
+
   @Test("A write is outstanding from its begin to its end, and the longest is remembered")
   func writes() {
     #expect(gauge.age(at: at(0)) == .zero)

@@ -53,16 +53,24 @@ import Testing
     play("run 200", "expect 3 role=leader")
   }
 
-  @Test("A leader whose entries are lost resigns, unless they are still being transmitted")
-  func resigns() {
+  @Test(
+    "A leader whose entries are lost resigns, and a large one gets more time",
+    arguments: [(8, 1500), (1_000_000, 3500)])
+  func resigns(size: Int, after time: Int) {
     play("cluster 1 2 3", "elect 1")
     world.losesEntries = [World.id(1)]
-    play("propose 1 a")
-    for _ in 0..<5 {
-      play("run 1000", "expect 1 role=leader term=1")
-      world.nodes[World.id(1)]!.group!.noteTransmission()
+    play(
+      "propose 1 a size=\(size)", "run \(time)", "expect 1 role=leader term=1", "run 1500",
+      "expect 1 role=follower term=2")
+  }
+
+  @Test("A leader that replicates ever later resigns, although its commit index advances")
+  func growingBacklog() {
+    play("cluster 1 2 3", "elect 1", "trusting", "isolate 1")
+    for step in 0..<100 where world.leader != nil {
+      play("propose 1 a", "advance 100", "forge matched from=2 to=1 term=1 match=\(2 + step / 3)", "tick 1")
     }
-    play("run 3000", "expect 1 role=follower term=2")
+    #expect(world.group(World.id(1)).hasJustResigned)
   }
 
   @Test("A leader does not resign because its followers' disks hang")

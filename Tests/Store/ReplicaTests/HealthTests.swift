@@ -68,6 +68,18 @@ import Testing
     #expect(ownFitness(bench) == .failing)
   }
 
+  @Test("Probes that pass late give a warning, which ends with the fault")
+  func lateEchoes() throws {
+    let bench = try probing()
+    for _ in 0..<15 {
+      for _ in 0..<2 { bench.wait(.milliseconds(100)) }
+      run(bench, tenths: 1, answering: [1, 2])
+    }
+    #expect(bench.replicas.healthWarnings.count == 1 && lastReport(bench) == nil)
+    run(bench, tenths: 250, answering: [1, 2])
+    #expect(bench.replicas.healthWarnings.isEmpty)
+  }
+
   @Test("A process that was paused blames nobody for it")
   func pause() throws {
     let bench = try probing()
@@ -95,6 +107,27 @@ import Testing
     bench.tellLog()
     run(bench, tenths: 1)
     #expect(lastReport(bench) == HealthReport())
+  }
+
+  @Test("Failed probes mean failed writes only while no client gets through")
+  func clientsGetThrough() throws {
+    let bench = try Bench()
+    for _ in 0..<6 {
+      for peer in UInt64(2)...3 { bench.feed(.received(LinkID(peer), .health(accusation))) }
+      run(bench, tenths: 10)
+    }
+    #expect(bench.replicas.measuredWriteFailure(0, leader: Bench.nodes[0], at: bench.now) != nil)
+    bench.feed(.client(ClientToken(connection: 1, number: 1), .cluster))
+    #expect(bench.replicas.measuredWriteFailure(0, leader: Bench.nodes[0], at: bench.now) == nil)
+  }
+
+  @Test("A backlog counts by its age, although entries are applied")
+  func backlog() {
+    var timer = StallTimer()
+    for step in UInt64(0)..<200 {
+      timer.observe(LogIndex(step), goal: LogIndex(step + 50), after: .milliseconds(100))
+      if step > 50 { #expect(timer.duration > .seconds(4)) }
+    }
   }
 
   @Test("Clients are relayed only to a leader that was just heard")

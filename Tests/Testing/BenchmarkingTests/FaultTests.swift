@@ -42,7 +42,7 @@ import Testing
   }
 
   @Test func onlySingleFaultsRunAtEachSupplier() throws {
-    #expect(try FaultOptions([]).cases.count == 87)
+    #expect(try FaultOptions([]).cases.count == 116)
     let words = ["--faults", "mtu,gone-and-restart", "--suppliers", "b,C,B", "--systems", "etcd", "--runs", "2"]
     let round = ["mtu at B, etcd", "mtu at C, etcd", "gone-and-restart at A, etcd"]
     #expect(try FaultOptions(words).cases.map(\.description) == round + round)

@@ -54,9 +54,10 @@ extension ClusterView {
     return view
   }
 
-  /// Asks the nodes of the file, and then the members that these know besides.
-  private static func askDirectly(
-    _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval
+  /// Asks the nodes of the file, and then the members that these know besides. It suits a command that goes on to
+  /// ask each node by its address.
+  static func askDirectly(
+    _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
   ) async -> ClusterView {
     let first = ClusterView(nodes: await answers(client, cluster.nodes, timeout: timeout))
     guard let members = first.bestInformed?.detail?.members else { return first }

@@ -38,7 +38,7 @@ package struct VerifyReport: Sendable {
       }
       names = [keyspace]
     }
-    let sources = await ClusterView.ask(client, cluster).nodes.map { node in
+    let sources = await ClusterView.askDirectly(client, cluster).nodes.map { node in
       // A silent node would cost the whole time-out in every keyspace.
       ClientDigestSource(
         client: client, name: node.name, timeout: node.status == nil ? min(timeout, .seconds(2)) : timeout)
@@ -60,7 +60,7 @@ package struct VerifyReport: Sendable {
       comparison.tell = { say("verifying \(name): \($0.text(keys: all.value.count, revision: all.revision))") }
       reports.append(await comparison.run())
     }
-    let mended = await ClusterView.ask(client, cluster).nodes.flatMap { node in
+    let mended = await ClusterView.askDirectly(client, cluster).nodes.flatMap { node in
       (node.status?.groups ?? []).filter { $0.rebuilds > 0 && names.contains($0.keyspace) }
         .map { Mended(node: node.file.name, keyspace: $0.keyspace) }
     }

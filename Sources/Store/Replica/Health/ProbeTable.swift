@@ -3,8 +3,8 @@ import QuartetRaft
 
 /// Asks the shell to connect to a peer's client port as a client does, and to have a message of realistic size echoed.
 public struct ClientProbe: Hashable, Sendable {
-  /// Several full packets, so that a wrong MTU shows.
-  public static let byteCount: Int = 4_096
+  /// More than a full packet, so that a wrong MTU shows.
+  public static let byteCount: Int = 2_048
 
   public let node: NodeID
   public let address: String
@@ -25,10 +25,16 @@ struct ProbeTable: Sendable {
     var pending: (probe: ClientProbe, deadline: Moment)?
     var hasConnection: Bool = false
     var failure: Failure?
+    var sent: Moment = .zero
+    /// One bit for each of the last 64 echoes on an open connection, set if it was late or lost.
+    var lateEchoes: UInt64 = 0
   }
 
   /// A handshake costs a hundred times as much as an echo, so only every sixth round has one.
   private static let roundsPerConnection: UInt64 = 6
+
+  /// TCP waits at least so long before it resends a lost packet.
+  private static let lateEcho: Interval = .milliseconds(200)
 
   private var peers: [NodeID: Peer] = [:]
   private var round: UInt64 = 0
@@ -37,6 +43,9 @@ struct ProbeTable: Sendable {
   var nodes: [NodeID] { peers.keys.sorted() }
 
   func failure(of node: NodeID) -> Failure? { peers[node]?.failure }
+
+  /// Whether the path loses packets or is congested, although most probes pass.
+  func isUnreliable(_ node: NodeID) -> Bool { peers[node]?.lateEchoes.nonzeroBitCount ?? 0 >= 6 }
 
   /// A new peer link follows a restart or a partition, so earlier failures say nothing about the client port.
   mutating func linked(_ node: NodeID, answersProbes: Bool) { peers[node] = answersProbes ? Peer() : nil }
@@ -54,6 +63,7 @@ struct ProbeTable: Sendable {
       let isNew = peers[node]?.hasConnection == false || round % Self.roundsPerConnection == 0
       let probe = ClientProbe(node: node, address: address, number: round, needsNewConnection: isNew)
       peers[node]?.pending = (probe, now + timing.electionMax * (isNew ? 2 : 1))
+      peers[node]?.sent = now
       probes.append(probe)
     }
     return probes
@@ -68,6 +78,8 @@ struct ProbeTable: Sendable {
   mutating func finish(_ probe: ClientProbe, failure reason: String?, at now: Moment) {
     guard let peer = peers[probe.node], peer.pending?.probe == probe else { return }
     let failure = reason.map { Failure(since: peer.failure?.since ?? now, address: probe.address, reason: $0) }
-    peers[probe.node] = Peer(hasConnection: failure == nil, failure: failure)
+    var lateEchoes = peer.lateEchoes
+    if !probe.needsNewConnection { lateEchoes = lateEchoes << 1 | (now - peer.sent >= Self.lateEcho ? 1 : 0) }
+    peers[probe.node] = Peer(hasConnection: failure == nil, failure: failure, lateEchoes: lateEchoes)
   }
 }

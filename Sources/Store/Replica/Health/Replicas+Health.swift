@@ -8,6 +8,7 @@ struct HealthState: Sendable {
   var verdicts = HealthVerdicts()
   /// A clock that skips the pauses of this process, so that it blames nobody else for them.
   var runningTime: Moment = .zero
+  var lastClientRequest: Moment = .zero
   var lastSent: (report: HealthReport, at: Moment) = (HealthReport(), .zero)
 }
 
@@ -18,6 +19,12 @@ extension Replicas {
 
   /// A stalled leader has had time to step down by then.
   func areWritesStalled(_ slot: Int) -> Bool { groups[slot].writeStall.duration >= stallLimit * 2 }
+
+  /// Probes alone do not prove it: a firewall may admit clients and no nodes, and clients may be relayed.
+  func isOutOfClientsReach(at now: Moment) -> Bool {
+    guard let since = health.verdicts.failingSince[configuration.node] else { return false }
+    return now - max(since, health.lastClientRequest) >= stallLimit * 3
+  }
 
   mutating func tendHealth(after pause: Interval, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard genesis != nil, !isForsworn else { return }
@@ -41,7 +48,7 @@ extension Replicas {
     for slot in groups.indices {
       if groups[slot].applyStall.duration >= stallLimit || groups[slot].raft.hasJustResigned { report.isStalled = true }
       guard groups[slot].raft.role == .leader else { continue }
-      if areWritesStalled(slot) || lackOfRoom(slot, at: now) != nil {
+      if areWritesStalled(slot) || isOutOfClientsReach(at: now) || lackOfRoom(slot, at: now) != nil {
         report.blockedGroups.append(groups[slot].group)
       }
     }
@@ -109,7 +116,7 @@ extension HostedGroup {
     let applied = applied
     // A replica that is out of service applies nothing, and does not lead anyway.
     let isInService = isStateReadable
-    applyStall.observe(applied, goal: isInService ? raft.commit : applied, after: elapsed)
+    applyStall.observe(applied, goal: isInService ? min(raft.commit, applied + 1) : applied, after: elapsed)
     writeStall.observe(applied, goal: raft.lastIndex, after: raft.leader == nil ? .zero : elapsed)
   }
 }

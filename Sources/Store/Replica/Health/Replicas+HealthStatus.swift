@@ -8,22 +8,20 @@ extension Replicas {
 
   /// Why writes fail under this leader; nil if nothing shows that they do.
   func measuredWriteFailure(_ slot: Int, leader: NodeID, at now: Moment) -> String? {
-    if leader != configuration.node, let heard = groups[slot].raft.lastContactWithLeader, now - heard >= stallLimit {
-      return "the leader \(leader) is not heard"
-    }
-    let report = health.verdicts.report(of: leader)
-    if leader != configuration.node, report.blockedGroups.contains(groups[slot].group) {
+    guard leader == configuration.node else {
+      if let heard = groups[slot].raft.lastContactWithLeader, now - heard >= stallLimit {
+        return "the leader \(leader) is not heard"
+      }
+      guard health.verdicts.report(of: leader).blockedGroups.contains(groups[slot].group) else { return nil }
       return "writes do not complete at the leader \(leader): 'quartet cluster status' says why"
     }
-    if leader == configuration.node, areWritesStalled(slot) {
+    if areWritesStalled(slot) {
       let laggards = laggards(slot)
       let cause = laggards.isEmpty ? "" : ", which waits for \(laggards.joined(separator: ", "))"
       return "writes do not complete at the leader \(leader)\(cause): \(Self.runbook)"
     }
-    guard !report.isStalled, let since = health.verdicts.failingSince[leader], now - since >= stallLimit else {
-      return nil
-    }
-    return "clients cannot reach the leader \(leader), and no other voter has taken over: \(Self.runbook)"
+    guard isOutOfClientsReach(at: now) else { return nil }
+    return "the leader \(leader) fails its probes, and no client has reached it lately: \(Self.runbook)"
   }
 
   /// At a leader, the voters that lack the next entry to commit.
@@ -52,6 +50,13 @@ extension Replicas {
         health.verdicts.failingSince[node] != nil
         ? advice(for: node) : "Other suppliers do not report this, so check the network between them: \(Self.runbook)"
       warnings.append("cannot reach \(node) as a client at \(failure.address) (\(failure.reason)). \(next)")
+    }
+    let unreliable = health.probes.nodes.filter {
+      health.probes.isUnreliable($0) && health.probes.failure(of: $0) == nil
+    }
+    if !unreliable.isEmpty {
+      let names = unreliable.map(\.name).joined(separator: ", ")
+      warnings.append("probes of \(names) are often late, so a link loses packets or is congested: \(Self.runbook)")
     }
     for slot in groups.indices {
       guard let holder = groups[slot].raft.awaitedLeader.flatMap({ node(slot, $0) }) else { continue }

@@ -1,13 +1,23 @@
 import QuartetBase
 
-/// Measures how long an index has stood still although it should advance.
+/// Measures how long an index takes to reach its goal. It takes a new goal only after it has reached the last one.
 struct StallTimer: Sendable {
-  private var stuckAt: LogIndex?
-  private(set) var duration: Interval = .zero
+  private var awaited: LogIndex = .zero
+  private var present: Interval = .zero
+  private var previous: Interval = .zero
+
+  /// The last wait counts too, so that a lasting backlog does not look healthy whenever a new wait begins.
+  var duration: Interval { max(present, previous) }
 
   mutating func observe(_ index: LogIndex, goal: LogIndex, after elapsed: Interval) {
-    let isBehind = index < goal
-    duration = isBehind && index == stuckAt ? duration + elapsed : .zero
-    stuckAt = isBehind ? index : nil
+    if index >= goal {
+      self = StallTimer()
+    } else if index < awaited {
+      present = present + elapsed
+    } else {
+      previous = present
+      present = .zero
+      awaited = goal
+    }
   }
 }
