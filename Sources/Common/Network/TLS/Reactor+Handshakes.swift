@@ -67,8 +67,9 @@ extension Reactor {
     link.isGone.store(true, ordering: .relaxed)
     // A probe that only connects is no failure.
     guard reason != .local, reason != .stopped, link.hasReceived || link.listener == nil else { return }
-    guard !reason.isUnreachable else {
-      return noteFailure(connection, TLSError("the handshake timed out: check the MTU and packet loss"))
+    // A side without TLS hangs up at once.
+    guard now - link.handshakeBegun < .milliseconds(1_500) else {
+      return noteFailure(connection, TLSError("the handshake stalled and was broken off: check the MTU and packet loss"))
     }
     let hint = link.hasReceived ? "" : "; it may run without TLS"
     noteFailure(connection, TLSError("the other side broke off the handshake\(hint)"))
