@@ -27,7 +27,8 @@ extension ClusterScenarios {
         for target in ["wales-9", "wales-1", leader.peer] {
           #expect(try await send(request(target), to: relay, as: person).received.isEmpty)
         }
-        #expect(try await !send(request(leader.name), to: relay, as: nil).failure.isEmpty)
+        _ = try await send(request(leader.name), to: relay, as: nil)
+        #expect(!lab.log("wales-1").contains(" relays "))
         #expect(try await !send(ConnectionPreamble(role: .tunnel).encoded, to: leader.peer, as: person).failure.isEmpty)
         #expect(try await send(ConnectionPreamble(role: .probe).encoded + [1], to: relay, as: person).received.isEmpty)
 
@@ -35,7 +36,7 @@ extension ClusterScenarios {
         let answer = try await eventually("the leader answers through the relay") {
           try await send(request(leader.name), to: relay, as: person).received.first
         }
-        #expect(answer == 0x15)
+        #expect(answer == 0x15 && lab.log("wales-1").contains(" relays health/person/operator"))
         #expect(
           try await lab.does("cluster", "status").contains("\(leader.name): some clients reach it only through relays"))
       }
@@ -63,6 +64,7 @@ extension ClusterScenarios {
     func measuredHealth() async throws {
       try await LabCluster.with(LabCluster.Options(usesFaultFiles: true)) { lab in
         _ = try await lab.homeLeader(of: "england")
+        try await lab.untilWriting()
         let hung = ["scotland-1", "wales-1", "northern-ireland-1"]
         for name in hung { try lab.setFaults(name, "hang\n") }
         _ = try await eventually("a write fails") {
@@ -70,11 +72,12 @@ extension ClusterScenarios {
           return (try? await lab.client.keyspace("england").put("k", "v", options: options)) == nil ? true : nil
         }
         for node in lab.nodes {
-          let body = try await eventually("\(node.name) is not ready for writes") { () -> String? in
+          let status = try await eventually("\(node.name) reports the failing writes") { () -> Int? in
             let answer = try RawHTTP(node.http).get("/readyz?writes")
-            return answer.status == 503 ? String(decoding: answer.body, as: UTF8.self) : nil
+            let body = String(decoding: answer.body, as: UTF8.self)
+            return body.contains("england takes no writes: writes do not complete") ? Int(answer.status) : nil
           }
-          #expect(body.contains("england takes no writes"))
+          #expect(status == 503)
         }
         for name in hung { try lab.setFaults(name, "clear\n") }
         try await lab.untilWriting()
