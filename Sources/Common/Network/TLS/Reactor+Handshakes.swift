@@ -69,7 +69,8 @@ extension Reactor {
     guard reason != .local, reason != .stopped, link.hasReceived || link.listener == nil else { return }
     // A side without TLS hangs up at once.
     guard now - link.handshakeBegun < .milliseconds(1_500) else {
-      return noteFailure(connection, TLSError("the handshake stalled and was broken off: check the MTU and packet loss"))
+      return noteFailure(
+        connection, TLSError("the handshake stalled and was broken off: check the MTU and packet loss"))
     }
     let hint = link.hasReceived ? "" : "; it may run without TLS"
     noteFailure(connection, TLSError("the other side broke off the handshake\(hint)"))
