@@ -111,7 +111,8 @@ extension ClusterScenarios.FromRelease {
       _ = try await store.encrypt(timeout: .seconds(60))
       let knowsEncryption = !["0.2.0", "0.3.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
       for words in commands {
-        let (code, text) = try await run(words)
+        // Without the key file, 'kv get' shows an encrypted value only as its stored bytes.
+        let (code, text) = try await run(knowsEncryption && words.hasPrefix("kv get") ? words + " --hex" : words)
         let isRefused = code != 0 && text.contains("upgrade this program")
         #expect(knowsEncryption ? code == 0 : isRefused, "\(words): \(text)")
       }
