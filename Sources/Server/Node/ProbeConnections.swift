@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetGateway
 import QuartetNetwork
 import QuartetReplica
 import QuartetWire
@@ -63,6 +64,8 @@ extension NodeLoop {
     let isNode = context.tls == nil || reactor.identity(of: connection)?.name.kind == .node
     let unanswered = bytes.count + reactor.bufferedOutput(of: connection)
     guard isNode, unanswered <= 2 * ClientProbe.byteCount else { return reactor.close(connection) }
+    // The peer's next probe then makes a handshake, and fails as a client's would.
+    guard context.tls?.gatewayState.dateProblem == nil else { return reactor.close(connection) }
     reactor.send(connection, bytes.take(bytes.count))
   }
 }

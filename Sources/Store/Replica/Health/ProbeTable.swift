@@ -9,7 +9,7 @@ public struct ClientProbe: Hashable, Sendable {
   public let node: NodeID
   public let address: String
   public let number: UInt64
-  /// An open connection outlives an expired certificate, and many firewall rules.
+  /// An open connection outlives many firewall rules, and a stuck TLS thread.
   public let needsNewConnection: Bool
 }
 
@@ -30,8 +30,9 @@ struct ProbeTable: Sendable {
     var lateEchoes: UInt64 = 0
   }
 
-  /// A handshake costs a hundred times as much as an echo, so only every sixth round has one.
-  private static let roundsPerConnection: UInt64 = 6
+  /// A handshake costs a hundred times as much as an echo, so few rounds have one. With any fewer, status would not
+  /// report within ten seconds that a firewall refuses new connections.
+  private static let roundsPerConnection: UInt64 = 12
 
   /// TCP waits at least so long before it resends a lost packet.
   private static let lateEcho: Interval = .milliseconds(200)
