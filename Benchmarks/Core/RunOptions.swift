@@ -94,48 +94,48 @@ public struct RunOptions: Hashable, Sendable {
 
   /// One row for each option: its name, what stands after it, what it means. Help and parser both read it.
   public static let table: [(name: String, value: String?, meaning: String)] = [
-    ("--target", "quartet|etcd|postgres", "whom to measure (default quartet)"),
+    ("--target", "quartet|etcd|postgres", "the system to measure (default quartet)"),
     (
       "--protocol", "native|http|fhir",
       "Quartet: the client library, HTTP on connections spread over all nodes, or FHIR for winter-weekend (default native)"
     ),
     ("--tls", nil, "run and failover: Quartet with mutual TLS between nodes and to clients"),
-    ("--roles", nil, "run: as --tls, and the clients are a service whose rights are checked"),
+    ("--roles", nil, "run: as --tls, and the clients are a service whose permissions are checked"),
     ("--encrypt", nil, "the encounters of calls and of --protocol fhir are encrypted"),
-    ("--nodes", "3|5|7", "nodes of a cluster of its own (default 5; PostgreSQL always has a primary and two standbys)"),
+    ("--nodes", "3|5|7", "nodes to start (default 5; PostgreSQL always has a primary and two standbys)"),
     ("--workload", "NAME", (Workload.names + ["calls", "winter-weekend"]).joined(separator: ", ")),
-    ("--clients", "N", "operations that may be under way at once (default 64)"),
+    ("--clients", "N", "concurrent operations (default 64)"),
     ("--connections", "N", "client connections (default: as many as suit the clients; the report says how many)"),
     (
       "--keyspaces", "1-4",
-      "Quartet: how many nations' keyspaces the clients are spread over (default 1, as peers have)"
+      "Quartet: how many nations' keyspaces the clients are spread over (default 1, like the others)"
     ),
     ("--seconds", "N", "how long to measure (default 10)"),
     ("--warm-up", "N", "seconds before that, not measured (default 2)"),
     ("--value-size", "BYTES", "of each value (default 256)"),
     ("--keys", "N", "how many keys (default 10000)"),
-    ("--seed", "N", "decides the operations of every client (default 1)"),
-    ("--rate", "PER-SECOND", "open loop: so many a second, latency counted from when each was meant to begin"),
+    ("--seed", "N", "random seed for the clients' operations (default 1)"),
+    ("--rate", "PER-SECOND", "open loop: operations per second, with latency measured from the scheduled start"),
     ("--timeout", "MS", "Quartet's client library: how long an operation may take (default 30000)"),
-    ("--scale", "N", "winter-weekend: so many times its arrivals and desks (default 1)"),
+    ("--scale", "N", "winter-weekend: multiplier for arrivals and services (default 1)"),
     ("--hour", "0-23", "winter-weekend: the hour of the day (default 10, the peak)"),
-    ("--backlog", "CLIENTS", "winter-weekend: so many clients replay paper encounters meanwhile (default 0)"),
+    ("--backlog", "CLIENTS", "winter-weekend: clients that also replay paper encounters (default 0)"),
     (
       "--surge", "N",
-      "winter-weekend: arrivals become so many times as many within the first half (a weekday at 18:00: 4 in 5 minutes)"
+      "winter-weekend: arrivals grow N-fold within the first half (a weekday at 18:00: 4 in 5 minutes)"
     ),
-    ("--hot", nil, "winter-weekend: meanwhile 50 desks claim from one queue, and 200 callers race for 20 slots at a time"),
+    ("--hot", nil, "winter-weekend: 50 dispatchers also claim from one queue, and 200 callers race for 20 slots at a time"),
     ("--standbys", "any-1|first-2", "PostgreSQL: which standbys must have a commit (default first-2)"),
     ("--rounds", "N", "versus and strain: pairs of runs (default 3)"),
-    ("--kills", "N", "failover: how often the leader is killed (default 30)"),
-    ("--transfers", "N", "failover: how often leadership is handed over as planned (default 10; etcd 0)"),
+    ("--kills", "N", "failover: number of leader kills (default 30)"),
+    ("--transfers", "N", "failover: number of planned leadership transfers (default 10; etcd 0)"),
     ("--cluster", "FILE", "measure the running Quartet of this cluster.json instead"),
-    ("--data", "DIR", "where clusters of its own keep their data (default .quartet-bench, removed afterwards)"),
+    ("--data", "DIR", "data directory of the clusters it starts (default .quartet-bench, removed afterwards)"),
     ("--history", "FILE", "write one JSON line per operation, and check them at the end"),
     ("--report", "FILE", "write an HTML page with curves"),
-    ("--kill", "leader|node|supplier|nation", "kill -9 that in the middle of the run"),
+    ("--kill", "leader|node|supplier|nation", "what to kill -9 in the middle of the run"),
     ("--syncs", nil, "run and versus: count the servers' fsyncs; needs perf, which is installed, and root"),
-    ("--thresholds", "FILE", "micro: what the parts may cost (default Benchmarks/thresholds.json)"),
+    ("--thresholds", "FILE", "micro: the cost limits (default Benchmarks/thresholds.json)"),
     ("--keep", nil, "micro: write this run's figures there"),
     ("--json", nil, "print JSON"),
   ]

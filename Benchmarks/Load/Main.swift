@@ -7,26 +7,26 @@ import QuartetJSON
 @main
 struct Main {
   static let help = """
-    quartet-bench measures Quartet, and its peers on the same machine in the same way.
+    quartet-bench measures Quartet, etcd and PostgreSQL on the same machine in the same way.
 
-      quartet-bench run [OPTION …]                  one run; starts a cluster of its own unless told --cluster FILE
-      quartet-bench versus etcd|postgres [OPTION …] pairs of runs that take turns, and their ratios
-      quartet-bench failover [OPTION …]             kills the leader under a load of puts again and again, then hands
-                                                    leadership over as planned: gaps and waits
+      quartet-bench run [OPTION …]                  one run; starts its own cluster unless given --cluster FILE
+      quartet-bench versus etcd|postgres [OPTION …] alternating pairs of runs, and their ratios
+      quartet-bench failover [OPTION …]             repeatedly kills the leader under a put load, then transfers
+                                                    leadership; reports write gaps and request waits
       quartet-bench faults [OPTION …]               the longest pause of writes while a supplier has partly failed,
                                                     beside etcd; 'faults --help' lists its own options
-      quartet-bench strain NAME [OPTION …]          the same cluster in turns without and with something that is wrong or
-                                                    busy: \(Strain.allCases.map(\.rawValue).joined(separator: ", "))
-      quartet-bench floor [OPTION …]                what the machine can do at best: fsync, SQLite, loopback
+      quartet-bench strain NAME [OPTION …]          a benchmark scenario, alternately without and with a fault or extra
+                                                    load: \(Strain.allCases.map(\.rawValue).joined(separator: ", "))
+      quartet-bench floor [OPTION …]                hardware baseline: fsync, SQLite, loopback
       quartet-bench micro [--thresholds FILE] [--keep]
-                                                    the parts: codec, Raft, log, apply, snapshot, digest
+                                                    microbenchmarks: codec, Raft, log, apply, snapshot, digest
       quartet-bench compare BEFORE AFTER [--json]   two reports of --json, side by side
       quartet-bench report FILE … --report PAGE     an HTML page with curves from reports of --json
 
-    Latencies are of every operation meant to begin in the measured time; throughput is of those that ended in it.
-    Server CPU is what the kernel accounts to all nodes, so it does not depend on how fast this program is. Exit code
-    1: the history of the run shows a broken promise, a part costs more than its threshold, a strain costs more than it
-    may, or a failover misses its goals (a kill: gap 800 ms, wait of requests under way 1 s; a planned transfer: gap 50 ms).
+    Latency covers operations scheduled to start in the measured period; throughput covers those that ended in it.
+    Server CPU is the kernel's figure for all nodes, so it does not depend on this program's speed. Exit code 1: the
+    history violates a guarantee, a microbenchmark or scenario exceeds its threshold, or a failover misses its goals
+    (a kill: gap 800 ms, wait of in-flight requests 1 s; a planned transfer: gap 50 ms).
 
     """
 

@@ -16,12 +16,12 @@ public struct FaultOptions: Hashable, Sendable {
 
   public static let help = """
     quartet-bench faults measures the longest pause of writes while one supplier of three has partly failed.
-    Each run starts five TLS nodes in network namespaces of their own, and takes 10 to 15 s.
+    Each run starts five TLS nodes in separate network namespaces, and takes 10 to 15 s.
     It needs root, and the programs ip, nft, nsenter, strace and etcd.
 
       --faults NAME,…     the faults to run (default all)
       --systems NAME,…    the systems to measure (default all)
-      --suppliers A,B,C   who has a single fault, in turn (default all); two faults always run at A
+      --suppliers A,B,C   suppliers that get each single fault (default all); two faults always run at A
       --runs N            runs for each fault, supplier and system (default 1)
       --seconds N         how long a fault lasts, unless a write is still waiting (default 6)
       --patience N        seconds after which a waiting write counts as "no writes" (default 15)
@@ -36,7 +36,7 @@ public struct FaultOptions: Hashable, Sendable {
     Systems:
     \(FaultSystem.allCases.map { helpLine($0.rawValue, $0.summary) }.joined(separator: "\n"))
 
-    Exit code 1: Quartet lost or doubled a write. 64: an option is wrong. 69: a run could not be carried out.
+    Exit code 1: Quartet lost or duplicated a write. 64: invalid option. 69: a run could not be completed.
     """
 
   public init(_ words: [String]) throws(UsageError) {

@@ -2,21 +2,21 @@
 enum CommandTree {
   static let clusterOption = OptionSpec(
     "--cluster", "FILE",
-    "The cluster's file: a cluster.json or a topology file. Else $QUARTET_CLUSTER, else .quartet/cluster.json here or in "
-      + "a directory above.")
-  static let timeoutOption = OptionSpec("--timeout", "TIME", "How long each call may take. Default 10s.", .duration)
+    "A cluster.json or topology file. Default: $QUARTET_CLUSTER, or .quartet/cluster.json here or in a parent "
+      + "directory.")
+  static let timeoutOption = OptionSpec("--timeout", "TIME", "Timeout for each request. Default 10s.", .duration)
 
   static let root: CommandSpec = CommandSpec(
     "quartet", "Quartet, a replicated store of patient encounters in four nations",
     discussion: """
-      Start with 'quartet dev': one command gives a five-node cluster on this machine with synthetic encounters in it. \
-      Then, from another shell, read and write with 'quartet kv' and look at the cluster with 'quartet cluster status'.
+      Start with 'quartet dev', which runs a five-node cluster on this machine with synthetic encounters. Then, from \
+      another shell, read and write with 'quartet kv' and inspect the cluster with 'quartet cluster status'.
       """,
     examples: [
-      .init("quartet dev", "A cluster to try things on; Ctrl-C stops it."),
-      .init("quartet kv put greeting hello --keyspace wales", "Write, and read back:"),
-      .init("quartet kv get greeting --keyspace wales", "The value goes to standard output, byte for byte."),
-      .init("quartet cluster status", "Who leads, who lags, and what may be lost now without harm."),
+      .init("quartet dev", "Run a local cluster; Ctrl-C stops it."),
+      .init("quartet kv put greeting hello --keyspace wales", "Write a key."),
+      .init("quartet kv get greeting --keyspace wales", "Print its value, byte for byte."),
+      .init("quartet cluster status", "Show leaders, lag and fault tolerance."),
     ],
     children: [DevCommands.spec, NodeCommand.spec, ServeCommand.spec, ClusterCommands.spec, KVCommands.spec, AsideCommands.spec]
       + [CertCommands.spec, GrantCommand.spec, RoleCommands.spec, TokenCommands.spec, AuditCommand.spec, DiffCommand.spec]

@@ -7,8 +7,8 @@ extension OptionSpec {
   /// Of every command that connects to a cluster.
   static let tls = [
     OptionSpec("--tls-certificate", "FILE", "Your certificate; see 'quartet help tls'."),
-    OptionSpec("--tls-key", "FILE", "Its key, if it is not beside it."),
-    OptionSpec("--tls-root", "FILE", "The cluster's root, if it is not beside it."),
+    OptionSpec("--tls-key", "FILE", "Its private key, if not beside it."),
+    OptionSpec("--tls-root", "FILE", "The root CA certificate, if not beside it."),
   ]
 }
 

@@ -339,7 +339,7 @@ public final class Gateway: Sendable {
   /// Metrics of the node as far as it answers; those of HTTP always.
   private func metricsPage(_ answer: StatusProbe.Answer?) -> HTTPResponse {
     var text = PrometheusText()
-    text.single("node_alive", .gauge, "Whether the node's reactor answers.", answer == nil ? 0 : 1)
+    text.single("node_alive", .gauge, "Whether the node's event loop responds.", answer == nil ? 0 : 1)
     if let answer { text.write(answer.status, isReady: answer.isReady && tls?().dateProblem == nil) }
     if let expiry = tls?().expires {
       text.single(
@@ -347,8 +347,8 @@ public final class Gateway: Sendable {
         expiry.milliseconds / 1_000)
     }
     let load = admission.load
-    text.single("http_requests_under_way", .gauge, "HTTP requests that wait for the store.", load.requests)
-    text.single("http_bytes_under_way", .gauge, "Bytes of bodies and rows that these hold.", load.bytes)
+    text.single("http_requests_under_way", .gauge, "HTTP requests in flight.", load.requests)
+    text.single("http_bytes_under_way", .gauge, "Bytes of bodies and rows held by requests in flight.", load.bytes)
     metrics.write(to: &text)
     return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))
   }

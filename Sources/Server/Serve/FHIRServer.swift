@@ -231,16 +231,16 @@ package final class FHIRServer: Sendable {
 
   private func metrics() -> HTTPResponse {
     var text = PrometheusText()
-    text.begin("serve_answers_total", .counter, "Answers by their HTTP status.")
+    text.begin("serve_answers_total", .counter, "Responses by HTTP status.")
     for (status, count) in answersByStatus.withLock({ $0 }).sorted(by: <) {
       text.sample(["status": "\(status)"], count)
     }
-    text.single("serve_requests_under_way", .gauge, "Requests that wait for the cluster.", admission.load.requests)
-    text.single("serve_boards_open", .gauge, "Boards that are being sent events.", board.viewerCount)
-    text.single("serve_accesses_waiting", .gauge, "Reads that are not on record yet.", oversight.log.waitingCount)
-    text.single("serve_accesses_failing", .gauge, "1 while reads cannot be recorded.", oversight.log.isFailing ? 1 : 0)
+    text.single("serve_requests_under_way", .gauge, "Requests waiting for the cluster.", admission.load.requests)
+    text.single("serve_boards_open", .gauge, "Boards receiving events.", board.viewerCount)
+    text.single("serve_accesses_waiting", .gauge, "Unwritten access log records.", oversight.log.waitingCount)
+    text.single("serve_accesses_failing", .gauge, "1 while access log writes fail.", oversight.log.isFailing ? 1 : 0)
     text.single(
-      "serve_accesses_dropped_total", .counter, "Reads that will never be on record.", oversight.log.droppedCount)
+      "serve_accesses_dropped_total", .counter, "Dropped access log records.", oversight.log.droppedCount)
     text.single("serve_break_glass_total", .counter, "Restricted records that were opened.", oversight.breakGlassCount)
     return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))
   }

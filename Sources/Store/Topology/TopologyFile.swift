@@ -16,33 +16,33 @@ public struct TopologyFile: Hashable, Sendable {
   public static let portsPerNode = 10
 
   public static let schema = SettingsSchema(
-    title: "A Quartet cluster: its nodes, where they stand and who runs them.",
+    title: "A Quartet cluster: its nodes, their nations and their suppliers.",
     [
       SettingsSchema.Table(
-        "", doc: "What holds for all nodes.",
+        "", doc: "Settings for all nodes.",
         [
           Knob(
-            "data", .path, .means(.text(".quartet")), "The directory under which each node has one of its own name."),
+            "data", .path, .means(.text(".quartet")), "The parent of the nodes' data directories."),
           Knob("host", .text, .means(.text("127.0.0.1")), "The host name or IP address that goes with base-port."),
           Knob(
             "base-port", .integer(1...65_000), .off(example: .integer(7_400)),
             """
             Node i, from 0, has its client port at base-port + 10 i, its peer port one above, its http port two above. \
-            Absent, each node needs its own addresses.
+            If unset, each node needs its own addresses.
             """),
           Knob(
             "survives", .text, .off(example: .text("supplier+node, nation")),
-            "Goals that changes of members must keep: supplier, nation or a label, each with +node for one node more."),
+            "Survival goals that membership changes must keep: supplier, nation or a label; +node adds one node."),
           Knob(
             "ruled-at-home", .text, .off(example: .text("northern-ireland")),
-            "Nations that go on writing when they are cut off, each with +node to bear a lost node then. See PLACEMENT.md."),
+            "Nations with a local quorum; +node tolerates a lost node during a partition. See PLACEMENT.md."),
           NodeConfiguration.etcdKeyspace,
         ]),
       SettingsSchema.Table(
         "node", isRepeated: true, countMin: 1, doc: "One table for each node.",
         [
           Knob("name", .nodeName, .refused(example: .text("england-1")), "The node's name."),
-          Knob("nation", .nation, .refused(example: .text("england")), "The nation where it stands."),
+          Knob("nation", .nation, .refused(example: .text("england")), "The node's nation."),
           Knob("supplier", .supplier, .refused(example: .text("A")), "The organisation that runs it."),
           Knob(
             "labels", .labels, .means(.text("")),

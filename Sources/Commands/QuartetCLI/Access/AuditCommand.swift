@@ -11,27 +11,27 @@ import QuartetTopology
 enum AuditCommand {
   static let selectingOptions = [
     OptionSpec("--by", "WHO", "A principal such as b/service/booking, a prefix such as b/service/, or a supplier."),
-    OptionSpec("--since", "TIME", "A moment, a day, or how long ago: 2026-01-10T09:30:00Z, 10/1/2026, 2h."),
-    OptionSpec("--until", "TIME", "The same for the end."),
+    OptionSpec("--since", "TIME", "Start time, date or age: 2026-01-10T09:30:00Z, 10/1/2026, 2h."),
+    OptionSpec("--until", "TIME", "End time, in the same forms."),
   ]
 
   static let spec = CommandSpec(
     "audit", "List what a principal or a supplier has changed",
     discussion: """
       Prints one line for each key that was put or deleted, and for each compaction: time, keyspace@revision, writer, \
-      change. Control rows are the keys under c/ in 'system'. It shows no values; 'quartet kv history' does.
+      change. Cluster metadata is under c/ in 'system'. It shows no values; 'quartet kv history' does.
 
-      The writer is the name that the leader has proven by a certificate. 'NAME via NODE' came over HTTP, and counts for \
-      both names. Writers are on record from feature level 2 on, and for as long as their rows. The command says where \
+      The writer is the name that the leader authenticated by certificate. 'NAME via NODE' came over HTTP, and matches \
+      both names. Writers are recorded from feature level 2, and kept as long as their rows. The command says where \
       the list may be incomplete. It needs the role auditor. Exit code 1: nothing was found.
       """,
     options: selectingOptions + [
-      OptionSpec("--keyspace", "NAME", "This keyspace alone. Default: all.", .keyspace),
+      OptionSpec("--keyspace", "NAME", "Only this keyspace. Default: all.", .keyspace),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet audit --by b/service/booking --since 2h", "One service."),
-      .init("quartet audit --by B --since '10/1/2026 02:00' --json", "Everybody of a supplier."),
+      .init("quartet audit --by B --since '10/1/2026 02:00' --json", "All principals of a supplier."),
     ],
     action: .asynchronous { try await run($0) })
 

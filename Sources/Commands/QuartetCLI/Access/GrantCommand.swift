@@ -6,26 +6,27 @@ import QuartetOperating
 /// `quartet grant`
 enum GrantCommand {
   static let spec = CommandSpec(
-    "grant", "Give roles to services and persons, take them back, or list them",
+    "grant", "Grant, revoke or list the roles of services and people",
     discussion: """
       A principal is the name in a certificate: SUPPLIER/service/NAME or SUPPLIER/person/NAME. A prefix such as \
-      b/service/ or b/ stands for all below it. 'quartet role list' shows the roles. Without arguments it lists the grants.
+      b/service/ or b/ matches all names below it. 'quartet role list' shows the roles. Without arguments it lists the \
+      grants.
 
-      While there is no grant, every certificate may read, change and erase all data. From the first grant on, what is \
-      not granted is refused. So the first command must make you an administrator, and on a cluster that is in use it \
-      should name every service too: all pairs are one change. Nobody can take back their own role of administrator.
+      Until the first grant, every certificate may read, change and erase all data. After it, whatever is not granted \
+      is refused. So the first command must make you an administrator, and on a live cluster it should name every \
+      service too: all pairs apply atomically. You cannot revoke your own administrator role.
 
-      A change counts within a second, also on open connections. It needs TLS and feature level 2.
+      A change applies within a second, even on open connections. It needs TLS and feature level 2.
       """,
     arguments: [ArgumentSpec("PAIR", "A principal and then a role.", .any)],
     options: [
-      OptionSpec("--undo", nil, "Take the roles back."), .atServeAlone, CommandTree.timeoutOption,
+      OptionSpec("--undo", nil, "Revoke the roles."), .atServeAlone, CommandTree.timeoutOption,
       CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet grant health/person/on-call administrator a/service/dispatch dispatch", "The first grants."),
       .init("quartet grant b/service/booking booking", "One more."),
-      .init("quartet grant b/service/booking booking --undo", "Take it back."),
+      .init("quartet grant b/service/booking booking --undo", "Revoke it."),
     ],
     action: .asynchronous { try await run($0) })
 

@@ -58,7 +58,7 @@ extension Invocation {
 extension OptionSpec {
   static let atServeAlone = OptionSpec(
     "--serve", nil,
-    "The roles count at 'quartet serve' alone, so their holder cannot write plain keys. They are listed as serve.ROLE.")
+    "The roles apply only at 'quartet serve', so their holder cannot write plain keys. They are listed as serve.ROLE.")
 }
 
 extension Invocation {

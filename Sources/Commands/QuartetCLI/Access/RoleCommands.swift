@@ -8,8 +8,8 @@ import QuartetWire
 /// `quartet role …`
 enum RoleCommands {
   static let spec = CommandSpec(
-    "role", "List roles, and make your own",
-    discussion: "A role is a list of rights to the keys below some prefixes. 'quartet grant' gives it to somebody.",
+    "role", "List and define roles",
+    discussion: "A role is a list of permissions on key prefixes. 'quartet grant' assigns it.",
     examples: [.init("quartet role show booking", "What a booking service may do.")],
     children: [list, show, set, delete])
 
@@ -32,8 +32,8 @@ enum RoleCommands {
     })
 
   private static let show = CommandSpec(
-    "show", "Print the rights of a role", arguments: [name], options: options,
-    examples: [.init("quartet role show dispatch", "One right in each line, as 'role set' takes them.")],
+    "show", "Print a role's permissions", arguments: [name], options: options,
+    examples: [.init("quartet role show dispatch", "One permission per line, as 'role set' takes them.")],
     action: .asynchronous { invocation in
       let access = AccessChange(try await invocation.controlRows())
       let role = try access.role(try roleName(invocation))
@@ -42,21 +42,21 @@ enum RoleCommands {
     })
 
   private static let set = CommandSpec(
-    "set", "Make a role, or change its rights or its share",
+    "set", "Create a role, or change its permissions or quota",
     discussion: """
-      ACCESS is read, write, delete or delete-ranges, and each includes those before it. With delete, a request deletes \
-      keys one by one. The keyspace * stands for all but 'system'. A prefix is no pattern: it stands for all keys \
-      that begin with it, and an empty one for all keys. Give each right as an argument of its own.
+      ACCESS is read, write, delete or delete-ranges, and each includes those before it. With delete, a request \
+      deletes keys one by one. The keyspace * means all but 'system'. A prefix has no wildcards, and an empty one \
+      matches all keys. Give each permission as a separate argument.
 
-      Rights that you give replace all earlier ones. Without rights, and for amounts that you leave out, the role stays as it is.
+      The given permissions replace all earlier ones. If you give none, they stay unchanged, as do omitted quotas.
 
-      A share holds for each name in each keyspace. Where several roles of a name set an amount, the largest counts. To \
-      change the share of a name with a built-in role, grant it a second role that has a share and no rights.
+      A quota (share) applies per principal and keyspace. If several roles set one, the largest applies. To change the \
+      quota of a principal with a built-in role, grant it a second role with a quota and no permissions.
       """,
     arguments: [name, ArgumentSpec("RIGHT", "ACCESS:KEYSPACE:PREFIX", .any)], options: TypedShare.options + options,
     examples: [
-      .init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For an application of your own."),
-      .init("quartet role set bulk --kib-per-second 20480", "For names that write faster."),
+      .init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For your own application."),
+      .init("quartet role set bulk --kib-per-second 20480", "A higher write quota."),
     ],
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
@@ -82,8 +82,8 @@ enum RoleCommands {
     })
 
   private static let delete = CommandSpec(
-    "delete", "Delete a role that nobody has", arguments: [name], options: options,
-    examples: [.init("quartet role delete rota", "After its grants were taken back.")],
+    "delete", "Delete an unused role", arguments: [name], options: options,
+    examples: [.init("quartet role delete rota", "After revoking its grants.")],
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
       let isChanged = try await invocation.changeAccess { try $0.deleteRole(name) }

@@ -8,7 +8,7 @@ import QuartetRights
 /// `quartet token …`
 enum TokenCommands {
   static let spec = CommandSpec(
-    "token", "Make and revoke tokens for HTTP callers without a certificate",
+    "token", "Create and revoke tokens for HTTP callers without a certificate",
     discussion: "A caller sends its token over TLS, in the header 'Authorization: Bearer TOKEN'.",
     examples: [.init("quartet token create booking-web --role booking --expires 90d", "Prints the token once.")],
     children: [create, list, revoke])
@@ -17,16 +17,16 @@ enum TokenCommands {
   private static let lifeMax = Interval.seconds(3_650 * 86_400)
 
   private static let create = CommandSpec(
-    "create", "Make a token and print it once",
+    "create", "Create a token and print it once",
     discussion: """
-      The cluster keeps only the token's hash. Its holder has the given roles and no others, also while there is no \
-      grant. 'quartet audit' knows it as SUPPLIER/token/NAME, and an isolation of that supplier ends it.
+      The cluster keeps only the token's hash. Its holder has only the given roles, even before the first grant. \
+      'quartet audit' shows it as SUPPLIER/token/NAME, and isolating that supplier revokes it.
       """,
-    arguments: [ArgumentSpec("NAME", "Whose it is.")],
+    arguments: [ArgumentSpec("NAME", "The token's name.")],
     options: [
-      OptionSpec("--role", "ROLES", "Its roles, with commas between."),
+      OptionSpec("--role", "ROLES", "Its roles, comma-separated."),
       .atServeAlone,
-      OptionSpec("--expires", "TIME", "How long it lasts. Default 90d.", .duration),
+      OptionSpec("--expires", "TIME", "Its lifetime. Default 90d.", .duration),
       OptionSpec("--supplier", "NAME", "The supplier that holds it. Default: that of your certificate."),
     ] + options,
     examples: [.init("quartet token create booking-web --role booking --supplier B", "For 90 days.")],
@@ -51,7 +51,7 @@ enum TokenCommands {
     })
 
   private static let revoke = CommandSpec(
-    "revoke", "End a token at once", arguments: [ArgumentSpec("NAME", "As 'token list' prints it, or its last part.")],
+    "revoke", "Revoke a token", arguments: [ArgumentSpec("NAME", "As 'token list' prints it, or its last part.")],
     options: options, examples: [.init("quartet token revoke booking-web", "Its name is free again.")],
     action: .asynchronous { invocation in
       var name = invocation.required(0).trimmed.lowercased()

@@ -9,9 +9,9 @@ enum TypedShare {
   static let options: [OptionSpec] =
     SharedResource.allCases.map { resource in
       let standard = Share.standard[resource] / unit(of: resource)
-      let what = resource == .bytes ? "KiB written a second" : resource.title
-      return OptionSpec(option(for: resource), "N", "The share of \(what). The standard is \(standard).", .wholeNumber)
-    } + [OptionSpec("--standard-share", nil, "Forget the amounts that the role has set before.")]
+      let what = resource == .bytes ? "KiB written per second" : resource.title
+      return OptionSpec(option(for: resource), "N", "The quota of \(what). Default \(standard).", .wholeNumber)
+    } + [OptionSpec("--standard-share", nil, "Reset the role's quotas to the defaults.")]
 
   /// Returns the amounts that change. Zero stands for the standard.
   static func read(from invocation: Invocation) throws(CommandFailure) -> [SharedResource: Int] {

@@ -8,57 +8,56 @@ import QuartetWire
 /// `quartet aside …`
 enum AsideCommands {
   static let spec = CommandSpec(
-    "aside", "Settle writes that only one node still has",
+    "aside", "Recover divergent writes that only one node still has",
     discussion: """
-      A node may hold acknowledged writes that its keyspace's leader has not, for instance after another node was put \
-      back to an old copy of its disk. It then keeps them apart, takes over the leader's data and serves again. These \
-      commands show what it keeps, write it to a file, and remove it. They work on the node's own machine, whether the \
-      node runs or not. Look at what was exported before you discard it: an ambulance may have been sent for it.
+      A node may hold acknowledged writes that its leader lacks, for example after another node was rolled back to an \
+      old copy of its disk. The node sets them aside, copies the leader's data and serves again. Run these commands on \
+      its machine, whether or not the node is running. Review the export before you discard the writes: an ambulance \
+      may have been sent for one.
       """,
     examples: [
-      .init("quartet aside list --data /var/lib/quartet", "What this node keeps."),
+      .init("quartet aside list --data /var/lib/quartet", "What this node has set aside."),
       .init("quartet aside export england-330 --data /var/lib/quartet --out england-330.ndjson", "Read it."),
     ],
     children: [list, export, discard])
 
   private static let dataOption = OptionSpec(
     "--data", "DIR", "The node's data directory, as its settings file names it.")
-  private static let idArgument = ArgumentSpec("ID", "Which one, as 'quartet aside list' names it.")
+  private static let idArgument = ArgumentSpec("ID", "The id from 'quartet aside list'.")
 
   private static let list = CommandSpec(
-    "list", "Show what a node keeps apart",
+    "list", "List the writes that a node has set aside",
     options: [dataOption],
-    examples: [.init("quartet aside list --data .quartet/england-2", "Of a node of 'quartet dev'.")],
+    examples: [.init("quartet aside list --data .quartet/england-2", "For a node of 'quartet dev'.")],
     action: .blocking { try showList($0) })
 
   private static let export = CommandSpec(
-    "export", "Write what a node keeps apart to a file",
+    "export", "Export divergent writes to a file",
     discussion: """
-      One line of JSON for each change, in the order in which they were made: revision, key, value, and whether the key \
-      was deleted. Bytes that are no text stand as key_base64 and value_base64. The file holds patient data: only its \
-      owner may read it.
+      Writes one JSON line per change, oldest first: revision, key, value, and whether the key was deleted. Binary \
+      data appears as key_base64 and value_base64. The file holds patient data: only its owner may read it.
       """,
     arguments: [idArgument],
-    options: [dataOption, OptionSpec("--out", "FILE", "The file to write. It must not be there yet.")],
+    options: [dataOption, OptionSpec("--out", "FILE", "The file to write. It must not exist.")],
     examples: [
       .init("quartet aside export england-330 --data .quartet/england-2 --out england-330.ndjson", "Before a discard.")
     ],
     action: .blocking { try writeExport($0) })
 
   private static let discard = CommandSpec(
-    "discard", "Remove what a node keeps apart",
+    "discard", "Delete the writes that a node has set aside",
     discussion: """
-      Only after an export. Who removed it, when and why stays in the data directory, in the file aside-ID.discarded. \
-      The entries in the node's log go when the node is started next.
+      Export them first. The file aside-ID.discarded in the data directory records who deleted them, when and why. The \
+      node removes their log entries at its next start.
       """,
     arguments: [idArgument],
     options: [
-      dataOption, OptionSpec("--by", "NAME", "Who decides it."), OptionSpec("--reason", "TEXT", "Why it may go."),
+      dataOption, OptionSpec("--by", "NAME", "Who decides it."), OptionSpec("--reason", "TEXT", "The reason."),
     ],
     examples: [
       .init(
         "quartet aside discard england-330 --data .quartet/england-2 --by 'A. Jones' --reason 'entered again by hand'",
-        "Once everything in it was settled.")
+        "After reconciling every write.")
     ],
     action: .blocking { try remove($0) })
 

@@ -1,12 +1,12 @@
 /// `quartet backup …`
 enum BackupCommands {
   static let spec = CommandSpec(
-    "backup", "Look after the backups that nodes write",
+    "backup", "Create, list, verify and prune backups",
     discussion:
-      "Every node with a [backup] table in its settings writes backups all the time. 'quartet restore' uses them.",
+      "Every node with a [backup] table in its settings writes backups continuously. 'quartet restore' uses them.",
     examples: [
       .init("quartet backup list /mnt/backup/quartet", "What can be restored."),
-      .init("quartet backup verify /mnt/backup/quartet --key backup.key", "Prove it."),
+      .init("quartet backup verify /mnt/backup/quartet --key backup.key", "Test a restore."),
     ],
     children: [
       BackupCreateCommand.spec, BackupListCommand.spec, BackupVerifyCommand.spec,

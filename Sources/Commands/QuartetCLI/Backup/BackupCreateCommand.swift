@@ -5,14 +5,14 @@ import QuartetOperating
 /// `quartet backup create`
 enum BackupCreateCommand {
   static let spec = CommandSpec(
-    "create", "Back up all that has been written until now",
+    "create", "Back up everything written so far",
     discussion: """
-      Waits until every writer that answers has it, and prints the point for 'quartet restore --at'. It needs the role \
-      administrator. Exit code 75: only some of those writers have it.
+      Waits until every reachable backup writer has the data, and prints the recovery point for 'quartet restore \
+      --at'. It needs the role administrator. Exit code 75: only some of those writers have it.
       """,
     options: [
-      OptionSpec("--base", nil, "Also write new full copies, and wait for them."),
-      OptionSpec("--timeout", "TIME", "How long a writer may get no further. Default 10s.", .duration),
+      OptionSpec("--base", nil, "Also write new full backups, and wait for them."),
+      OptionSpec("--timeout", "TIME", "How long a writer may make no progress. Default 10s.", .duration),
       CommandTree.clusterOption,
     ],
     examples: [.init("quartet backup create", "Before an upgrade.")],

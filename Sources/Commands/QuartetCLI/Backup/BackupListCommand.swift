@@ -8,11 +8,11 @@ enum BackupListCommand {
   static let spec = CommandSpec(
     "list", "Show what a repository can restore",
     discussion: """
-      Prints a line for each series, which is one writer's full copy of a keyspace with the changes since. It names gaps \
-      and unfinished files. It needs no key, and reads only the files' labels.
+      Prints a line for each series, which is one writer's full backup of a keyspace with the changes since. It \
+      reports gaps and unfinished files. It needs no key, and reads only the files' labels.
       """,
     arguments: [BackupCommands.repository],
-    examples: [.init("quartet backup list /mnt/backup/quartet", "From when to when, by writer.")],
+    examples: [.init("quartet backup list /mnt/backup/quartet", "The restorable periods, by writer.")],
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {

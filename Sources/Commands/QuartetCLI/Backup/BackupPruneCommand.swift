@@ -10,19 +10,20 @@ enum BackupPruneCommand {
   private static let day = Interval.seconds(86_400)
 
   static let spec = CommandSpec(
-    "prune", "Remove the backups that newer full copies have replaced",
+    "prune", "Remove backups that newer full backups have replaced",
     discussion: """
-      Removes whole series that have ended before the time to keep. It leaves the series that 'verify --key' has proven \
-      last, and the one before. It refuses without such a proof of the last 7 days. Run it on a machine that is no node.
+      Removes whole series that ended before the retention period. It keeps the series that 'verify --key' verified \
+      last, and the one before. It requires such a verification within the last 7 days. Run it on a machine that is \
+      not a node.
       """,
     arguments: [BackupCommands.repository],
     options: [
       OptionSpec(
-        "--keep", "TIME", "Every moment of so long ago stays restorable: 5w, 6mo, 1y. Default 35d.", .duration),
-      OptionSpec("--plan", nil, "Show what would go, and remove nothing."),
-      OptionSpec("--yes", nil, "Do not ask."),
+        "--keep", "TIME", "The retention period: 5w, 6mo, 1y. Default 35d.", .duration),
+      OptionSpec("--plan", nil, "Only show what would be removed."),
+      OptionSpec("--yes", nil, "Do not ask for confirmation."),
     ],
-    examples: [.init("quartet backup prune /mnt/backup/quartet --keep 90d --plan", "What would go.")],
+    examples: [.init("quartet backup prune /mnt/backup/quartet --keep 90d --plan", "A dry run.")],
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {

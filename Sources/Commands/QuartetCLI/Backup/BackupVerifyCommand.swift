@@ -9,21 +9,22 @@ import QuartetSystem
 /// `quartet backup verify`
 enum BackupVerifyCommand {
   static let spec = CommandSpec(
-    "verify", "Check every file of a repository; with a key, try a restore",
+    "verify", "Check every file of a repository; with a key, test a restore",
     discussion: """
-      Finds damaged, cut and missing files, and writers whose states differ. That needs no key. With --key it also restores \
-      every keyspace into a scratch directory, compares the rows with the digests that the writers have noted, and leaves a \
-      proof in the repository for 'prune'. Only that shows that the backups can be used. Exit code 1: it found a fault.
+      Finds corrupt, truncated and missing files, and writers whose states differ. That needs no key. With --key it \
+      also restores every keyspace into a scratch directory, compares the rows with the writers' digests, and records \
+      the result in the repository for 'prune'. Only that shows that the backups can be used. Exit code 1: it found a \
+      fault.
       """,
     arguments: [BackupCommands.repository],
     options: [
       RestoreCommand.keyOption,
-      OptionSpec("--keyspace", "NAME", "This nation and 'system' alone.", .keyspace),
-      OptionSpec("--scratch", "DIR", "Where the trial holds patient data for a while. Default: $TMPDIR or /tmp."),
+      OptionSpec("--keyspace", "NAME", "Only this nation and 'system'.", .keyspace),
+      OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /tmp."),
     ],
     examples: [
       .init("quartet backup verify /mnt/backup/quartet", "Checksums and gaps."),
-      .init("quartet backup verify /mnt/backup/quartet --key backup.key --scratch /var/tmp", "A whole trial."),
+      .init("quartet backup verify /mnt/backup/quartet --key backup.key --scratch /var/tmp", "A full test restore."),
     ],
     action: .blocking { try run($0) })
 

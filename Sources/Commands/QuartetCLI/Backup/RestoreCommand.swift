@@ -15,7 +15,7 @@ enum RestoreCommand {
   private static let signalExitBase: Int32 = 128
 
   static let keyOption = OptionSpec(
-    "--key", "FILES", "The private key that opens the backups; several with commas between.")
+    "--key", "FILES", "The private keys that decrypt the backups, comma-separated.")
 
   private static var fromNode: OptionSpec {
     var option = OptionSpec("--from-node", nil, "The sources are, or include, the data directories of stopped nodes.")
@@ -24,43 +24,44 @@ enum RestoreCommand {
   }
 
   static let spec = CommandSpec(
-    "restore", "Make the states of a new cluster from backups or from stopped nodes",
+    "restore", "Restore data for a new cluster from backups or stopped nodes",
     discussion: """
-      Needs no cluster, and changes no source. It writes a file restored-KEYSPACE.db for each keyspace, or nothing. Copy \
-      all of them into the empty data directories of a majority of the new nodes, start the nodes, and run 'quartet cluster \
-      init --restored'. 'quartet dev --restored DIR' does that on this machine.
+      Needs no cluster, and changes no source. It writes a file restored-KEYSPACE.db for each keyspace, or nothing. \
+      Copy all of them into the empty data directories of a majority of the new nodes, start the nodes, and run \
+      'quartet cluster init --restored'. 'quartet dev --restored DIR' does that on this machine.
 
-      Give all the sources that there are. One stands in where another is damaged, and they are compared. What they know \
-      of the time after the point counts too: its requests are refused as undone and listed in undone.csv, and its \
-      revocations, isolations and withdrawn grants hold. The report says what may be lost, and is kept as report.txt.
+      Give every source you have. They are compared, and one fills in where another is corrupt. Their data after the \
+      recovery point is used too: later requests are refused as undone and listed in undone.csv, and later \
+      revocations, isolations and withdrawn grants still apply. The report says what may be lost, and is kept as \
+      report.txt.
 
-      --plan prints that report, and writes nothing. Only for data directories does it need temporary copies, which it \
-      removes. After the theft of an administrator's key, read the plan's "Who gets in" first.
+      --plan prints that report, and writes nothing. It makes temporary copies of data directories only. After the \
+      theft of an administrator's key, read the plan's "Who gets in" first.
       """,
     arguments: [ArgumentSpec("SOURCE", "A backup repository, or the data directory of a stopped node.", .any)],
     options: [
       OptionSpec("--into", "DIR", "A new or empty directory for the results. They hold patient data."),
       keyOption,
       OptionSpec(
-        "--index-keys", "FILE", "For an encrypted store: the key file with all its data keys. Else $QUARTET_INDEX_KEYS."
+        "--index-keys", "FILE", "For encrypted data: the key file with all its data keys. Default: $QUARTET_INDEX_KEYS."
       ),
       fromNode,
-      OptionSpec("--time", "TIME", "The point: 2026-01-10T09:30:00Z, '10/1/2026 09:30', or 2h ago. Default: the end."),
-      OptionSpec("--at", "POINTS", "The point of some keyspaces, as england:412000, with commas between."),
-      OptionSpec("--keyspace", "NAME", "This nation and 'system' alone. The others begin empty.", .keyspace),
+      OptionSpec("--time", "TIME", "Recovery point: 2026-01-10T09:30:00Z, '10/1/2026 09:30', 2h ago. Default: latest."),
+      OptionSpec("--at", "POINTS", "Recovery points by keyspace, such as england:412000, comma-separated."),
+      OptionSpec("--keyspace", "NAME", "Only this nation and 'system'. The others start empty.", .keyspace),
       OptionSpec("--writer", "NODE", "Use only the backups of this node."),
-      OptionSpec("--without", "SERIES", "Leave out these series (KEYSPACE/SERIES) or writers, with commas between."),
-      OptionSpec("--administrator", "NAME", "Who alone administers the new cluster; several with commas between."),
-      OptionSpec("--distrust", "NAME", "Revoke this name, and ignore the rights that it changed after the point."),
+      OptionSpec("--without", "SERIES", "Leave out these series (KEYSPACE/SERIES) or writers, comma-separated."),
+      OptionSpec("--administrator", "NAME", "The new cluster's only administrators, comma-separated."),
+      OptionSpec("--distrust", "NAME", "Revoke this name; ignore its permission changes after the recovery point."),
       OptionSpec("--plan", nil, "Show what a restore would do, and write nothing."),
-      OptionSpec("--scratch", "DIR", "Where --plan copies data directories for a while. Default: $TMPDIR or /tmp."),
+      OptionSpec("--scratch", "DIR", "Where --plan puts its temporary copies. Default: $TMPDIR or /tmp."),
     ],
     examples: [
-      .init("quartet restore /mnt/backup/quartet --key backup.key --into restored", "All that is backed up."),
+      .init("quartet restore /mnt/backup/quartet --key backup.key --into restored", "Restore everything."),
       .init(
         "quartet restore /mnt/a /mnt/b --key backup.key --into restored --time '10/1/2026 02:30'", "Before an attack."),
       .init("quartet restore /mnt/a --key backup.key --time '2h ago' --plan", "What would be lost."),
-      .init("quartet restore --from-node england-1 wales-1 wales-2 --into restored", "A majority is lost."),
+      .init("quartet restore --from-node england-1 wales-1 wales-2 --into restored", "After quorum loss."),
     ],
     action: .blocking { try run($0) })
 

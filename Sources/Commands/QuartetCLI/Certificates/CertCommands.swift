@@ -1,10 +1,11 @@
 /// `quartet cert …`
 enum CertCommands {
   static let spec = CommandSpec(
-    "cert", "Make, renew, inspect and revoke certificates",
+    "cert", "Issue, renew, inspect and revoke certificates",
     discussion: """
-      A cluster has one root. The root certifies one authority for each supplier. An authority certifies nodes, \
-      services and persons, of its own supplier alone. 'quartet help tls' tells how commands find their certificate.
+      A cluster has one root CA, which signs an intermediate CA (authority) for each supplier. An authority issues \
+      certificates only to its supplier's nodes, services and people. 'quartet help tls' explains how commands find \
+      their certificate.
       """,
     examples: [
       .init("quartet cert root --cluster encounters.example --out pki", "Once for the cluster."),
@@ -20,11 +21,11 @@ enum CertCommands {
 
       --tls-certificate FILE        with --tls-key and --tls-root
       $QUARTET_TLS_CERTIFICATE      with $QUARTET_TLS_KEY and $QUARTET_TLS_ROOT
-      the cluster's file            "tls": {"certificate": "…", "key": "…", "root": "…"}
+      the cluster file              "tls": {"certificate": "…", "key": "…", "root": "…"}
 
-    Key and root may be left out if they lie beside the certificate, as 'quartet cert' writes them: person.pem,
-    person.key, root.pem. Paths in the cluster's file count from its directory. Without a certificate a command
-    speaks plaintext, to loopback addresses alone.
+    Key and root may be left out if they are beside the certificate, as 'quartet cert' writes them: person.pem,
+    person.key, root.pem. Paths in the cluster file are relative to its directory. Without a certificate a command
+    uses plaintext, and connects only to loopback addresses.
 
     With --json a certificate is {"kind", "uri", "addresses", "key_sha256", "valid_from", "valid_until"}.
       cert root, authority, node, service, person    that, with "files", "new_key", "replaced"

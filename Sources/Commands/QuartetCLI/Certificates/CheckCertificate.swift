@@ -7,12 +7,12 @@ import QuartetOperating
 /// `quartet cert check`
 enum CheckCertificate {
   static let spec = CommandSpec(
-    "check", "Try your certificate at a node, and show the node's",
-    discussion: "Exit code 0 if each side accepts the other, 1 if not, 69 if the node cannot be connected to.",
+    "check", "Test your certificate against a node, and show the node's",
+    discussion: "Exit code 0 if each side accepts the other, 1 if not, 69 if the node is unreachable.",
     arguments: [ArgumentSpec("ADDRESS", "The node's client address, host:port.")],
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
     examples: [
-      .init("quartet cert check 10.1.3.2:7400 --tls-certificate pki/a/booking/service.pem", "Would it be served?")
+      .init("quartet cert check 10.1.3.2:7400 --tls-certificate pki/a/booking/service.pem", "Test a service.")
     ],
     action: .asynchronous { try await run($0) })
 

@@ -7,27 +7,27 @@ import QuartetNetwork
 enum IssueCommands {
   static let all = [
     root, authority,
-    holder(.node, "Make or renew a node's certificate", "england-1 --nation england --address 10.1.3.2"),
-    holder(.service, "Make or renew the certificate of a program that uses the store", "booking"),
-    holder(.person, "Make or renew a person's certificate", "j.jones"),
+    holder(.node, "Issue or renew a node's certificate", "england-1 --nation england --address 10.1.3.2"),
+    holder(.service, "Issue or renew a service's certificate", "booking"),
+    holder(.person, "Issue or renew a person's certificate", "j.jones"),
   ]
 
   private static let newKey = OptionSpec(
-    "--new-key", nil, "Make a new key. The old key and its certificate are kept under other names.")
+    "--new-key", nil, "Generate a new key. The old key and its certificate are kept under other names.")
 
   private static let anyName = OptionSpec(
-    "--any-name", nil, "Accept a name that is no proper domain name. Java cannot use such a certificate.")
+    "--any-name", nil, "Accept a name that is not a valid domain name. Java cannot use such a certificate.")
 
   private static func days(_ standard: Int) -> OptionSpec {
     OptionSpec("--days", "N", "How long it is valid. Default \(standard).", .wholeNumber)
   }
 
   private static let root = CommandSpec(
-    "root", "Make the root of a cluster",
-    discussion: "Writes root.pem and root.key. Keep the key offline: it is needed only to make and renew authorities.",
+    "root", "Create a cluster's root CA",
+    discussion: "Writes root.pem and root.key. Keep the key offline: it is needed only to issue and renew authorities.",
     options: [
       OptionSpec("--cluster", "NAME", "The cluster's name, in the form of a DNS name. It need not be in the DNS."),
-      OptionSpec("--out", "DIR", "Where to write."), days(3_650), anyName,
+      OptionSpec("--out", "DIR", "Output directory."), days(3_650), anyName,
     ],
     examples: [.init("quartet cert root --cluster encounters.example --out pki", "Once for the cluster.")],
     action: .blocking { invocation in
@@ -36,22 +36,22 @@ enum IssueCommands {
     })
 
   private static let authority = CommandSpec(
-    "authority", "Make or renew a supplier's authority",
+    "authority", "Issue or renew a supplier's certificate authority",
     discussion: """
-      Writes authority.pem, authority.key and root.pem. The authority can issue names of this supplier alone. Run the \
-      command again to renew: the key is kept, and so are the limits unless --dns or --ip is given. Then renew the \
-      certificates below it, because their files hold a copy of it.
+      Writes authority.pem, authority.key and root.pem. The authority can issue only this supplier's names. Run the \
+      command again to renew: the key is kept, and so are the name constraints unless --dns or --ip is given. Then \
+      renew the certificates below it, because their files hold a copy of it.
       """,
-    arguments: [ArgumentSpec("SUPPLIER", "As in the settings of its nodes; letter case makes no difference.")],
+    arguments: [ArgumentSpec("SUPPLIER", "As in the settings of its nodes; case-insensitive.")],
     options: [
       OptionSpec("--root", "DIR", "The directory of root.pem and root.key."),
-      OptionSpec("--out", "DIR", "Where to write. Default: SUPPLIER in lower case, in the root's directory."),
-      OptionSpec("--request", "FILE", "Certify the key of this signing request. No key is made."),
-      OptionSpec("--dns", "DOMAINS", "Limit the DNS names that it may issue; commas between."),
-      OptionSpec("--ip", "NETWORKS", "Limit the addresses that it may issue, as 10.1.0.0/16; commas between."),
+      OptionSpec("--out", "DIR", "Output directory. Default: SUPPLIER in lower case, in the root's directory."),
+      OptionSpec("--request", "FILE", "Sign this certificate signing request. No key is generated."),
+      OptionSpec("--dns", "DOMAINS", "Limit the DNS names that it may issue, comma-separated."),
+      OptionSpec("--ip", "NETWORKS", "Limit the addresses that it may issue, as 10.1.0.0/16, comma-separated."),
       OptionSpec(
         "--administrators", nil,
-        "Its persons may found the cluster, change members and revoke. Give it to no supplier. A renewal keeps this."),
+        "Its people may bootstrap, change membership and revoke. Never give it to a supplier. A renewal keeps this."),
       days(730), newKey, anyName,
     ],
     examples: [
@@ -79,25 +79,25 @@ enum IssueCommands {
 
   private static func holder(_ kind: TLSName.Kind, _ summary: String, _ example: String) -> CommandSpec {
     let ofNodes = [
-      OptionSpec("--nation", "NATION", "Where the node stands.", .nation),
+      OptionSpec("--nation", "NATION", "The node's nation.", .nation),
       OptionSpec(
         "--address", "HOSTS",
-        "Addresses or DNS names at which HTTP clients reach it; commas between. A renewal keeps them."),
+        "Addresses or DNS names at which HTTP clients reach it, comma-separated. A renewal keeps them."),
     ]
     let issuer = kind == .person ? "health" : "a"
     return CommandSpec(
       kind.rawValue, summary,
       discussion: """
         Writes \(kind).pem, \(kind).key and root.pem. Run the command again to renew: the key is kept, and only \
-        \(kind).pem changes. If the authority has a new key, the \(kind) gets a new key too. A certificate ends with \
-        its authority at the latest.
+        \(kind).pem changes. If the authority has a new key, the \(kind) gets a new key too. A certificate expires no \
+        later than its authority.
         """,
       arguments: [ArgumentSpec("NAME", "The \(kind)'s name.")],
       options: (kind == .node ? ofNodes : []) + [
         OptionSpec("--authority", "DIR", "The directory of the supplier's authority."),
-        OptionSpec("--out", "DIR", "Where to write. Default: NAME in the authority's directory."), days(90), newKey,
+        OptionSpec("--out", "DIR", "Output directory. Default: NAME in the authority's directory."), days(90), newKey,
       ],
-      examples: [.init("quartet cert \(kind) \(example) --authority pki/\(issuer)", "Make it, or renew it.")],
+      examples: [.init("quartet cert \(kind) \(example) --authority pki/\(issuer)", "Issue or renew it.")],
       action: .blocking { invocation in
         let name = invocation.required(0)
         let authority = CertificateFolder(try need("--authority", invocation), stem: "authority")

@@ -10,36 +10,36 @@ import QuartetOperating
 /// `quartet cert revoke` and `revoked`.
 enum RevokeCommands {
   static let revoke = CommandSpec(
-    "revoke", "Have every node refuse a certificate, or a supplier's whole authority",
+    "revoke", "Revoke a certificate or a supplier's whole authority",
     discussion: """
-      Nodes close its connections and accept no new ones. This holds for every certificate of the same key, so its \
+      Nodes close its connections and accept no new ones. This applies to every certificate with the same key, so its \
       holder needs one made with --new-key. You need a person's certificate.
 
       Without the file, give the name that 'quartet audit' and the log print. Every certificate of that name is then \
       refused, until --accept names one with a new key.
 
-      It refuses to revoke your own certificate or authority, and to leave a keyspace without a majority of nodes \
-      that answer. Give those nodes new certificates first.
+      It refuses to revoke your own certificate or authority, and to leave a keyspace without a quorum of reachable \
+      nodes. Give those nodes new certificates first.
       """,
     arguments: [
       ArgumentSpec(
         "CERTIFICATE",
-        "A file, of which the first certificate is meant; a name such as b/service/booking; or the SHA-256 of a key.")
+        "A file (its first certificate); a name such as b/service/booking; or the SHA-256 of a key.")
     ],
     options: [
-      OptionSpec("--reason", "TEXT", "Why. It is stored with your name and the time."),
-      OptionSpec("--accept", "FILE", "With a name: its new certificate, which is accepted."),
-      OptionSpec("--undo", nil, "Accept it again."), CommandTree.timeoutOption, CommandTree.clusterOption,
+      OptionSpec("--reason", "TEXT", "The reason, stored with your name and the time."),
+      OptionSpec("--accept", "FILE", "With a name: the new certificate to accept."),
+      OptionSpec("--undo", nil, "Undo the revocation."), CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet cert revoke pki/a/booking/service.pem --reason 'a laptop was lost'", "One certificate."),
       .init("quartet cert revoke b/service/booking --reason 'its key was stolen'", "By name."),
-      .init("quartet cert revoke pki/b/authority.pem --reason ransomware", "All nodes, services and persons of b."),
+      .init("quartet cert revoke pki/b/authority.pem --reason ransomware", "All nodes, services and people of b."),
     ],
     action: .asynchronous { try await change($0) })
 
   static let revoked = CommandSpec(
-    "revoked", "List the keys that are revoked",
+    "revoked", "List revoked keys",
     discussion: "If a key is revoked, its name is accepted again with a new key. Revoked names are listed too.",
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
     examples: [.init("quartet cert revoked", "With who revoked it, when and why.")],

@@ -5,14 +5,14 @@ import QuartetSystem
 /// `quartet cert show`
 enum ShowCertificate {
   static let spec = CommandSpec(
-    "show", "Show a certificate file, and say what is wrong with it",
+    "show", "Show and validate a certificate file",
     discussion: """
-      Checks name, dates and chain as a node would, and the key if it is there. It asks no cluster, so it does not \
-      know what is revoked. Exit code 0 if the certificate is valid, 1 if not.
+      Checks name, dates and chain as a node would, and the key if present. It works offline, so it does not check \
+      revocation. Exit code 0 if the certificate is valid, 1 if not.
       """,
     arguments: [ArgumentSpec("FILE", "A certificate in PEM form, followed by its authority's.")],
     options: Array(OptionSpec.tls.dropFirst()),
-    examples: [.init("quartet cert show /etc/quartet/tls/node.pem", "Before a node is started with it.")],
+    examples: [.init("quartet cert show /etc/quartet/tls/node.pem", "Before starting a node with it.")],
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {

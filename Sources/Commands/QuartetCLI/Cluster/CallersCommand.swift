@@ -7,16 +7,17 @@ import QuartetWire
 /// `quartet cluster callers`
 enum CallersCommand {
   static let spec: CommandSpec = CommandSpec(
-    "callers", "Show how much of its share each caller uses",
+    "callers", "Show how much of its quota each caller uses",
     discussion: """
-      The leader of each keyspace tells its callers, at most \(CallerUse.namesMax), the fullest first. Each cell shows the \
-      use, and the share after 'of'. WRITES is the mean of the last ten seconds. MET names the shares that a caller has \
-      met in the last five minutes.
+      Each keyspace's leader reports its callers, at most \(CallerUse.namesMax), closest to their quota first. Each \
+      cell shows the usage, and the quota after 'of'. WRITES is the mean of the last ten seconds. MET names the quotas \
+      exceeded in the last five minutes.
 
-      Exit code 0 if every keyspace was told, 4 if one was not, 69 if no node answers. 'quartet role set' changes a share.
+      Exit code 0 if every keyspace reported, 4 if one did not, 69 if no node answers. 'quartet role set' changes a \
+      quota.
       """,
     options: [CommandTree.clusterOption],
-    examples: [.init("quartet cluster callers", "When status says that a caller has met its share.")],
+    examples: [.init("quartet cluster callers", "When a caller exceeds its quota.")],
     action: .asynchronous { try await show($0) })
 
   private static func show(_ invocation: Invocation) async throws -> ExitCode {

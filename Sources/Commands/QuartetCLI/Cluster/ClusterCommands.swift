@@ -11,41 +11,41 @@ import QuartetWire
 /// `quartet cluster …`
 enum ClusterCommands {
   static let spec = CommandSpec(
-    "cluster", "Look after a cluster",
+    "cluster", "Inspect and manage a cluster",
     examples: [
-      .init("quartet cluster status --watch", "Who leads, who lags, what may be lost now, once a second."),
+      .init("quartet cluster status --watch", "Leaders, lag and fault tolerance, every second."),
       .init("quartet cluster verify", "Recompute every digest on every node and compare."),
     ],
     children: [StatusCommand.spec, CallersCommand.spec, VerifyCommand.spec, transfer, DrainCommand.spec, initialise]
       + MembershipCommands.specs + SupplierCommands.specs)
 
   private static let transfer = CommandSpec(
-    "transfer", "Hand over the leadership of a keyspace",
+    "transfer", "Transfer the leadership of a keyspace",
     discussion: "Waits until another node leads. Writes pause for some tens of milliseconds.",
     arguments: [
-      ArgumentSpec("KEYSPACE", "Whose leader hands over.", .one, .keyspace),
-      ArgumentSpec("NODE", "To which node. Left out: to the one that is furthest.", .optional),
+      ArgumentSpec("KEYSPACE", "The keyspace.", .one, .keyspace),
+      ArgumentSpec("NODE", "The new leader. Default: the most up-to-date node.", .optional),
     ],
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
     examples: [.init("quartet cluster transfer england england-2", "Before maintenance of the leader.")],
     action: .asynchronous { try await transferLeadership($0) })
 
   private static let initialise = CommandSpec(
-    "init", "Found a cluster of nodes that run and belong to none",
+    "init", "Bootstrap a cluster from running, uninitialised nodes",
     discussion: """
-      Collects the nodes' names and stores into a record that each keeps for ever. Safe to repeat. With --nodes, peer and \
-      HTTP ports are taken to be the two above the client port, as topology files with base-port have them; otherwise \
-      use --topology. Nodes with TLS need a person's certificate; --write notes its files for other commands.
+      Records the nodes' names and data directory ids permanently on each node. Safe to repeat. With --nodes, peer and \
+      HTTP ports are assumed to be the two above the client port, as with base-port; otherwise use --topology. Nodes \
+      with TLS need a person's certificate; --write records its files for other commands.
       """,
     options: [
       OptionSpec("--topology", "FILE", "A topology file that describes the nodes."),
-      OptionSpec("--nodes", "ADDRESSES", "The nodes' client addresses, host:port, with commas between."),
-      OptionSpec("--restored", nil, "Begin with the files of 'quartet restore', which a majority of the nodes has."),
+      OptionSpec("--nodes", "ADDRESSES", "The nodes' client addresses, host:port, comma-separated."),
+      OptionSpec("--restored", nil, "Start from the files of 'quartet restore', which a majority of nodes must have."),
       OptionSpec("--write", "FILE", "Also write a cluster.json for other commands."),
       OptionSpec("--timeout", "TIME", "How long it may take. Default 30s.", .duration),
     ] + OptionSpec.tls,
     examples: [
-      .init("quartet cluster init --topology cluster/five-nodes.topology --write .quartet/cluster.json", "Found it."),
+      .init("quartet cluster init --topology cluster/five-nodes.topology --write .quartet/cluster.json", "Bootstrap."),
       .init("quartet cluster init --nodes 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420", "By addresses."),
     ],
     action: .asynchronous { try await found($0) })

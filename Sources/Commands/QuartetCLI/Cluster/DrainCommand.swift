@@ -17,14 +17,14 @@ enum DrainCommand {
       """,
     arguments: [ArgumentSpec("NODE", "The node to drain.", .optional)],
     options: [
-      OptionSpec("--supplier", "NAME", "Drain all nodes of this supplier, also those that join later."),
+      OptionSpec("--supplier", "NAME", "Drain all nodes of this supplier, including those that join later."),
       OptionSpec("--undo", nil, "End the drain."),
-      OptionSpec("--timeout", "TIME", "How long each call and the hand-over may take. Default 10s.", .duration),
+      OptionSpec("--timeout", "TIME", "Timeout for each request and for the transfer. Default 10s.", .duration),
       CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet cluster drain england-1", "Before maintenance."),
-      .init("quartet cluster drain --supplier A", "While its network is in doubt."),
+      .init("quartet cluster drain --supplier A", "While its network is unreliable."),
       .init("quartet cluster drain --supplier A --undo", "Its nodes may lead again."),
     ],
     action: .asynchronous { try await run($0) })

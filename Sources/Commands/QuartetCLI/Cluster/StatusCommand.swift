@@ -5,21 +5,21 @@ import QuartetOperating
 /// `quartet cluster status`. `ClusterView` judges the cluster, and this command shows the result.
 enum StatusCommand {
   static let spec = CommandSpec(
-    "status", "Show whether callers can write, every node and replica, and what may be lost now without harm",
+    "status", "Show write availability, nodes, replicas and fault tolerance",
     discussion: """
-      The first line says what callers experience now. Exit code 0 if every keyspace takes writes, 4 if one does not, 69 if no \
-      node answers.
+      The first line says what callers experience now. Exit code 0 if every keyspace accepts writes, 4 if one does \
+      not, 69 if no node answers.
 
-      Every node is asked itself, all at once, and has one second. A node that may only be slow gets four more if \
-      its answer matters, and an election gets three. A node that does not answer is shown as unreachable, with how \
-      long its leaders have not heard of it. The margin counts a replica only if its leader has heard it lately, and \
-      it is in service, caught up and has room.
+      All nodes are queried in parallel, with a one-second timeout. A node that may only be slow gets four more if its \
+      answer matters, and an election gets three. A node that does not answer is shown as unreachable, with the time \
+      since its last contact with a leader. The margin counts a replica only if its leader has heard from it recently, \
+      and it is in service, caught up and has disk space.
       """,
     options: [
-      OptionSpec("--watch", nil, "Show it again every second until Ctrl-C; with --json one line each."),
+      OptionSpec("--watch", nil, "Refresh every second until Ctrl-C; with --json, one line each time."),
       CommandTree.clusterOption,
     ],
-    examples: [.init("quartet cluster status --json", "For programs; 'quartet help json' tells the shape.")],
+    examples: [.init("quartet cluster status --json", "For scripts; see 'quartet help json'.")],
     action: .asynchronous { try await showStatus($0) })
 
   private static func showStatus(_ invocation: Invocation) async throws -> ExitCode {

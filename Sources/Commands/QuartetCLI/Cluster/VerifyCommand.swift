@@ -6,16 +6,16 @@ import Synchronization
 /// `quartet cluster verify`
 enum VerifyCommand {
   static let spec = CommandSpec(
-    "verify", "Compare what the nodes hold",
+    "verify", "Check that all replicas hold the same data",
     discussion: """
-      Fixes a revision of each keyspace and has every node recompute the digest of its rows as of it, slice by slice, from \
-      the rows as they stand on its disk. The majority is right. For a node that differs it prints the first differing \
-      key's hash. A node that found damage by itself and was rebuilt is named too. Exit code 0 only if every node was asked and all are equal; 1 if one differs or is damaged; \
-      75 if all that answered are equal but one did not answer.
+      Every node recomputes each keyspace's digest from disk, at the same revision. For a node that differs from the \
+      majority, the command prints the hash of the first differing key. It also names nodes that detected corruption \
+      and were rebuilt. Exit code 0: all nodes match; 1: one differs or is corrupt; 75: one did not answer, and the \
+      others match.
       """,
     options: [
-      OptionSpec("--deep", nil, "Accepted and without effect: every row is read in any case."),
-      OptionSpec("--keyspace", "NAME", "This keyspace alone. Default: all.", .keyspace),
+      OptionSpec("--deep", nil, "Has no effect: every row is always read."),
+      OptionSpec("--keyspace", "NAME", "Only this keyspace. Default: all.", .keyspace),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [.init("quartet cluster verify --keyspace wales", "One keyspace.")],

@@ -10,20 +10,20 @@ import QuartetTopology
 /// `quartet dev`, `dev kill`, `dev restart` and `dev stop`.
 enum DevCommands {
   static let spec = CommandSpec(
-    "dev", "Run a whole cluster on this machine, with synthetic encounters in it",
+    "dev", "Run a local cluster with synthetic encounters",
     discussion: """
-      Starts the nodes as child processes on loopback, founds the cluster, waits until every keyspace serves and loads \
-      encounters (each six FHIR resources, about 8 KB, in its patient's nation). As soon as some are there it prints where \
-      everything is and a tour to try; with --encounters or --json it first loads them all. It goes on until Ctrl-C stops \
-      all. A node that dies is reported and the others go on.
+      Starts the nodes as child processes on loopback, bootstraps the cluster, waits until every keyspace serves and \
+      loads encounters (each six FHIR resources, about 8 KB, in its patient's nation). Once some are loaded, it prints \
+      the addresses and a tour to try; with --encounters or --json it first loads them all. It runs until Ctrl-C. A \
+      node that dies is reported and the others keep running.
 
-      Data, settings and logs are kept in one directory, so the next 'quartet dev' goes on with what is there. Node i, \
-      from 0, has its client port at base-port + 10 i, its peer port one above, its HTTP port two above. Three above it, a \
-      'quartet serve' has FHIR and the dispatch board.
+      Data, settings and logs are kept in one directory, so the next 'quartet dev' reuses them. Node i, from 0, has \
+      its client port at base-port + 10 i, its peer port one above, its HTTP port two above. Three above it, a \
+      'quartet serve' serves FHIR and the dispatch board.
       """,
     arguments: [
       ArgumentSpec(
-        "ACTION", "Nothing, to run; 'kill NODE', 'restart NODE' or 'stop' from another shell, for a 'quartet dev' that runs.",
+        "ACTION", "Omit to start a cluster. From another shell: 'kill NODE', 'restart NODE' or 'stop'.",
         .optional),
       ArgumentSpec("NODE", "With kill and restart: which node.", .optional),
     ],
@@ -31,29 +31,29 @@ enum DevCommands {
       OptionSpec("--data", "DIR", "Where data, settings, logs and cluster.json are kept. Default .quartet."),
       OptionSpec("--base-port", "PORT", "The first node's client port. Default 7400.", .wholeNumber),
       OptionSpec("--nodes", "5|7", "How many nodes. Default 5.", .word(["5", "7"])),
-      OptionSpec("--encounters", "N", "How many encounters there shall be. Default 1000.", .wholeNumber),
-      OptionSpec("--calls", "N", "Let N synthetic calls a minute arrive and be worked, to watch on the board.", .wholeNumber),
+      OptionSpec("--encounters", "N", "The total number of encounters. Default 1000.", .wholeNumber),
+      OptionSpec("--calls", "N", "Simulate N calls a minute, to watch on the board.", .wholeNumber),
       OptionSpec("--fresh", nil, "First remove what an earlier 'quartet dev' made in the directory, and only that."),
       OptionSpec(
-        "--power-loss-vfs", nil, "Nodes keep what is not synced in memory only, so that kill -9 is a power loss."),
-      OptionSpec("--topology", "FILE", "The nodes of this file instead."),
-      OptionSpec("--tls", nil, "Use TLS, with certificates that are made in DIR/tls. --fresh keeps their keys."),
+        "--power-loss-vfs", nil, "Keep unsynced writes only in memory, so that kill -9 simulates a power loss."),
+      OptionSpec("--topology", "FILE", "Run the nodes of this topology file."),
+      OptionSpec("--tls", nil, "Use TLS, with certificates generated in DIR/tls. --fresh keeps their keys."),
       OptionSpec("--backup", "REPO", "Two nodes write backups there. The private key is left as DIR/backup.key."),
-      OptionSpec("--restored", "DIR", "Begin with the states that 'quartet restore' has made, and load no encounters."),
+      OptionSpec("--restored", "DIR", "Start from the output of 'quartet restore', and load no encounters."),
       OptionSpec(
         "--etcd-keyspace", "NATION", "Serve this nation's keyspace at /v3 too, for etcd's clients such as Patroni.",
         .word(Nation.allCases.map(\.description))),
-      OptionSpec("--encrypt", nil, "Encrypt the encounters: with a key that everybody knows, or that of --index-keys."),
-      OptionSpec("--guard-restricted", nil, "Its servers show a restricted patient's record only for a reason."),
+      OptionSpec("--encrypt", nil, "Encrypt the encounters with a publicly known key, or that of --index-keys."),
+      OptionSpec("--guard-restricted", nil, "Require a break-glass reason to serve a restricted patient's record."),
       IndexKeyFile.option,
       OptionSpec("--supplier", "NAME", "With kill and restart: all nodes of this supplier."),
-      OptionSpec("--cluster", "FILE", "With kill, restart and stop: the cluster.json of the one that is meant."),
+      OptionSpec("--cluster", "FILE", "With kill, restart and stop: the cluster.json of the target cluster."),
     ],
     examples: [
       .init("quartet dev", "Five nodes, three suppliers, 1000 encounters."),
-      .init("quartet dev --nodes 7 --fresh --encounters 0", "Seven nodes, four suppliers, from nothing, empty."),
-      .init("quartet dev kill --supplier B", "Lose a supplier's nodes and servers as by 'kill -9', while reading and writing go on."),
-      .init("quartet dev restart wales-1", "Start a node again, from another shell."),
+      .init("quartet dev --nodes 7 --fresh --encounters 0", "A new, empty cluster of seven nodes and four suppliers."),
+      .init("quartet dev kill --supplier B", "Kill a supplier's nodes and servers with SIGKILL. Reads and writes continue."),
+      .init("quartet dev restart wales-1", "Restart a node, from another shell."),
       .init("quartet dev stop", "The same as Ctrl-C."),
     ],
     action: .blocking { invocation in

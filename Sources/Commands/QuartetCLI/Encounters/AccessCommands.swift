@@ -4,18 +4,19 @@ import QuartetEncounters
 import QuartetJSON
 
 extension DeskWords {
-  static let purpose: OptionSpec = OptionSpec("--purpose", "TEXT", "Why you look, for the record of reads.")
+  static let purpose: OptionSpec = OptionSpec("--purpose", "TEXT", "Your purpose, for the access log.")
   static let reader: OptionSpec = OptionSpec(
-    "--user", "ID", "Who looks, for that record. Default the name of this shell's user.")
+    "--user", "ID", "The reader, for the access log. Default: the current user.")
 }
 
 extension PatientCommands {
   /// `quartet patient accesses`
   static let accesses: DeskCommand = DeskCommand(
-    "accesses", "List who has read or written a patient's data, latest first",
+    "accesses", "List a patient's access log of reads and writes, latest first",
     discussion: """
-      It covers all four nations, merged records, and calls that were linked to the patient. The same reader and purpose \
-      count once in ten minutes at each server. Queues, boards and whole exports stand under the patient 'everybody'.
+      It covers all four nations, merged records, and calls that were linked to the patient. The same reader and \
+      purpose count once in ten minutes at each server. Queues, boards and full exports are logged under the patient \
+      'everybody'.
 
       'quartet serve' and these commands record their reads. A program that holds the keys can read without a trace.
       """,

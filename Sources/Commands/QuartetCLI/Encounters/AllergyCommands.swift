@@ -39,7 +39,7 @@ enum AllergyCommands {
     "list", "List a patient's allergies",
     discussion: "The same as 'quartet patient list PATIENT allergies'.",
     arguments: [PatientCommands.patient], options: DeskWords.asking,
-    examples: [.init("quartet allergy list PATIENT --json", "With the resources whole.")],
+    examples: [.init("quartet allergy list PATIENT --json", "With the full resources.")],
     work: { try await $0.listOfPatient(R4.AllergyIntolerance.type) })
 
   private static let end: DeskCommand = .operation(

@@ -5,16 +5,16 @@ import QuartetJSON
 /// `quartet patient amend` and `correct-number`.
 extension PatientCommands {
   static let amend = DeskCommand.operation(
-    "amend", "Replace what is recorded of a patient",
+    "amend", "Replace a patient's record",
     discussion: """
-      The file takes the place of the whole record, so begin with the Patient that 'quartet fhir export --patient ID' \
-      writes. Earlier versions are kept. With --expect-version it is refused if somebody else has changed the record since.
+      The file replaces the whole record, so begin with the Patient that 'quartet fhir export --patient ID' writes. \
+      Earlier versions are kept. With --expect-version it is refused if somebody else has changed the record since.
 
-      A death or restriction stays although the file leaves it out. To end one, the file must say "deceasedBoolean": false, \
-      or have the security label N.
+      A death or restriction is kept even if the file omits it. To remove one, the file must say "deceasedBoolean": \
+      false, or have the security label N.
       """,
     arguments: [patient],
-    options: [OptionSpec("--patient-file", "FILE", "The Patient resource as it shall be; '-' for standard input.")]
+    options: [OptionSpec("--patient-file", "FILE", "The new Patient resource; '-' for standard input.")]
       + DeskWords.writing,
     examples: [.init("quartet patient amend ID --patient-file patient.json --expect-version 2", "A new address.")],
     make: { desk in
@@ -31,12 +31,13 @@ extension PatientCommands {
     answer: { _, patient in DeskAnswer("patient", patient, "amended, version \(patient.version)") })
 
   static let correctNumber = DeskCommand(
-    "correct-number", "Give a patient's record the right number",
+    "correct-number", "Correct a patient's NHS, CHI or H&C number",
     discussion: """
-      It takes the place of the record's number of the same scheme. The wrong number is released, so that its owner can be \
-      registered. A verified number that another active patient has is refused: merge the records if they are one person's.
+      It replaces the record's number of the same scheme. The wrong number is released, so that its owner can be \
+      registered. A verified number that another active patient has is refused: merge the records if they are one \
+      person's.
       """,
-    arguments: [patient, ArgumentSpec("NUMBER", "The right NHS, CHI or health and care number.")],
+    arguments: [patient, ArgumentSpec("NUMBER", "The correct NHS, CHI or H&C number.")],
     options: [OptionSpec("--verified", nil, "It was traced to the person.")] + DeskWords.writing,
     examples: [.init("quartet patient correct-number ID 9434765919 --verified", "After a trace.")],
     work: { desk in

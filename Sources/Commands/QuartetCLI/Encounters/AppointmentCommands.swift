@@ -4,11 +4,11 @@ import QuartetJSON
 /// `quartet appointment …`: slots and what is booked in them.
 enum AppointmentCommands {
   static let group = DeskGroup(
-    "appointment", "Publish slots, and work with what is booked in them",
-    discussion: "'quartet encounter book' books a slot. A slot has one booking at most, whoever tries at the same moment.",
+    "appointment", "Publish slots and manage appointments",
+    discussion: "'quartet encounter book' books a slot. A slot has at most one booking, even under concurrent requests.",
     examples: [
       .init("quartet appointment search 2000001 --nation england", "Free slots of the next seven days."),
-      .init("quartet appointment arrived APPOINTMENT", "The patient has come."),
+      .init("quartet appointment arrived APPOINTMENT", "The patient has arrived."),
     ],
     commands: [publish, withdraw, search, rebook, cancel, arrived, seen, noShow])
 
@@ -17,17 +17,17 @@ enum AppointmentCommands {
   private static let publish = DeskCommand.operation(
     "publish", "Open slots for booking",
     discussion: """
-      One request opens up to \(PublishSlots.slotsMax) slots, one after another from --from on. They belong to a schedule: a \
-      new one of a healthcare service, or with --schedule one that is there. Prints the schedule and the slots.
+      One request opens up to \(PublishSlots.slotsMax) consecutive slots, starting at --from. They belong to a new \
+      schedule of a healthcare service, or to an existing one with --schedule. Prints the schedule and the slots.
       """,
     arguments: [],
     options: [
-      OptionSpec("--nation", "NATION", "Whose keyspace.", .nation),
+      OptionSpec("--nation", "NATION", "The keyspace.", .nation),
       OptionSpec("--dos-service", "DOS-ID", "The healthcare service, by its id in the directory of services."),
-      OptionSpec("--name", "TEXT", "With --dos-service: what it is called."),
-      OptionSpec("--schedule", "ID", "More slots of a schedule that is there."),
+      OptionSpec("--name", "TEXT", "With --dos-service: its name."),
+      OptionSpec("--schedule", "ID", "Add slots to this existing schedule."),
       OptionSpec("--from", "TIME", "When the first slot begins.", .moment),
-      OptionSpec("--each", "TIME", "How long a slot is. Default 15m.", .duration),
+      OptionSpec("--each", "TIME", "Slot length. Default 15m.", .duration),
       OptionSpec("--slots", "N", "How many. Default 1.", .wholeNumber),
     ] + DeskWords.making,
     examples: [
@@ -52,7 +52,7 @@ enum AppointmentCommands {
     })
 
   private static let withdraw = DeskCommand.operation(
-    "withdraw", "Take a free slot off offer",
+    "withdraw", "Withdraw a free slot",
     discussion: "A booked slot is refused: cancel or move its appointment first.",
     arguments: [ArgumentSpec("SLOT", "Its id, or Slot/ID.")], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet appointment withdraw SLOT --reason 'clinic closed'", "Nobody can book it.")],
@@ -65,12 +65,12 @@ enum AppointmentCommands {
   private static let search = DeskCommand(
     "search", "Find slots of a healthcare service by time",
     arguments: [
-      ArgumentSpec("DOS-ID", "The service's id in the directory of services. One that has none: ID or SOURCE/ID of its record.")
+      ArgumentSpec("DOS-ID", "The service's id in the directory of services. If it has none: ID or SOURCE/ID of its record.")
     ],
     options: [
-      OptionSpec("--nation", "NATION", "Whose keyspace.", .nation),
-      OptionSpec("--at", "TIME", "From when on. Default now.", .moment),
-      OptionSpec("--within", "TIME", "How far from then. Default 7d.", .duration),
+      OptionSpec("--nation", "NATION", "The keyspace.", .nation),
+      OptionSpec("--at", "TIME", "Start of the period. Default now.", .moment),
+      OptionSpec("--within", "TIME", "Length of the period. Default 7d.", .duration),
       OptionSpec("--status", "STATUS", "free (default), busy, or all.", .word(["free", "busy", "all"])), DeskWords.limit,
     ] + DeskWords.asking,
     examples: [
@@ -86,9 +86,9 @@ enum AppointmentCommands {
   private static let rebook = DeskCommand(
     "rebook", "Move a booking to another slot",
     discussion: """
-      Within a nation in one transaction. To a slot of another nation the new one is booked before the old is cancelled, so \
-      that the patient is never without; broken off between the two, the same command with the same --request-id completes it, \
-      and after a minute 'encounters check' does. Prints the new appointment's id.
+      Within a nation this is one transaction. Across nations the new slot is booked before the old one is cancelled, \
+      so the patient always has a booking. If interrupted, repeat the command with the same --request-id, or run \
+      'encounters check' after a minute. Prints the new appointment's id.
       """,
     arguments: [appointment],
     options: [OptionSpec("--to-slot", "SLOT", "The slot's id."), DeskWords.reason] + DeskWords.writing,
@@ -96,20 +96,20 @@ enum AppointmentCommands {
     work: { try await $0.rebook() })
 
   private static let cancel = DeskCommand(
-    "cancel", "Cancel a booking: its slot is free again",
+    "cancel", "Cancel a booking and free its slot",
     discussion: "The same as 'quartet encounter book APPOINTMENT --cancel'.",
     arguments: [appointment], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet appointment cancel ID --reason 'cannot come'", "Somebody else may have the slot.")],
     work: { try await $0.cancelAppointment() })
 
   private static let arrived = attendance(
-    "arrived", "Record that the patient has come", .arrived,
+    "arrived", "Record that the patient has arrived", .arrived,
     .init("quartet appointment arrived ID --organisation FH123", "In the waiting room."))
   private static let seen = attendance(
     "seen", "Record that the patient has been seen", .fulfilled,
     .init("quartet appointment seen ID", "The appointment is fulfilled."))
   private static let noShow = attendance(
-    "no-show", "Record that the patient has not come", .noShow,
+    "no-show", "Record that the patient did not attend", .noShow,
     .init("quartet appointment no-show ID", "The slot stays used."))
 
   private static func attendance(

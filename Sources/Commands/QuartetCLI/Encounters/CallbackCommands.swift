@@ -6,19 +6,19 @@ enum CallbackCommands {
   static let group = DeskGroup(
     "callback", "Call patients back: request, claim, complete",
     discussion: """
-      A clinician claims a callback for a while, under a number that goes with what follows. Whoever's claim was followed by \
-      another's can do nothing with it any more.
+      A clinician claims a callback for a limited time, and passes the claim number to later commands. A newer claim \
+      invalidates that number.
       """,
     examples: [
       .init("quartet callback request ENCOUNTER --service england/X26 --priority callback-1h", "Prints the callback's id."),
-      .init("quartet callback list england/X26", "Who waits, most urgent first."),
+      .init("quartet callback list england/X26", "Waiting callbacks, most urgent first."),
     ],
     commands: [list, request, claim, complete, putBack, move, cancel])
 
   private static let callback = ArgumentSpec("CALLBACK", "Its id, or Task/ID.")
 
   private static let list = DeskCommand(
-    "list", "List the callbacks that wait, most urgent first",
+    "list", "List waiting callbacks, most urgent first",
     arguments: [DeskWords.queue], options: [DeskWords.follow, DeskWords.limit, DeskWords.at] + DeskWords.asking,
     examples: [.init("quartet callback list england/X26 --json", "For a screen.")],
     work: { desk in
@@ -27,15 +27,15 @@ enum CallbackCommands {
     })
 
   private static let request = DeskCommand.operation(
-    "request", "Put an encounter into the queue of those who call back",
+    "request", "Add an encounter to a callback queue",
     discussion: """
-      A repeat caller is called back no later than priority callback-4h would have it. A second request is merged into the \
-      open callback. Exit code 75 if that waits with another service.
+      A repeat caller gets at least priority callback-4h. A second request is merged into the open callback. Exit code \
+      75 if that is in another service's queue.
       """,
     arguments: [DeskWords.encounter],
     options: [
-      OptionSpec("--service", "NATION/ODS", "Whose queue; of the encounter's nation.", .service), DeskWords.priority,
-      OptionSpec("--due", "TIME", "When the call is due. Default by the priority.", .moment),
+      OptionSpec("--service", "NATION/ODS", "The service, in the encounter's nation.", .service), DeskWords.priority,
+      OptionSpec("--due", "TIME", "When the call is due. Default: set by the priority.", .moment),
     ] + DeskWords.writing,
     examples: [
       .init("quartet callback request ID --service england/X26 --priority callback-20m", "Within twenty minutes.")
@@ -59,14 +59,14 @@ enum CallbackCommands {
     })
 
   private static let claim = DeskCommand.operation(
-    "claim", "Take a callback for a while",
+    "claim", "Claim a callback for a limited time",
     discussion: """
-      Prints the number of the claim, for --lease of the commands that follow. Whom --user names may claim again while \
-      it runs; without --user only the same request is given it again.
+      Prints the claim number, for --lease in later commands. The same --user may claim again while the claim lasts; \
+      without --user, only the same request may.
       """,
     arguments: [callback],
     options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 20m.", .duration)] + DeskWords.writing,
-    examples: [.init("quartet callback claim ID --user 555086689106", "The call is mine for twenty minutes.")],
+    examples: [.init("quartet callback claim ID --user 555086689106", "Claim it for twenty minutes.")],
     make: { desk in
       ClaimCallback(
         try await desk.subject(R4.Task.type, "CALLBACK"), holder: try desk.holder(),
@@ -87,13 +87,13 @@ enum CallbackCommands {
     answer: { _, callback in DeskAnswer("callback", callback, "completed") })
 
   private static let putBack = DeskCommand.operation(
-    "put-back", "Put a callback back because nobody answered",
+    "put-back", "Requeue an unanswered callback",
     arguments: [callback],
-    options: [DeskWords.lease, OptionSpec("--due", "TIME", "When it is tried again.", .moment), DeskWords.reason]
+    options: [DeskWords.lease, OptionSpec("--due", "TIME", "When to retry.", .moment), DeskWords.reason]
       + DeskWords.writing,
     examples: [
       .init(
-        "quartet callback put-back ID --lease 1 --due 2026-01-10T10:00:00Z --reason 'no answer'", "Tried again at ten.")
+        "quartet callback put-back ID --lease 1 --due 2026-01-10T10:00:00Z --reason 'no answer'", "Retry at ten.")
     ],
     make: { desk in
       let lease = try desk.neededLease()
@@ -109,7 +109,7 @@ enum CallbackCommands {
   private static let move = DeskCommand.operation(
     "move", "Move a waiting callback to the queue of another service",
     arguments: [callback],
-    options: [OptionSpec("--to-service", "NATION/ODS", "Who takes over.", .service), DeskWords.reason] + DeskWords.writing,
+    options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet callback move ID --to-service england/X26 --reason mistyped", "It stays due as it was.")],
     make: { desk in
       let (service, reason) = (try desk.neededService("--to-service", "who takes over"), try desk.need("--reason", "why it moves"))
@@ -118,7 +118,7 @@ enum CallbackCommands {
     answer: { operation, callback in DeskAnswer("callback", callback, "waits with \(operation.provider)") })
 
   private static let cancel = DeskCommand.operation(
-    "cancel", "Take a callback out of the queue: it is needed no more",
+    "cancel", "Cancel a callback",
     arguments: [callback], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet callback cancel ID --reason 'patient came in'", "Nobody calls.")],
     make: { desk in

@@ -130,36 +130,36 @@ struct DeskAnswer: Sendable {
 enum DeskWords {
   static let reading = [IndexKeyFile.option, CommandTree.timeoutOption, CommandTree.clusterOption]
   static let maxAge = OptionSpec(
-    "--max-age", "TIME", "Answer from one node's own state if that is at most so old, also without a majority.", .duration)
+    "--max-age", "TIME", "Allow a stale read from one node, up to this age. Needs no quorum.", .duration)
   /// The options of commands that only read. Their reads are recorded.
   static let asking = [maxAge, purpose, reader] + reading
   static let at = OptionSpec(
     "--at", "TIME",
-    "When it happened, of what is entered later, as from paper: 10/1/2026 09:30 (UK time) or 2026-01-10T09:30:00Z. Default "
-      + "now, by the cluster's time.", .moment)
+    "When it happened, if entered later (from paper, say): 10/1/2026 09:30 (UK time) or 2026-01-10T09:30:00Z. Default "
+      + "now, in cluster time.", .moment)
   static let expectVersion = OptionSpec(
-    "--expect-version", "N", "Refuse unless this is the version of what the command names.", .wholeNumber)
+    "--expect-version", "N", "Refuse unless the resource has this version.", .wholeNumber)
   /// Of operations that make something new, which has no version to expect.
   static let making =
     [
-      OptionSpec("--request-id", "ID", "The request's name for ever, 32 hexadecimal digits. Default a new one.", .identifier),
-      OptionSpec("--correlation", "ID", "Groups the requests of one piece of work. Default the request's id.", .identifier), at,
-      OptionSpec("--user", "ID", "Who does it, for the audit. Default the name of this shell's user."),
-      OptionSpec("--role", "ROLE", "In which role."),
-      OptionSpec("--organisation", "ODS", "For which organisation, by its ODS code."),
+      OptionSpec("--request-id", "ID", "Permanent idempotency key, 32 hexadecimal digits. Default: a new one.", .identifier),
+      OptionSpec("--correlation", "ID", "Groups related requests. Default the request's id.", .identifier), at,
+      OptionSpec("--user", "ID", "The user, for the audit trail. Default: the current user."),
+      OptionSpec("--role", "ROLE", "The user's role."),
+      OptionSpec("--organisation", "ODS", "The ODS code of the user's organisation."),
     ] + reading
   static let writing = [expectVersion] + making
 
   static let encounter = ArgumentSpec("ENCOUNTER", "Its id, or Encounter/ID.")
   static let task = ArgumentSpec("TASK", "Its id, or Task/ID.")
-  static let queue = ArgumentSpec("NATION/ODS", "Whose queue, as england/RX6.", .one, .service)
-  static let despiteDeath = OptionSpec("--despite-death", nil, "Go ahead although the record says that the patient has died.")
+  static let queue = ArgumentSpec("NATION/ODS", "The service, such as england/RX6.", .one, .service)
+  static let despiteDeath = OptionSpec("--despite-death", nil, "Proceed even if the patient is recorded as deceased.")
   static let reason = OptionSpec("--reason", "TEXT", "Why.")
   static let service = OptionSpec("--service", "NATION/ODS", "Which service.", .service)
-  static let limit = OptionSpec("--limit", "N", "At most so many. Default 100.", .wholeNumber)
-  static let lease = OptionSpec("--lease", "N", "The number of the claim.", .wholeNumber)
+  static let limit = OptionSpec("--limit", "N", "Maximum results. Default 100.", .wholeNumber)
+  static let lease = OptionSpec("--lease", "N", "The claim number.", .wholeNumber)
   static let priority = OptionSpec(
     "--priority", "CODE",
-    "The nation's own code of an ambulance's priority (C1 to C5; purple to green), or callback-20m, callback-1h, "
-      + "callback-4h, primary-care-6h, primary-care-24h, routine, self-care.", .priority)
+    "The nation's ambulance priority code (C1 to C5; purple to green), or callback-20m, callback-1h, callback-4h, "
+      + "primary-care-6h, primary-care-24h, routine, self-care.", .priority)
 }

@@ -5,41 +5,42 @@ import QuartetJSON
 /// `quartet dispatch …`: tasks in the queue of an ambulance service, and the units on them.
 enum DispatchCommands {
   static let group = DeskGroup(
-    "dispatch", "Work a queue of ambulance tasks: list, claim, upgrade, stand down, hand over",
+    "dispatch", "Manage ambulance tasks: list, claim, upgrade, stand down, hand over",
     discussion: """
-      'quartet encounter dispatch' puts a task into a queue. A desk claims it for a while, under a number that goes with \
-      what it does next; once the while is over and another has claimed it, the first can do nothing with it any more. \
-      'quartet encounter allocate' claims and sends in one command.
+      'quartet encounter dispatch' puts a task into a queue. A dispatcher claims it for a limited time, and passes the \
+      claim number to later commands. That number is invalid once the claim has expired and another dispatcher has \
+      claimed the task. 'quartet encounter allocate' claims and sends in one command.
       """,
     examples: [
-      .init("quartet dispatch list england/RX6", "Who waits, most urgent first."),
-      .init("quartet dispatch unit TASK --unit A1 --status on-scene", "A1 is there."),
+      .init("quartet dispatch list england/RX6", "Waiting callbacks, most urgent first."),
+      .init("quartet dispatch unit TASK --unit A1 --status on-scene", "A1 has arrived."),
     ],
     commands: [list, queues, units, claim, release, upgrade, downgrade, unit, find, reject, standDown, move, mutualAid])
 
   private static let list = DeskCommand(
-    "list", "List the tasks that wait for a unit, most urgent first",
+    "list", "List tasks waiting for a unit, most urgent first",
     discussion: """
-      A task that goes over a border stands in the list of the one nation or of both until it has arrived, marked as being \
-      handed over. Where that was broken off more than a minute ago this command completes it, or takes it back.
+      During a cross-border handover, a task is marked and listed in one or both nations. This command completes or \
+      rolls back handovers that were interrupted more than a minute ago.
       """,
     arguments: [DeskWords.queue],
     options: [
-      OptionSpec("--breaching-in", "TIME", "Those whose target passes within this time, soonest first.", .duration),
+      OptionSpec("--breaching-in", "TIME", "Tasks whose target falls within this time, soonest first.", .duration),
       DeskWords.follow, DeskWords.limit, DeskWords.at,
     ] + DeskWords.asking,
-    examples: [.init("quartet dispatch list wales/RT4 --breaching-in 5m", "Who is late in five minutes.")],
+    examples: [.init("quartet dispatch list wales/RT4 --breaching-in 5m", "Tasks about to breach.")],
     work: { desk in
       try await desk.listDispatch(try desk.service(desk.invocation.required(0), called: "NATION/ODS"))
       return .ok
     })
 
   private static let claim = DeskCommand.operation(
-    "claim", "Take a task from the queue for a while",
+    "claim", "Claim a task for a limited time",
     discussion: """
-      Prints the number of the claim, for --lease of the commands that follow. Whom --user names may claim again while \
-      it runs; without --user only the same request is given it again. A task that is being handed over to another nation \
-      can be claimed there once it has arrived, and otherwise here: after a minute, or at once if that nation is away.
+      Prints the claim number, for --lease in later commands. The same --user may claim again while the claim lasts; \
+      without --user, only the same request may. A task that is being handed over to another nation can be claimed \
+      there once it has arrived, and otherwise here: after a minute, or at once if that nation is known to be \
+      partitioned.
       """,
     arguments: [DeskWords.task],
     options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 2m.", .duration)] + DeskWords.writing,
@@ -54,9 +55,9 @@ enum DispatchCommands {
     answer: { _, claimed in DeskAnswer("task", claimed) })
 
   private static let release = DeskCommand.operation(
-    "release", "Give a claimed task back to the queue",
+    "release", "Return a claimed task to the queue",
     arguments: [DeskWords.task], options: [DeskWords.lease] + DeskWords.writing,
-    examples: [.init("quartet dispatch release TASK --lease 1", "The next desk may have it.")],
+    examples: [.init("quartet dispatch release TASK --lease 1", "Another dispatcher can claim it.")],
     make: { desk in
       let lease = try desk.neededLease()
       return ReleaseTask(try await desk.subject(R4.Task.type, "TASK"), lease: lease)
@@ -66,8 +67,7 @@ enum DispatchCommands {
   private static let upgrade = DeskCommand.operation(
     "upgrade", "Make a task more urgent",
     discussion: """
-      Its clock stays, so that its place in the queue never falls. A code that is less urgent than the task's is refused: \
-      that is a downgrade.
+      Its clock start is kept, so it never moves back in the queue. A less urgent code is refused: use downgrade.
       """,
     arguments: [DeskWords.task], options: [DeskWords.priority, DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet dispatch upgrade TASK --priority C1 --reason 'not breathing'", "To the front.")],
@@ -79,9 +79,9 @@ enum DispatchCommands {
 
   private static let downgrade = DeskCommand.operation(
     "downgrade", "Make a task less urgent",
-    discussion: "Of a repeat caller no lower than a clinician's callback.",
+    discussion: "A repeat caller gets at least a clinician's callback.",
     arguments: [DeskWords.task], options: [DeskWords.priority, DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet dispatch downgrade TASK --priority C3 --reason 'validated by CAS'", "After a second look.")],
+    examples: [.init("quartet dispatch downgrade TASK --priority C3 --reason 'validated by CAS'", "After a review.")],
     make: { desk in
       let (task, priority, reason) = try await desk.reprioritising()
       return DowngradePriority(of: task, to: priority, reason: reason)
@@ -89,10 +89,10 @@ enum DispatchCommands {
     answer: { operation, task in DeskAnswer("task", task, "\(operation.priority)") })
 
   private static let unit = DeskCommand.operation(
-    "unit", "Tell how a unit gets on with its task",
+    "unit", "Update a unit's status",
     discussion: """
-      The leading unit's status is the task's: on-scene takes the encounter in progress, clear ends the task and frees every \
-      unit on it. A supporting unit's clear frees that unit alone. A status goes forward only.
+      The leading unit's status is the task's: on-scene puts the encounter in progress, clear ends the task and frees \
+      every unit on it. A supporting unit's clear frees only that unit. A status cannot go backwards.
       """,
     arguments: [DeskWords.task],
     options: [
@@ -126,10 +126,11 @@ enum DispatchCommands {
     work: { try await $0.whereUnit() })
 
   private static let reject = DeskCommand.operation(
-    "reject", "Put a task back because its unit cannot go, or go on",
+    "reject", "Requeue a task that its unit cannot start or finish",
     discussion: """
-      It returns to its old place in the queue; its units are free. With --unit or --lease it is refused if another unit or \
-      claim has followed, so a late crew cannot take the task from its successor. It is refused once the patient is on board.
+      It returns to its old position in the queue; its units are freed. With --unit or --lease it is refused if \
+      another unit or claim has followed, so a late crew cannot take the task from its successor. It is refused once \
+      the patient is on board.
       """,
     arguments: [DeskWords.task],
     options: [
@@ -146,10 +147,10 @@ enum DispatchCommands {
     answer: { _, task in DeskAnswer("task", task, "back in the queue; its units are free") })
 
   private static let standDown = DeskCommand.operation(
-    "stand-down", "Cancel a task: no ambulance is needed any more",
-    discussion: "Its units are free. The same as 'quartet encounter allocate TASK --stand-down'.",
+    "stand-down", "Cancel a task that no longer needs an ambulance",
+    discussion: "Frees its units. The same as 'quartet encounter allocate TASK --stand-down'.",
     arguments: [DeskWords.task], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet dispatch stand-down TASK --reason 'went by car'", "Nobody goes.")],
+    examples: [.init("quartet dispatch stand-down TASK --reason 'went by car'", "No ambulance is sent.")],
     make: { desk in
       let reason = try desk.need("--reason", "why no ambulance is needed any more")
       return StandDown(try await desk.subject(R4.Task.type, "TASK"), reason: reason)
@@ -164,20 +165,20 @@ enum DispatchCommands {
     "move", "Move a waiting task to the queue of another service",
     discussion: "It keeps its rank, clock and deadline. The same as 'quartet dispatch mutual-aid'.",
     arguments: [DeskWords.task],
-    options: [OptionSpec("--to-service", "NATION/ODS", "Who takes over.", .service), DeskWords.reason] + DeskWords.writing,
+    options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet dispatch move TASK --to-service england/RX6 --reason mistyped", "Out of the wrong queue.")],
     work: { try await $0.mutualAid() })
 
   private static let mutualAid = DeskCommand(
     "mutual-aid", "Hand a task over to another service, of this nation or another",
     discussion: """
-      Within a nation the task changes its queue. In another nation a task of its own takes its place, with the same rank, \
-      clock and deadline, which can be claimed once the old one has ended. Broken off half way, the task stays in a list, and \
-      one nation at most can claim it: the same command with the same --request-id completes it, and after a minute so do \
-      'dispatch list' and 'encounters check'. Prints the id of the task that goes on.
+      Within a nation the task changes queue. In another nation a new task replaces it, with the same rank, clock and \
+      deadline, and can be claimed once the old one has ended. After an interruption the task stays listed, and at \
+      most one nation can claim it. To finish, repeat the command with the same --request-id, or run 'dispatch list' \
+      or 'encounters check' after a minute. Prints the id of the active task.
       """,
     arguments: [DeskWords.task],
-    options: [OptionSpec("--to-service", "NATION/ODS", "Who takes over.", .service), DeskWords.reason] + DeskWords.writing,
+    options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
     examples: [
       .init("quartet dispatch mutual-aid TASK --to-service wales/RT4 --reason 'nearer'", "Over the border.")
     ],

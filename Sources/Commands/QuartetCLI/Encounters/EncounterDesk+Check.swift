@@ -5,32 +5,31 @@ import QuartetJSON
 /// Commands over all that is stored.
 extension EncounterCommands {
   static let check = DeskCommand(
-    "check", "Verify every rule over all encounters",
+    "check", "Check the invariants of all encounters",
     discussion: """
-      Services go on meanwhile. Faults are named by rule, resource and row, never with what is in them. Exit code 1 when \
-      there are some. What may be the trace of something under way is a note. Requests between two nations that were broken \
-      off more than a minute ago are completed, or taken back; nothing else is changed.
+      Services keep running. Violations are reported by rule, resource and row, without their contents, and give exit \
+      code 1. Anything that may be an operation in progress is only a note. Cross-border requests interrupted more \
+      than a minute ago are completed or rolled back; nothing else is changed.
       """,
     options: [
       OptionSpec(
         "--record", "FILE",
-        "Keep in FILE how far the check is. After it was broken off, the same command goes on from there. FILE is deleted at "
-          + "the end.")
+        "Save progress in FILE, so that the same command resumes after an interruption. FILE is deleted at the end.")
     ] + DeskWords.reading,
     examples: [
-      .init("quartet encounters check --json", "The report for programs."),
-      .init("quartet encounters check --record check.json", "A large store: the check may be broken off."),
+      .init("quartet encounters check --json", "The report as JSON."),
+      .init("quartet encounters check --record check.json", "A resumable check."),
     ],
     work: { try await $0.check() })
 
   static let rebuild = DeskCommand(
-    "rebuild", "Make every index row what the resources say",
+    "rebuild", "Rebuild the indexes from the resources",
     discussion: """
-      Services may go on meanwhile: a row is written only if it and its resources are as they were read. Exit code 75 when \
-      rows are left.
+      Services can keep running: a row is written only if it and its resources are unchanged since they were read. \
+      Exit code 75: some rows remain.
       """,
     options: DeskWords.reading,
-    examples: [.init("quartet encounters rebuild", "After 'quartet encounters check' has found faults of rule 15.")],
+    examples: [.init("quartet encounters rebuild", "After 'quartet encounters check' reports violations of rule 15.")],
     work: { try await $0.rebuild() })
 }
 

@@ -7,14 +7,15 @@ import QuartetModel
 /// `quartet encounters encrypt`
 enum EncryptCommand {
   static let command: DeskCommand = DeskCommand(
-    "encrypt", "Encrypt a running store, or change its data key",
+    "encrypt", "Encrypt a running cluster's encounters, or rotate the data key",
     discussion: """
-      It makes every desk write under the last key in the key file's 'data', and then rewrites each live row of another \
-      form. Services go on meanwhile. If it is interrupted, run it again. It needs an administrator and feature level 3.
+      It makes every service encrypt with the last key in the key file's 'data', and then rewrites each live row that \
+      does not use it. Services keep running. If it is interrupted, run it again. It needs an administrator and \
+      feature level 3.
 
       First add the new key to the key file of every service, and restart them: one that lacks it stops working. \
       Afterwards remove "clear" or the old key from the files. Earlier values stay in the history and on the disks. \
-      cluster/ENCRYPTION.md has all the steps. Exit code 75 when rows do not open, and were left as they are.
+      cluster/ENCRYPTION.md has all the steps. Exit code 75 if rows could not be decrypted and were skipped.
       """,
     options: DeskWords.reading,
     examples: [.init("quartet encounters encrypt --index-keys index-keys.json", "Once every service has this file.")],

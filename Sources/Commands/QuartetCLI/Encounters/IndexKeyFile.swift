@@ -12,7 +12,7 @@ struct IndexKeyFile: Sendable {
 
   static let option = OptionSpec(
     "--index-keys", "FILE",
-    "The keys that index people's numbers and encrypt values. Else $QUARTET_INDEX_KEYS, else those for development; see 'quartet help "
+    "The file of index and data keys. Default: $QUARTET_INDEX_KEYS, or the development keys; see 'quartet help "
       + "index-keys'.")
 
   /// Said where the rows of a whole store are judged or made, so that nobody takes development's keys for secret ones.

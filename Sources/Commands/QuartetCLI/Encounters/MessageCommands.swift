@@ -5,9 +5,9 @@ import QuartetJSON
 /// `quartet outbox …`: messages that are owed to other organisations.
 enum MessageCommands {
   static let group = DeskGroup(
-    "outbox", "Send on the messages that are owed to others: list, claim, acknowledge",
+    "outbox", "List, claim and acknowledge outgoing messages",
     discussion: """
-      Closing an encounter leaves a message to the patient's practice (channel pem). An electronic prescription leaves \
+      Closing an encounter queues a message to the patient's practice (channel pem). An electronic prescription queues \
       one to the prescription service (eps). Quartet sends nothing itself: a sender claims a message, sends it, and \
       acknowledges it.
       """,
@@ -19,11 +19,11 @@ enum MessageCommands {
   private static let list = DeskCommand(
     "list", "List the messages that are due, soonest first",
     options: [
-      OptionSpec("--nation", "NATION", "Whose outbox.", .nation),
+      OptionSpec("--nation", "NATION", "The outbox's nation.", .nation),
       OptionSpec("--channel", "CHANNEL", "pem or eps. Default both.", .word(OutboxChannel.allCases.map(\.rawValue))),
       OptionSpec("--within", "TIME", "Also those that become due within this time.", .duration), DeskWords.limit,
     ] + DeskWords.asking,
-    examples: [.init("quartet outbox list --nation wales --channel eps", "Prescriptions that wait to be sent.")],
+    examples: [.init("quartet outbox list --nation wales --channel eps", "Unsent prescriptions.")],
     work: { desk in
       let nation = try desk.neededNation("whose outbox")
       let channels = try desk.member("--channel", of: OutboxChannel.self).map { [$0] } ?? OutboxChannel.allCases
@@ -54,8 +54,8 @@ enum MessageCommands {
     })
 
   private static let claim = DeskCommand.operation(
-    "claim", "Take a message for a while, to send it",
-    discussion: "Prints the number of the claim, for --lease. 'quartet kv get r/Communication/ID' has the message.",
+    "claim", "Claim a message in order to send it",
+    discussion: "Prints the claim number, for --lease. 'quartet kv get r/Communication/ID' has the message.",
     arguments: [message],
     options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 1m.", .duration)] + DeskWords.writing,
     examples: [.init("quartet outbox claim ID --user sender-1", "Nobody else sends it for a minute.")],
@@ -77,10 +77,10 @@ enum MessageCommands {
     answer: { _, message in DeskAnswer("message", message, "sent") })
 
   private static let putBack = DeskCommand.operation(
-    "put-back", "Put a message back because it could not be sent",
+    "put-back", "Requeue a message that could not be sent",
     arguments: [message],
-    options: [DeskWords.lease, OptionSpec("--due", "TIME", "When it is tried again.", .moment)] + DeskWords.writing,
-    examples: [.init("quartet outbox put-back ID --lease 1 --due 2026-01-10T10:00:00Z", "Tried again at ten.")],
+    options: [DeskWords.lease, OptionSpec("--due", "TIME", "When to retry.", .moment)] + DeskWords.writing,
+    examples: [.init("quartet outbox put-back ID --lease 1 --due 2026-01-10T10:00:00Z", "Retry at ten.")],
     make: { desk in
       let lease = try desk.neededLease()
       guard let due = try desk.moment("--due") else {
@@ -91,7 +91,7 @@ enum MessageCommands {
     answer: { operation, message in DeskAnswer("message", message, "waits again, due \(operation.due.shown)") })
 
   private static let giveUp = DeskCommand.operation(
-    "give-up", "Take a message out of the outbox: a person passes it on",
+    "give-up", "Remove a message from the outbox for manual delivery",
     arguments: [message], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet outbox give-up ID --reason 'told by telephone'", "It is not sent.")],
     make: { desk in

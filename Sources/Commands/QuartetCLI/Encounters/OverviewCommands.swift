@@ -5,13 +5,13 @@ import QuartetJSON
 /// `quartet dispatch queues` and `units`.
 extension DispatchCommands {
   static let queues = DeskCommand(
-    "queues", "List all queues in which something waits",
+    "queues", "List all non-empty queues",
     discussion: """
       Shows ambulance and callback queues, so that a task under a mistyped service is seen. Exit code 75 if a nation did \
       not answer.
       """,
-    options: [OptionSpec("--nation", "NATION", "This nation alone. Default all four.", .nation)] + DeskWords.asking,
-    examples: [.init("quartet dispatch queues", "Does a desk watch each of them?")],
+    options: [OptionSpec("--nation", "NATION", "Only this nation. Default all four.", .nation)] + DeskWords.asking,
+    examples: [.init("quartet dispatch queues", "Check that every queue has a dispatcher.")],
     work: { desk in
       let timeout = try desk.invocation.timeout()
       var (queues, silent): ([QueueSummary], [Nation]) = ([], [])
@@ -46,7 +46,7 @@ extension DispatchCommands {
   static let units = DeskCommand(
     "units", "List the units that are on a task",
     arguments: [ArgumentSpec("NATION/ODS", "Whose units, as england/RX6.", .one, .service)], options: DeskWords.asking,
-    examples: [.init("quartet dispatch units england/RX6", "Who is out, and how far each is.")],
+    examples: [.init("quartet dispatch units england/RX6", "Busy units and their status.")],
     work: { desk in
       let service = try desk.service(desk.invocation.required(0), called: "NATION/ODS")
       let timeout = try desk.invocation.timeout()

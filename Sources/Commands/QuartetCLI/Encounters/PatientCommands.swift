@@ -8,11 +8,11 @@ enum PatientCommands {
   static let group = DeskGroup(
     "patient", "Find patients in all nations, link callers to them, merge records",
     discussion: """
-      Numbers and names are looked up by keyed hashes, never stored in keys. Searches tell ids and no word about the person; \
-      'quartet fhir export --patient ID' has the whole record.
+      Numbers and names are looked up by keyed hashes, never stored in keys. Searches return ids, not personal \
+      details; 'quartet fhir export --patient ID' has the whole record.
       """,
     examples: [
-      .init("quartet patient find 9434765919", "In whichever nation the record is."),
+      .init("quartet patient find 9434765919", "Search all four nations."),
       .init("quartet patient link ID --encounter ENCOUNTER", "The unknown caller is this patient."),
     ],
     commands: [find, match, list, accesses, register, amend, correctNumber, link, merge, release])
@@ -20,10 +20,10 @@ enum PatientCommands {
   static let patient = ArgumentSpec("PATIENT", "Its id, or Patient/ID.")
 
   private static let find = DeskCommand(
-    "find", "Find the records that have a number",
-    discussion: "All four nations are asked at once. Exit code 1 when nobody has it.",
-    arguments: [ArgumentSpec("NUMBER", "NHS, CHI or health and care number.")], options: DeskWords.asking,
-    examples: [.init("quartet patient find 943-476-5919", "Blanks and hyphens make no difference.")],
+    "find", "Find patients by NHS, CHI or H&C number",
+    discussion: "Searches all four nations in parallel. Exit code 1: no match.",
+    arguments: [ArgumentSpec("NUMBER", "NHS, CHI or H&C number.")], options: DeskWords.asking,
+    examples: [.init("quartet patient find 943-476-5919", "Spaces and hyphens are ignored.")],
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(0), called: "NUMBER")
       let timeout = try desk.invocation.timeout()
@@ -34,28 +34,29 @@ enum PatientCommands {
     })
 
   private static let match = DeskCommand(
-    "match", "Find records by what a caller without a number tells",
+    "match", "Find patients by demographic details",
     discussion: """
-      Those that agree in at least three of the five, best first, in all four nations: so give three. Exit code 1 when nobody agrees.
+      Lists records in all four nations that match at least three of the five details, best first. Give at least \
+      three. Exit code 1: no match.
       """,
     options: [
       OptionSpec("--given", "NAME", "First name."), OptionSpec("--family", "NAME", "Last name."),
       OptionSpec("--birth-date", "DATE", "As 12/4/1961 or 1961-04-12: the day before the month.", .day),
       OptionSpec("--gender", "GENDER", "male, female, other or unknown.", .gender),
-      OptionSpec("--postcode", "POSTCODE", "Of the home.", .postcode),
+      OptionSpec("--postcode", "POSTCODE", "Home postcode.", .postcode),
     ] + DeskWords.asking,
     examples: [
-      .init("quartet patient match --given Ada --family Test --birth-date 1961-04-12", "In how many of five they agree.")
+      .init("quartet patient match --given Ada --family Test --birth-date 1961-04-12", "Shows how many details match.")
     ],
     work: { try await $0.matchPatients() })
 
   private static let register = DeskCommand.operation(
-    "register", "Record a patient",
+    "register", "Register a patient",
     discussion: "A verified number that another active patient has is refused, and that patient named.",
     options: [
-      OptionSpec("--nation", "NATION", "Where the record is at home.", .nation),
+      OptionSpec("--nation", "NATION", "The record's home nation.", .nation),
       OptionSpec("--patient-file", "FILE", "A Patient resource without an id; '-' for standard input."),
-      OptionSpec("--number", "NUMBER", "Instead of a file: NHS, CHI or health and care number."),
+      OptionSpec("--number", "NUMBER", "Instead of a file: NHS, CHI or H&C number."),
       OptionSpec("--verified", nil, "With --number: it was traced to the person."),
     ] + DeskWords.making,
     examples: [.init("quartet patient register --nation wales --patient-file patient.json", "Prints the record's id.")],
@@ -63,14 +64,14 @@ enum PatientCommands {
     answer: { _, patient in DeskAnswer("patient", patient, "\(patient.id)") })
 
   private static let link = DeskCommand.operation(
-    "link", "Make a patient the one whom an encounter is about",
+    "link", "Link an encounter to a patient",
     discussion: """
-      Of an encounter that was opened for somebody unknown: the placeholder's record is replaced by the patient's, and the call \
-      counts as the patient's. The answer says again whether the caller has called before.
+      If it was opened for an unknown patient, the placeholder's record is replaced by the patient's, and the call \
+      counts as the patient's. The answer includes a new repeat-caller check.
       """,
     arguments: [patient],
     options: [OptionSpec("--encounter", "ID", "Which encounter.")] + DeskWords.writing,
-    examples: [.init("quartet patient link ID --encounter ENCOUNTER", "Known from here on.")],
+    examples: [.init("quartet patient link ID --encounter ENCOUNTER", "Identify the caller.")],
     make: { desk in
       _ = try desk.need("--encounter", "which encounter it is about")
       let patient = try await desk.subject(R4.Patient.type, "PATIENT")
@@ -82,23 +83,23 @@ enum PatientCommands {
     answer: { _, result in EncounterDesk.answer(result) })
 
   private static let merge = DeskCommand(
-    "merge", "Say that two records are of one person",
+    "merge", "Merge two records of the same person",
     discussion: """
-      The first becomes inactive and points to the second, which points back; its encounters stay as they are. When somebody else \
-      merges the same records the other way round, one of the two is refused.
+      The first becomes inactive and points to the second, which points back; its encounters are unchanged. Of two \
+      merges in opposite directions, one is refused.
       """,
-    arguments: [ArgumentSpec("DUPLICATE", "The record that is given up."), ArgumentSpec("SURVIVOR", "The one that stays.")],
+    arguments: [ArgumentSpec("DUPLICATE", "The record to deactivate."), ArgumentSpec("SURVIVOR", "The record to keep.")],
     options: DeskWords.writing,
-    examples: [.init("quartet patient merge OTHER ID", "ID stays.")],
+    examples: [.init("quartet patient merge OTHER ID", "Keep ID.")],
     work: { try await $0.merge() })
 
   private static let release = DeskCommand(
-    "release", "Free a number that is registered for a record which never came to be",
+    "release", "Release an NHS, CHI or H&C number whose record was never created",
     discussion: """
-      'quartet encounters check' names such numbers' records. Refused while an active record has the number. Exit code 1 when \
-      nobody has it.
+      'quartet encounters check' reports such records. The command is refused while an active record has the number. \
+      Exit code 1 when nobody has it.
       """,
-    arguments: [ArgumentSpec("NUMBER", "NHS, CHI or health and care number.")], options: DeskWords.reading,
+    arguments: [ArgumentSpec("NUMBER", "NHS, CHI or H&C number.")], options: DeskWords.reading,
     examples: [.init("quartet patient release 9434765919", "Another record can have it now.")],
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(0), called: "NUMBER")

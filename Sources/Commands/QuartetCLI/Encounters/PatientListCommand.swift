@@ -13,13 +13,13 @@ extension PatientCommands {
     "list", "List a patient's allergies, medicines, conditions, observations or appointments",
     discussion: """
       It covers all four nations and all records that were merged, and leaves out what was entered in error. Medicines \
-      are the items of prescriptions. Exit code 75 when a nation did not answer.
+      are prescription items. Exit code 75 when a nation did not answer.
       """,
     arguments: [
       patient, ArgumentSpec("KIND", kinds.map(\.key).joined(separator: ", ") + ".", .one, .word(kinds.map(\.key))),
     ],
     options: DeskWords.asking,
-    examples: [.init("quartet patient list ID medicines", "What was prescribed, and how far each item is.")],
+    examples: [.init("quartet patient list ID medicines", "Prescribed items and their status.")],
     work: { desk in
       guard let type = kinds.first(where: { $0.key == desk.invocation.required(1) })?.value else {
         throw CommandFailure.usage("KIND takes \(kinds.map(\.key).joined(separator: ", "))")

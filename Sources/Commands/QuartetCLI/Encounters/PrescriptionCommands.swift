@@ -6,10 +6,10 @@ import QuartetJSON
 /// `quartet prescription …`: what became of prescriptions.
 enum PrescriptionCommands {
   static let group = DeskGroup(
-    "prescription", "Look at issued prescriptions, cancel them, record what was given out",
-    discussion: "'quartet encounter prescribe' issues one, once, under a number that is used for ever.",
+    "prescription", "Inspect, cancel and dispense prescriptions",
+    discussion: "'quartet encounter prescribe' issues each one once, under a number that is never reused.",
     examples: [
-      .init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Its items, and how far each is."),
+      .init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Its items and their status."),
       .init("quartet prescription list FH123 --nation england", "What a pharmacy has to do."),
     ],
     commands: [status, list, dispense, cancel, cancelItem])
@@ -17,34 +17,34 @@ enum PrescriptionCommands {
   private static let item = ArgumentSpec("ITEM", "The id of one of its items, or MedicationRequest/ID.")
 
   private static let status = DeskCommand(
-    "status", "Print the items of a prescription and where each stands",
+    "status", "Show a prescription's items and their status",
     discussion: """
-      All four nations are asked. Exit code 1 when the number was never used. The page names no medicine; --json has the items \
-      whole.
+      Searches all four nations. Exit code 1 when the number was never used. The summary names no medicine; --json has \
+      the full items.
       """,
     arguments: [ArgumentSpec("NUMBER", "The electronic prescription's number, or a paper form's serial number.")],
     options: [
       OptionSpec(
         "--form", "FORM", "electronic (default) or paper.", .word(PrescriptionForm.allCases.map(\.rawValue)))
     ] + DeskWords.asking,
-    examples: [.init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Whether it was given out.")],
+    examples: [.init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Whether it was dispensed.")],
     work: { try await $0.prescriptionStatus() })
 
   private static let list = DeskCommand(
-    "list", "List items of prescriptions for a pharmacy, latest first",
+    "list", "List a pharmacy's prescription items, latest first",
     arguments: [ArgumentSpec("ODS", "The pharmacy's code.", .one, .organisation)],
-    options: [OptionSpec("--nation", "NATION", "Only those that were issued here. Default all four.", .nation), DeskWords.limit] + DeskWords.asking,
+    options: [OptionSpec("--nation", "NATION", "Only those issued in this nation. Default all four.", .nation), DeskWords.limit] + DeskWords.asking,
     examples: [.init("quartet prescription list FH123 --nation england", "What FH123 was sent.")],
     work: { try await $0.listPrescriptions($0.invocation.required(0)) })
 
   private static let dispense = DeskCommand.operation(
-    "dispense", "Record that an item was given out",
-    discussion: "In whole, or with --partly so that the rest can follow.",
+    "dispense", "Record that an item was dispensed",
+    discussion: "With --partly, the rest can be dispensed later.",
     arguments: [item],
     options: [
       OptionSpec("--pharmacy", "ODS", "Which pharmacy.", .organisation), OptionSpec("--partly", nil, "The rest is still to come."),
     ] + DeskWords.writing,
-    examples: [.init("quartet prescription dispense ITEM --pharmacy FH123", "Given out whole.")],
+    examples: [.init("quartet prescription dispense ITEM --pharmacy FH123", "Dispensed in full.")],
     make: { desk in
       let pharmacy = try desk.need("--pharmacy", "who gave it out")
       return RecordDispense(
@@ -60,8 +60,8 @@ enum PrescriptionCommands {
     })
 
   private static let cancel = DeskCommand.operation(
-    "cancel", "Take a whole prescription back, before anything of it was given out",
-    discussion: "'quartet prescription cancel-item' stops one item, also after others were given out.",
+    "cancel", "Cancel a whole prescription before any of it is dispensed",
+    discussion: "'quartet prescription cancel-item' stops one item, even after others were dispensed.",
     arguments: [item], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet prescription cancel ITEM --reason 'wrong dose'", "All its items are cancelled.")],
     make: { desk in
@@ -75,9 +75,9 @@ enum PrescriptionCommands {
 
   private static let cancelItem = DeskCommand.operation(
     "cancel-item", "Stop one item of a prescription, or what is left of it",
-    discussion: "The other items stay as they are. An item of which a part was given out gets the status stopped.",
+    discussion: "The other items are unchanged. A partly dispensed item gets the status stopped.",
     arguments: [ArgumentSpec("ITEM", "Its id, or MedicationRequest/ID.")], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet prescription cancel-item ITEM --reason allergy", "No more of it is given out.")],
+    examples: [.init("quartet prescription cancel-item ITEM --reason allergy", "No more of it is dispensed.")],
     make: { desk in
       let reason = try desk.need("--reason", "why it is stopped")
       return CancelItem(try await desk.subject(R4.MedicationRequest.type, "ITEM"), reason: reason)

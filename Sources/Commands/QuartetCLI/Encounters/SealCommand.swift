@@ -7,20 +7,20 @@ enum SealCommand {
   static let command = DeskCommand(
     "seal", "Bind a new cluster to your index keys",
     discussion: """
-      Run it before the first patient is stored. From then on a command or service with other keys, or with none, is \
-      refused. Running it again changes nothing. See 'quartet help index-keys'.
+      Stores a key fingerprint (seal). Run it before the first patient is stored. From then on a command or service \
+      with other keys, or with none, is refused. Running it again changes nothing. See 'quartet help index-keys'.
 
-      A seal is false if the services' own keys do not match it. It stops all operations in its nation, until an \
-      administrator replaces it. That is refused if the nation's patients were indexed with other keys than those given.
+      If the fingerprint does not match the services' keys, all operations in its nation stop until an administrator \
+      replaces it. That is refused if the nation's patients were indexed with other keys than those given.
       """,
     options: [
-      OptionSpec("--replace", nil, "Replace a false seal."),
-      OptionSpec("--nation", "NATION", "Whose seal to replace.", .nation),
-      OptionSpec("--force", nil, "Replace it although patients were stored under it."),
+      OptionSpec("--replace", nil, "Replace a mismatched fingerprint."),
+      OptionSpec("--nation", "NATION", "The nation of that fingerprint.", .nation),
+      OptionSpec("--force", nil, "Replace it even if patients were stored under it."),
     ] + DeskWords.reading,
     examples: [
       .init("quartet encounters seal --index-keys index-keys.json", "Once, after 'quartet cluster init'."),
-      .init("quartet encounters seal --replace --nation wales --index-keys index-keys.json", "After a false seal."),
+      .init("quartet encounters seal --replace --nation wales --index-keys index-keys.json", "After a mismatch."),
     ],
     work: { try await run($0) })
 

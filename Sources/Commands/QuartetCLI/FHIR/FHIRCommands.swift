@@ -10,75 +10,75 @@ import QuartetImport
 /// `quartet fhir import` and `export`.
 enum FHIRCommands {
   static let spec = CommandSpec(
-    "fhir", "Bring FHIR R4 resources in and get them out again",
+    "fhir", "Import and export FHIR R4 resources",
     examples: [
-      .init("quartet fhir import day.ndjson", "What is wrong is named, the rest goes in."),
-      .init("quartet fhir export --out all.ndjson", "One resource a line, as it is stored."),
+      .init("quartet fhir import day.ndjson", "Report invalid resources and import the rest."),
+      .init("quartet fhir export --out all.ndjson", "One resource per line, as stored."),
     ],
     children: [importSpec, exportSpec])
 
   private static let importSpec = CommandSpec(
-    "import", "Store resources out of files: bundles, single resources, one a line",
+    "import", "Import bundles, single resources or NDJSON files",
     discussion: """
       A file holds one JSON text (a resource, or a Bundle of type transaction, batch, collection, document, message or \
-      searchset), or one such text a line (NDJSON), in UTF-8 or UTF-16, also packed by gzip. Every resource is checked by the \
-      structure of FHIR R4; what is wrong is named by file, line, path and reason and left out, with all that refers to it, \
-      while the rest goes in. Numbers keep their text, and extensions stay. A member that R4 does not have is refused: it is \
-      misspelt, or of another version. The entries of a bundle are taken each for itself, whatever the bundle's type.
+      searchset), or one such text per line (NDJSON), in UTF-8 or UTF-16, optionally gzipped. Every resource is \
+      validated against the structure of FHIR R4. Invalid ones are reported by file, line, path and reason, and \
+      skipped with everything that refers to them. Numbers keep their text, and extensions stay. Fields that R4 does \
+      not define are refused. Bundle entries are imported independently, whatever the bundle's type.
 
-      An id means something within its source alone, as suppliers number their patients from 1. --source names the source; \
-      a bundle whose entries have addresses (fullUrl) tells it itself. What the source calls a record is remembered, so that \
-      the next import finds it, and commands take it as SOURCE/ID. Without a source a resource keeps its id, and what may be \
-      another supplier's is refused. Ids of entries that are to be created (POST) are placeholders for their bundle. Ids that \
-      were made here stay, so that an export can be imported again.
+      Ids are scoped to their source, because suppliers' ids overlap. --source names the source; a bundle with fullUrl \
+      addresses names its own. A record's source id is stored, so that the next import finds it, and commands take it \
+      as SOURCE/ID. Without a source a resource keeps its id, and one that may be another supplier's is refused. Ids \
+      of entries that are to be created (POST) are placeholders for their bundle. Quartet's own ids are kept, so that \
+      an export can be imported again.
 
-      A patient whose number is on record is that person, unless date of birth, given name, gender or birth order contradict \
-      it. Then the patient is refused with the reasons, and so is what refers to the patient. No record ever becomes \
-      another person's.
+      A patient with a known NHS, CHI or H&C number is matched to that record, unless date of birth, given name, \
+      gender or birth order contradict it. Then the patient is refused with the reasons, and so is what refers to the \
+      patient. No record ever becomes another person's.
 
-      References are resolved by fullUrl, relative or absolute, with a version, or by a condition (Patient?identifier=…), \
-      among all files of the command, in whatever order they come.
+      References are resolved by fullUrl, relative or absolute, with a version, or by a condition \
+      (Patient?identifier=…), across all the files, in any order.
 
-      Each resource goes to the nation where it is at home: that of its patient's record. Of a new patient the number tells it \
-      (CHI: Scotland; health and care: Northern Ireland; NHS: England, or Wales with --nation wales), before that a tag of \
-      system https://quartet.example/CodeSystem/home. Where nothing does it is what its bundle's other resources say, else \
-      --nation, else England, with a warning.
+      Each resource goes to its patient's home nation. For a new patient, a tag of system \
+      https://quartet.example/CodeSystem/home decides, or else the number (CHI: Scotland; H&C: Northern Ireland; NHS: \
+      England, or Wales with --nation wales). The fallbacks are the bundle's other resources, then --nation, then \
+      England with a warning.
 
-      The same resource imported twice is stored once. An import that was broken off goes on where it was when the same \
-      command is given again. Of a resource that is stored with another content nothing is changed, unless --replace is given.
+      The same resource imported twice is stored once. Repeat the command to resume an interrupted import. A stored \
+      resource with different content is not changed unless --replace is given.
 
-      Exit code 0: all is in; 75: some were refused and are listed; 2 to 4 and above: it could not run, or not to the end, and \
-      may be started again.
+      Exit code 0: all imported; 75: some were refused and are listed; 2 to 4 and above: it could not start or finish, \
+      and can be repeated.
       """,
     arguments: [ArgumentSpec("FILE", "A file, or '-' for standard input. At least one.", .any)],
     options: [
       OptionSpec(
         "--source", "NAME[,NAME…]",
-        "Whose ids the files use: a name of your choice or the address of a server. One for all files, or one for each."),
-      OptionSpec("--nation", "NATION", "Where resources go that nothing tells a home of.", .nation),
-      OptionSpec("--replace", nil, "Put a new version in the place of imported resources that differ."),
+        "The source of the ids: a name of your choice or the address of a server. One for all files, or one for each."),
+      OptionSpec("--nation", "NATION", "The nation for resources with no known home.", .nation),
+      OptionSpec("--replace", nil, "Update previously imported resources that differ."),
       OptionSpec(
-        "--strict", nil, "Refuse identifiers that break their rules (check digits, ranges) instead of warning of them."),
-      OptionSpec("--unknown-types", nil, "Take resources of types that R4 does not have, with little checked."),
-      OptionSpec("--from-start", nil, "Begin at the beginning, whatever an earlier run has done."),
-      OptionSpec("--in-flight", "N", "Transactions under way at once. Default 48.", .wholeNumber), IndexKeyFile.option,
+        "--strict", nil, "Refuse invalid identifiers (check digits, ranges) instead of warning."),
+      OptionSpec("--unknown-types", nil, "Accept resource types outside R4, with minimal validation."),
+      OptionSpec("--from-start", nil, "Start from the beginning instead of resuming."),
+      OptionSpec("--in-flight", "N", "Concurrent transactions. Default 48.", .wholeNumber), IndexKeyFile.option,
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet fhir import day.ndjson", "What 'quartet generate' wrote."),
-      .init("quartet fhir import a/*.ndjson --source supplier-a", "All files of one supplier, who numbers patients from 1."),
-      .init("quartet fhir import a.ndjson b.ndjson --source a,b", "Those of two."),
+      .init("quartet fhir import a/*.ndjson --source supplier-a", "All files of one supplier."),
+      .init("quartet fhir import a.ndjson b.ndjson --source a,b", "Files of two suppliers."),
       .init("quartet fhir import - --json < bundle.json", "The report as JSON."),
     ],
     action: .asynchronous { try await runImport($0) })
 
   private static let exportSpec = CommandSpec(
-    "export", "Write resources as they are stored, one a line",
+    "export", "Export resources as stored, one per line",
     discussion: """
-      Each nation's keyspace is written as of one revision, whatever is written meanwhile; the revisions stand in the report \
-      on standard error. Resources entered in error are among them. What was imported comes out as it went in, with its references resolved.
+      Each nation's keyspace is exported at one revision, which is reported on standard error. Resources entered in \
+      error are included. What was imported comes out as it went in, with its references resolved.
 
-      An export needs a majority, unless --max-age is given. Then each keyspace comes from one node's own state, and the \
+      An export needs a quorum, unless --max-age is given. Then each keyspace comes from one node's own state, and the \
       report names the node and says how old that state was when its export began. Newer writes are missing.
       """,
     options: [
@@ -86,15 +86,15 @@ enum FHIRCommands {
       OptionSpec("--nation", "NATION", "Only this nation's keyspace. Default all four.", .nation),
       OptionSpec("--patient", "ID", "Only this person's whole record, with merged records; ID or SOURCE/ID."),
       OptionSpec("--encounter", "ID", "Only this Encounter and what refers to it; ID or SOURCE/ID."),
-      OptionSpec("--revision", "REV", "As it was at this revision; with --nation, as each keyspace has its own.", .wholeNumber),
-      OptionSpec("--max-age", "TIME", "Take one node's own state if it is no older. Works without a majority.", .duration),
+      OptionSpec("--revision", "REV", "Export at this revision. Needs --nation, as revisions are per keyspace.", .wholeNumber),
+      OptionSpec("--max-age", "TIME", "Allow a stale read from one node, up to this age. Needs no quorum.", .duration),
       OptionSpec("--node", "NAME", "With --max-age: ask this node only."),
-      OptionSpec("--out", "FILE", "Where to write. Default standard output."), DeskWords.purpose, DeskWords.reader,
+      OptionSpec("--out", "FILE", "The output file. Default standard output."), DeskWords.purpose, DeskWords.reader,
       IndexKeyFile.option,
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet fhir export --out all.ndjson", "Everything, of all four nations."),
+      .init("quartet fhir export --out all.ndjson", "All four nations."),
       .init("quartet fhir export --type Patient,Encounter --nation wales", "To standard output."),
       .init("quartet fhir export --max-age 30d --node wales-1 --out all.ndjson", "What a surviving node has."),
     ],

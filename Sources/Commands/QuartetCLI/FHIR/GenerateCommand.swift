@@ -7,27 +7,27 @@ import QuartetSystem
 /// `quartet generate`: synthetic encounters as files.
 enum GenerateCommand {
   static let spec = CommandSpec(
-    "generate", "Write made-up encounters as FHIR: nobody in them exists",
+    "generate", "Generate synthetic FHIR encounters",
     discussion: """
-      Four nations' calls to 111 and 999 at the volumes and in the mix of a winter weekend's peak day, with what they came \
-      to: as many as asked for, the last of them just now. The same --encounters, --seed and --at give the same file. Patients \
-      have valid numbers of ranges for tests; one in ten is not identified, 3 % of calls are somebody's third within 96 hours, \
-      8 % are of patients at home in another nation.
+      Generates 111 and 999 calls and their outcomes in four nations, with the rate and mix of a winter weekend's peak \
+      day, ending about now. The same --encounters, --seed and --at give the same file. Patients have valid numbers \
+      from test ranges; one in ten is not identified, 3 % of calls are somebody's third within 96 hours, 8 % are for \
+      patients from another nation.
 
-      Give the result to 'quartet fhir import'. Of a patient's number a store takes one patient, so import what one seed \
-      gave, or other seeds into another store.
+      Give the result to 'quartet fhir import'. An NHS, CHI or H&C number belongs to one patient, so import only one \
+      seed's output into a cluster.
       """,
     options: [
       OptionSpec("--encounters", "N", "How many. Default 1000."),
-      OptionSpec("--seed", "S", "Another number gives other encounters. Default 2026."),
+      OptionSpec("--seed", "S", "The random seed. Default 2026."),
       OptionSpec("--at", "TIME", "When they end, as 2026-01-10T09:30:00Z. Default the last full ten minutes."),
       OptionSpec(
         "--format", "ndjson|bundles",
-        "One resource a line, or one transaction bundle a line for each encounter. Default ndjson."),
+        "One resource, or one encounter's transaction bundle, per line. Default ndjson."),
       OptionSpec(
         "--full", nil,
         "Encounters of real size: 18 to 132 KB each instead of 8, with triage, bookings and prescriptions."),
-      OptionSpec("--out", "FILE", "Where to write. Default standard output."),
+      OptionSpec("--out", "FILE", "The output file. Default standard output."),
     ],
     examples: [
       .init("quartet generate --encounters 10000 --out day.ndjson", "60,000 resources in a file."),

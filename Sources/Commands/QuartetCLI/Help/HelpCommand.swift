@@ -22,16 +22,16 @@ enum HelpCommand {
     })
 
   static let help = CommandSpec(
-    "help", "Print the page of a command or a topic",
+    "help", "Show help for a command or topic",
     discussion: "Topics: " + topics.map(\.name).joined(separator: ", ") + ".",
-    arguments: [ArgumentSpec("TOPIC", "The words of a command, or a topic.", .any)],
+    arguments: [ArgumentSpec("TOPIC", "A command or topic.", .any)],
     options: [
       OptionSpec("--man", "Print all pages as a man page."),
       OptionSpec("--completions", "Print completions for bash."),
     ],
     examples: [
       .init("quartet help kv put", "The same as 'quartet kv put --help'."),
-      .init("quartet help exit-codes", "What the numbers mean that commands end with."),
+      .init("quartet help exit-codes", "List the exit codes."),
     ],
     action: .blocking { invocation in
       if invocation.has("--man") || invocation.has("--completions") {
@@ -78,7 +78,7 @@ enum HelpCommand {
 
   private static let exitCodes: String = {
     var lines = [
-      "Exit codes. Of writes, 2 and 4 mean that nothing was changed, 3 that nobody knows yet.", "",
+      "Exit codes. For writes, 2 and 4 mean that nothing was changed, and 3 that the outcome is unknown.", "",
     ]
     for code in ExitCode.all {
       let number = String(repeating: " ", count: 5 - "\(code.number)".count) + "\(code.number)  "
@@ -90,16 +90,16 @@ enum HelpCommand {
   }()
 
   private static let json = """
-    JSON output (--json). Members are added in later versions and never change their meaning or go.
+    JSON output (--json). Later versions may add fields, but never remove one or change its meaning.
 
     Every answer of 'quartet kv' has a header, which says where it comes from:
       "header": {"keyspace", "revision", "node", "nation", "cluster", "term"}
-    and a stale one "age_ms" beside it: the answer held at some moment at most so long ago.
+    A stale read also has "age_ms", the maximum age of its data.
 
     A row:
       {"key", "value", "create_revision", "mod_revision", "version", "bytes", "digest"}
-    Bytes that are no UTF-8 stand in Base64 under "key_base64" or "value_base64" instead. --base64 and --hex
-    do so with every value ("value_base64", "value_hex"). An encrypted row has "key_id". It has its plain value with
+    Bytes that are not UTF-8 appear in Base64 under "key_base64" or "value_base64" instead. --base64 and --hex
+    do so with every value ("value_base64", "value_hex"). An encrypted row has "key_id". It has its plaintext with
     --index-keys, its stored bytes with --hex or --base64 alone, and otherwise no value.
 
       kv get        {"header", "found", "row"}
@@ -117,7 +117,7 @@ enum HelpCommand {
                         "drains": [{"kind", "name", "nodes": […], "by", "at", "undo"}]}
       cluster callers   {"callers": [{"name", "keyspace", "used", "share", "refused", "met": […]}],
                         "untold": […]}; "used" and "share" have "bytes", "sessions", "leases",
-                        "watchers" and "remembered", and a share of null has no bound.
+                        "watchers" and "remembered", and a null quota ("share") is unlimited.
       cluster isolate   {"state", "steps": […], "margin", "took_ms", "pause_ms", "nodes_unaware": […],
                         "nodes_lacking_entries": […], "keyspaces_without_writes": […], "changes_waiting": […]};
                         readmit and drill have those of them that apply.
@@ -128,7 +128,7 @@ enum HelpCommand {
       cluster transfer  {"keyspace", "leader", "term"}
       cluster drain     {"kind", "name", "nodes": […], "changed", "state",
                         "pending": [{"keyspace", "leader", "cause"}]}; "state" is "done" or "partly".
-                        With --undo, "still_drained": […] takes the place of "pending".
+                        With --undo, "still_drained": […] replaces "pending".
       cluster replace   {"state", "steps": […], "margin", "members": […], "not_working": […]}; also add,
                         remove and apply. "state" is planned, recorded or done.
       cluster upgrade   {"feature_level", "raised", "margin",
@@ -143,13 +143,13 @@ enum HelpCommand {
       simulate          {"seeds", "failures": [{"seed", "violation", "replay"}], …}
 
     Every change by 'quartet encounter', 'patient', 'dispatch', 'callback', 'appointment', 'prescription':
-      {"request", "keyspace", "repeat", "revision", …} and what was changed by what it is: "encounter", "task",
+      {"request", "keyspace", "repeat", "revision", …} and the changed resources by kind: "encounter", "task",
       "callback", "appointment", "item", "patient", each {"reference": "Type/id", "version"}; a claim's "lease" and "until".
-      "repeat": the request had been carried out before, and this is what it gave then; "revision" is left out then.
+      "repeat": the request was already applied, and this is its original result, without "revision".
 
     Errors are one line of JSON on standard error:
       {"error", "code", "outcome", "message"}
-    "error" is a name that does not change, "code" the exit code, "outcome" one of notApplied, applied, unknown.
+    "error" is a stable name, "code" the exit code, "outcome" one of notApplied, applied, unknown.
     A warning there is one line too: {"warning", "message"}.
 
     """
@@ -176,44 +176,44 @@ enum HelpCommand {
         ]
       }
 
-    All compares must hold for "success" to run, else "failure" runs; either at one revision, or nothing.
-    A compare names one of value, version, create_revision, mod_revision, and is: equal (when left out),
-    not-equal, greater, less; a value is equal or not-equal. A key that is not there has version 0.
-    Keys and values are texts, or {"base64": "…"} or {"hex": "…"} for any bytes.
+    All compares must hold for "success" to run; otherwise "failure" runs. Either runs atomically, at one revision.
+    A compare names one of value, version, create_revision, mod_revision, and is: equal (the default),
+    not-equal, greater, less; a value is equal or not-equal. A missing key has version 0.
+    Keys and values are strings, or {"base64": "…"} or {"hex": "…"} for any bytes.
     Exit code 0: the compares held; 1: they did not, and "failure" ran.
 
     """
 
   private static let clusterFile = """
-    The cluster's file. Commands find the cluster by --cluster FILE, else $QUARTET_CLUSTER, else the file
-    .quartet/cluster.json in the working directory or the nearest directory above that has one.
+    The cluster file. Commands find the cluster by --cluster FILE, else $QUARTET_CLUSTER, else the file
+    .quartet/cluster.json in the working directory or the nearest parent directory that has one.
 
       {"nodes": [{"name": "england-1", "nation": "england", "supplier": "A", "pid": 4711,
                   "client": "127.0.0.1:7400", "peer": "127.0.0.1:7401", "http": "127.0.0.1:7402"}]}
 
-    'quartet dev' writes it and keeps it true while nodes die and are started again; pid 0 is a node that
-    does not run. It is replaced in one step, so a reader always sees a whole file. A topology file (see
-    cluster/five-nodes.topology) can be given in its place. For the member "tls" see 'quartet help tls'.
+    'quartet dev' writes it and keeps it current as nodes stop and restart; pid 0 is a node that
+    is not running. It is replaced atomically, so a reader always sees a whole file. A topology file (see
+    cluster/five-nodes.topology) can be given instead. For the field "tls" see 'quartet help tls'.
 
     """
 
   private static let indexKeys = """
-    Keys of the encounters. They stand in a file, which --index-keys FILE or $QUARTET_INDEX_KEYS names. All services of one
-    store use the same file, and no node's machine may have it:
+    Index and data keys are in the file that --index-keys FILE or $QUARTET_INDEX_KEYS names. All services of one
+    cluster use the same file, and no node's machine may have it:
 
       {"england": "…", "scotland": "…", "wales": "…", "northern-ireland": "…", "demographics": "…", "data": ["…"]}
 
-    Each key is 64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints, and none is another's. Keep the file as you keep
-    passwords, and a copy apart. Without a file keys for development are used, which everybody knows.
+    Each key is 64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints, and all must differ. Protect the file like
+    a password, and keep a copy elsewhere. Without a file, publicly known development keys are used.
 
-    The first five are the index keys. People are found by their numbers and names through rows whose keys are keyed hashes
-    (HMAC-SHA-256), so the keys of the store give away nobody's number. 'quartet encounters seal' binds each keyspace to them.
+    The first five are the index keys. Names and NHS, CHI or H&C numbers are indexed by keyed hashes
+    (HMAC-SHA-256), so row keys do not reveal them. 'quartet encounters seal' binds each keyspace to them.
     Without it, the first operation in a keyspace does. Other keys are then refused with code wrong-index-keys. To change
-    them, export all and import it into a new cluster.
+    them, export everything and import it into a new cluster.
 
     "data" lists the keys that encrypt every value, the oldest first. A lost data key loses the data and its backups. If the
-    list begins with "clear", values that are not encrypted count too, and a new store stays in clear. A file without "data"
-    means ["clear"]. 'quartet encounters encrypt' moves a store to the last key.
+    list begins with "clear", plaintext values are accepted too, and a new cluster stays unencrypted. A file without "data"
+    means ["clear"]. 'quartet encounters encrypt' re-encrypts the data with the last key.
 
     """
 }

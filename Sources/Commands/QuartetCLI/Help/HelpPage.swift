@@ -25,7 +25,7 @@ struct HelpPage {
     }
     if !spec.children.isEmpty {
       let name = (["quartet"] + path + ["COMMAND", "--help"]).joined(separator: " ")
-      lines += ["", "'\(name)' tells more of each."]
+      lines += ["", "'\(name)' describes each one."]
     }
     return lines.joined(separator: "\n") + "\n"
   }

@@ -8,9 +8,9 @@ enum WatchCommand {
   static let spec = CommandSpec(
     "watch", "Print the changes of a key or a range as they happen",
     discussion: """
-      One line for each change: revision, put or delete, key and value, with tabs between them. With --json, one line of \
-      JSON for each update, also when nothing has changed. It goes on through the loss of nodes, and says on standard error \
-      when it may be behind. To resume, give the last revision as --after.
+      One line for each change: revision, put or delete, key and value, tab-separated. With --json, one line of JSON \
+      for each update, even when nothing has changed. It survives node failures, and says on standard error when it \
+      may be behind. To resume, give the last revision as --after.
       """,
     arguments: [
       ArgumentSpec("KEY", "The key, the first key, or the prefix."),

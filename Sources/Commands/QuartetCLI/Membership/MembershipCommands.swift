@@ -9,22 +9,23 @@ enum MembershipCommands {
 
   static let lossOption = OptionSpec(
     "--accept-loss-of", "LIST",
-    "What the cluster may become unable to lose, with commas between: 'supplier B, nation wales, node wales-1'.")
+    "Failures that the cluster need no longer tolerate: 'supplier B, nation wales, node wales-1'.")
 
   private static let options = [
     OptionSpec("--plan", nil, "Show what would change, and change nothing."),
     lossOption,
-    OptionSpec("--no-wait", nil, "End as soon as the change is recorded."),
+    OptionSpec("--no-wait", nil, "Exit as soon as the change is recorded."),
     CommandTree.timeoutOption, CommandTree.clusterOption,
   ]
 
   private static let common = """
-    The command records the change and watches it. The nodes carry it out, also if the command is ended; 'quartet \
-    cluster status' shows how far they are. It is safe to repeat. Exit code 0: done; 2: refused, and nothing was changed.
+    The command records the membership change and waits. The nodes complete it even if the command is interrupted; \
+    'quartet cluster status' shows progress. It is safe to repeat. Exit code 0: done; 2: refused, and nothing was \
+    changed.
     """
 
   private static let replace = CommandSpec(
-    "replace", "Put a blank node in the place of a lost one",
+    "replace", "Replace a lost node with an empty one",
     discussion: """
       First start the node with an empty data directory. It copies all data, and votes when it has caught up. The old \
       disk is refused from then on.
@@ -33,7 +34,7 @@ enum MembershipCommands {
       """,
     arguments: [ArgumentSpec("NODE", "The node to replace.")],
     options: [
-      OptionSpec("--by", "ADDRESS", "The blank node's client address, if it is not NODE's. It may have another name.")
+      OptionSpec("--by", "ADDRESS", "The new node's client address, if it is not NODE's. It may have another name.")
     ] + options,
     examples: [
       .init("quartet cluster replace england-2", "The same machine with a new disk."),
@@ -45,36 +46,36 @@ enum MembershipCommands {
     })
 
   private static let add = CommandSpec(
-    "add", "Add a blank node to the cluster",
+    "add", "Add an empty node to the cluster",
     discussion: "First start the node with an empty data directory. It votes when it has caught up.\n\n\(common)",
     arguments: [ArgumentSpec("ADDRESS", "Its client address, host:port.")], options: options,
-    examples: [.init("quartet cluster add 10.1.3.2:7400 --plan", "See what the cluster could lose with it.")],
+    examples: [.init("quartet cluster add 10.1.3.2:7400 --plan", "Preview the resulting fault tolerance.")],
     action: .asynchronous { invocation in
       try await MembershipChange.run(invocation) { try await $0.add(at: invocation.required(0)) }
     })
 
   private static let remove = CommandSpec(
-    "remove", "Take a node out of the cluster",
-    discussion: "A node that leads transfers leadership first. It can come back only with an empty disk.\n\n\(common)",
-    arguments: [ArgumentSpec("NODE", "The node to remove. It may run or be lost.")], options: options,
-    examples: [.init("quartet cluster remove wales-2 --accept-loss-of 'supplier A'", "Though A is then needed.")],
+    "remove", "Remove a node from the cluster",
+    discussion: "A leader transfers leadership first. It can rejoin only with an empty disk.\n\n\(common)",
+    arguments: [ArgumentSpec("NODE", "The node to remove. It may be up or down.")], options: options,
+    examples: [.init("quartet cluster remove wales-2 --accept-loss-of 'supplier A'", "Quorum then needs A.")],
     action: .asynchronous { invocation in
       let node = try name(invocation.required(0))
       return try await MembershipChange.run(invocation) { try $0.remove(node) }
     })
 
   private static let apply = CommandSpec(
-    "apply", "Make the cluster what a topology file describes",
+    "apply", "Change the cluster to match a topology file",
     discussion: """
-      Adds the nodes that are new in the file, replaces those that answer with an empty disk, and removes those that the \
-      file lacks, as one change. It also records addresses, labels and the goals under 'survives', and places the \
-      voters as 'ruled-at-home' says. On a terminal it asks before it removes a node, lowers a goal or changes which \
-      nations are ruled at home.
+      Adds the nodes that are new in the file, replaces those that answer with an empty disk, and removes those that \
+      the file lacks, as one membership change. It also records addresses, labels and the goals under 'survives', and \
+      places the voters as 'ruled-at-home' says. On a terminal it asks before it removes a node, lowers a goal or \
+      changes which nations have a local quorum.
 
       \(common)
       """,
     arguments: [ArgumentSpec("FILE", "A topology file.")],
-    options: [OptionSpec("--yes", nil, "Do not ask.")] + options,
+    options: [OptionSpec("--yes", nil, "Do not ask for confirmation.")] + options,
     examples: [.init("quartet cluster apply nodes.topology --plan", "Show the difference.")],
     action: .asynchronous { invocation in
       let file = try TopologyFile(reading: invocation.required(0))

@@ -7,7 +7,7 @@ import QuartetTopology
 /// `quartet cluster settings`
 enum SettingsCommand {
   static let spec = CommandSpec(
-    "settings", "Print the settings file of a node on a machine of its own",
+    "settings", "Print a node's settings file from a topology",
     discussion: "For /etc/quartet/node.conf. It expects root.pem, node.pem and node.key in /etc/quartet/tls.",
     arguments: [ArgumentSpec("NODE", "The node's name.")],
     options: [OptionSpec("--topology", "FILE", "A topology file that describes the nodes.")],

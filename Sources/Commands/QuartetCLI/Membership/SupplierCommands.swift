@@ -13,60 +13,60 @@ enum SupplierCommands {
   private static let arguments = [
     ArgumentSpec("WHAT", "The word 'supplier'.", .one, .word(["supplier"])), ArgumentSpec("NAME", "The supplier."),
   ]
-  private static let yes = OptionSpec("--yes", nil, "Do not ask.")
+  private static let yes = OptionSpec("--yes", nil, "Do not ask for confirmation.")
   private static let options = [
     OptionSpec("--plan", nil, "Show what would change, and change nothing."), CommandTree.timeoutOption,
     CommandTree.clusterOption,
   ]
 
   private static let isolate = CommandSpec(
-    "isolate", "Shut a supplier out: its nodes, services, persons and tokens",
+    "isolate", "Block a supplier's nodes, services, people and tokens",
     discussion: """
       Shows the plan, and asks on a terminal. Then the other nodes close all connections of the supplier, take over \
-      leadership, refuse its certificates for good, and drop its votes in one change. The supplier's nodes need not \
-      answer. Goals do not stand in the way.
+      leadership, refuse its certificates permanently, and drop its votes in one membership change. The supplier's \
+      nodes need not answer. Survival goals do not block it.
 
-      It refuses if the other nodes that answer are no majority. It ends with 75 if a nation that is ruled at home is \
-      cut off, and so cannot hear of it yet. It is safe to repeat. Only 'quartet cluster readmit' \
-      takes the supplier back, with new keys and empty disks.
+      It refuses if the other reachable nodes are not a quorum. It exits with 75 if a nation with a local quorum is \
+      partitioned and cannot apply it yet. It is safe to repeat. Only 'quartet cluster readmit' reverses it, with new \
+      keys and empty disks.
       """,
     arguments: arguments,
-    options: [OptionSpec("--reason", "TEXT", "Why. Status shows it to everybody."), yes] + options,
-    examples: [.init("quartet cluster isolate supplier B --reason ransomware", "Writes go on.")],
+    options: [OptionSpec("--reason", "TEXT", "The reason, which status shows to everybody."), yes] + options,
+    examples: [.init("quartet cluster isolate supplier B --reason ransomware", "Writes continue.")],
     action: .asynchronous { try await runIsolation($0) })
 
   private static let readmit = CommandSpec(
-    "readmit", "Take an isolated supplier back, with a new authority and blank nodes",
+    "readmit", "Readmit an isolated supplier with a new authority and empty nodes",
     discussion: """
-      First make the supplier a new authority and new keys, and start its nodes with empty data directories. They copy \
-      all data as learners, are compared with the other nodes, and only then vote. Everything that the supplier had \
-      before stays refused.
+      First issue the supplier a new authority and new keys, and start its nodes with empty data directories. They \
+      copy all data as learners, are compared with the other nodes, and only then vote. Everything that the supplier \
+      had before stays refused.
 
-      If the command is ended, the nodes stay learners: repeat it. From then on only the authorities that this command \
-      has named are accepted, so run it again when the supplier changes its authority's key.
+      If the command is interrupted, the nodes stay learners: repeat it. From then on only the authorities that this \
+      command has named are accepted, so run it again when the supplier changes its authority's key.
       """,
     arguments: arguments,
     options: [
-      OptionSpec("--authority", "FILE", "The certificate of the supplier's new authority. It is needed with TLS."),
+      OptionSpec("--authority", "FILE", "The certificate of the supplier's new authority. Required with TLS."),
       OptionSpec(
-        "--nodes", "ADDRESSES", "The blank nodes' client addresses, with commas between. Default: those of before."),
+        "--nodes", "ADDRESSES", "The empty nodes' client addresses, comma-separated. Default: the previous ones."),
       MembershipCommands.lossOption,
     ] + options,
     examples: [.init("quartet cluster readmit supplier B --authority pki/b/authority.pem", "All its nodes.")],
     action: .asynchronous { try await runReadmission($0) })
 
   private static let drill = CommandSpec(
-    "drill", "Prove that a supplier may be lost or a nation cut off, and measure the pause of writes",
+    "drill", "Test a supplier outage or a nation's partition, and measure the write pause",
     discussion: """
-      Asks on a terminal. Then the other nodes stop talking to the supplier's nodes, while the command writes to every \
-      keyspace. Its writes change no row. The supplier's services keep their connections.
+      Asks for confirmation on a terminal. Then the other nodes stop talking to the supplier's nodes, while the \
+      command writes to every keyspace. Its writes change no row. The supplier's services keep their connections.
 
-      A nation's drill cuts the links over its border in the same way. If the nation is ruled at home, its own nodes \
-      must go on writing to its keyspace. If they stop for 2 s, the command ends the drill.
+      A nation's drill partitions it in the same way. If the nation has a local quorum, its own nodes must keep \
+      writing to its keyspace. If they stop for 2 s, the command ends the drill.
 
-      Each node ends the drill by itself after 30 s, and at once if a keyspace loses its majority. The command refuses \
-      unless status says that the supplier may be lost. Exit code 0: proven, and status shows that from now on; 75: not \
-      proven.
+      Each node ends the drill by itself after 30 s, and at once if a keyspace loses its quorum. The command refuses \
+      unless status says that the supplier may be lost. Exit code 0: passed, and status shows that from now on; 75: \
+      not proven.
       """,
     arguments: [
       ArgumentSpec("WHAT", "The word 'supplier' or 'nation'.", .one, .word(["supplier", "nation"])),
@@ -74,7 +74,7 @@ enum SupplierCommands {
     ],
     options: [
       OptionSpec(
-        "--for", "TIME", "How long writes must go on without the supplier. Default 5s, at most 20s.", .duration),
+        "--for", "TIME", "How long writes must continue without the supplier. Default 5s, at most 20s.", .duration),
       yes,
     ] + options,
     examples: [

@@ -7,12 +7,12 @@ import QuartetWire
 /// `quartet cluster upgrade`
 enum UpgradeCommand {
   static let spec = CommandSpec(
-    "upgrade", "Show which program each node runs, and end an upgrade",
+    "upgrade", "Show each node's version, or finish a rolling upgrade",
     discussion: """
-      Nodes write nothing that the program before cannot read until the cluster's feature level is raised. --finish \
-      raises it to the highest level that every node can apply. After that no node can go back to an older program. It \
-      is refused (exit code 2) while a node does not answer or still has to be upgraded. The column MAY STOP NOW says \
-      whether writes go on without a node.
+      Until the cluster's feature level is raised, nodes write only what the previous version can read. --finish \
+      raises it to the highest level that every node supports. After that no node can be downgraded. It is refused \
+      (exit code 2) while a node does not answer or still has to be upgraded. The column MAY STOP NOW says whether \
+      writes continue without a node.
       """,
     options: [
       OptionSpec("--finish", nil, "Raise the feature level."), CommandTree.timeoutOption, CommandTree.clusterOption,

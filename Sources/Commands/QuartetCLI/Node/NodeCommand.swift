@@ -9,35 +9,36 @@ enum NodeCommand {
   static let spec = CommandSpec(
     "node", "Run one node in this process",
     discussion: """
-      Reads its settings from a file; --print-config prints one with every knob explained. A node serves once it belongs \
-      to a cluster ('quartet cluster init', which 'quartet dev' does by itself). SIGTERM or Ctrl-C stops it gracefully: \
-      leadership is handed over and what was accepted is made durable; a second signal ends it at once, which is safe too. \
-      SIGHUP does not stop it. Renewed TLS files are taken up without a signal, and changed settings need a restart.
+      Reads its settings from a file; --print-config prints one with every setting explained. A node serves once it \
+      belongs to a cluster ('quartet cluster init', which 'quartet dev' does by itself). SIGTERM or Ctrl-C stops it \
+      gracefully: leadership is transferred and accepted writes are made durable; a second signal ends it at once, \
+      which is safe too. SIGHUP does not stop it. Renewed TLS files are reloaded without a signal, and changed \
+      settings need a restart.
 
-      'quartet-drill node' takes two options more to be used, for drills: --power-loss-vfs and --fault-file. A fault file \
-      says how the disk fails. It is looked at while the node runs, and each line is one fault:
+      'quartet-drill node' supports two fault injection options: --power-loss-vfs and --fault-file. A fault file says \
+      how the disk fails. It is reread while the node runs, and each line is one fault:
 
         hang               every call to the disk waits until the line is gone
         slow 200ms         every call takes that much longer (us, ms, s)
-        full               whatever needs space finds none
+        full               the disk has no free space
         fail-sync          syncs fail, after which the process stops
         eio-read           reads fail, after which the process stops; eio-write: writes
         clear              no fault, as without the file
 
-      The failing ones may be followed by 'once': the first call after the file was changed. 'in NAME' at the end of a line
+      Add 'once' to an error to fail only the first call after the file changes. 'in NAME' at the end of a line
       means only files whose name contains NAME: 'hang in raft.db', 'eio-read once in state-wales'.
       """,
     options: [
       OptionSpec("--config", "FILE", "The settings file."),
-      OptionSpec("--print-config", nil, "Print a settings file with every knob explained, and end."),
+      OptionSpec("--print-config", nil, "Print a documented settings file and exit."),
       OptionSpec(
-        "--power-loss-vfs", nil, "Keep what is not synced in memory only, so that kill -9 loses what a power cut would."
+        "--power-loss-vfs", nil, "Keep unsynced writes only in memory, so that kill -9 simulates a power loss."
       ),
-      OptionSpec("--fault-file", "FILE", "Let the disk fail as this file says, while it says so. For drills."),
+      OptionSpec("--fault-file", "FILE", "Inject the disk faults that this file lists. For drills."),
       OptionSpec("--with-parent", "PID", "Stop gracefully when this process is no longer the parent.", .wholeNumber),
     ],
     examples: [
-      .init("quartet node --print-config > england-1.conf", "Begin with this, and mend it."),
+      .init("quartet node --print-config > england-1.conf", "Create a file to edit."),
       .init("quartet node --config england-1.conf", "Run it."),
     ],
     action: .blocking { try run($0) })

@@ -12,24 +12,26 @@ enum ServeCommand {
   static let spec = CommandSpec(
     "serve", "Serve FHIR R4 and the dispatch board over HTTP",
     discussion: """
-      FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board. The process keeps no state, \
-      so run as many as you like. It has /livez, /readyz and /metrics. SIGTERM or Ctrl-C stops it.
+      FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board. The process stores \
+      nothing on disk, and you can run several. Access log records wait in its memory until written. It has /livez, \
+      /readyz and /metrics. SIGTERM or Ctrl-C stops it.
 
-      If the cluster has TLS, this process needs a service's certificate with the role serve. Callers then show a \
-      certificate or a token, and their own roles count. Off loopback it also needs --http-certificate and real index keys.
+      If the cluster has TLS, this process needs a service's certificate with the role serve. Callers then present a \
+      certificate or a token, and their own roles apply. Off loopback it also needs --http-certificate and real index \
+      keys.
       """,
     options: [
-      OptionSpec("--listen", "HOST:PORT", "Where it listens. Default 127.0.0.1:7403."),
-      OptionSpec("--url", "URL", "The address by which callers know it, as https://fhir.example.org."),
+      OptionSpec("--listen", "HOST:PORT", "The listen address. Default 127.0.0.1:7403."),
+      OptionSpec("--url", "URL", "Its public URL, such as https://fhir.example.org."),
       OptionSpec(
         "--http-certificate", "FILE",
-        "Serve HTTPS with this certificate of any authority. It is read again when it changes."),
+        "Serve HTTPS with this certificate from any CA. It is reloaded when it changes."),
       OptionSpec("--http-key", "FILE", "Its key."),
       otherServer,
-      OptionSpec("--guard-restricted", nil, "Show a restricted patient's record only for a reason in X-Break-Glass."),
+      OptionSpec("--guard-restricted", nil, "Require a reason in X-Break-Glass to show a restricted patient's record."),
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
-      OptionSpec("--with-parent", "PID", "Stop when this process, its parent, has ended.", .wholeNumber),
+      OptionSpec("--with-parent", "PID", "Stop when this parent process exits.", .wholeNumber),
       IndexKeyFile.option, CommandTree.clusterOption,
     ],
     examples: [
@@ -43,7 +45,7 @@ enum ServeCommand {
   private static var otherServer: OptionSpec {
     var option = OptionSpec(
       "--other-server", "[SUPPLIER=]URL",
-      "A server to which the board moves when this one fails, and whose board may call this one. Give it once for each."
+      "A failover server for the board, whose own board may call this server. Repeatable."
     )
     option.mayRepeat = true
     return option

@@ -15,10 +15,10 @@ enum DiffCommand {
     arguments: [
       ArgumentSpec("FROM", "The earlier state, as KEYSPACE@REVISION."),
       ArgumentSpec("TO", "The later state of the same keyspace. Default: the newest.", .optional),
-      ArgumentSpec("PREFIX", "With --prefix: only the keys that begin so.", .optional),
+      ArgumentSpec("PREFIX", "With --prefix: only keys with this prefix.", .optional),
     ],
     options: [
-      OptionSpec("--prefix", nil, "The word that is no state is a prefix of keys."),
+      OptionSpec("--prefix", nil, "Treat the argument that is not KEYSPACE@REVISION as a key prefix."),
       CommandTree.timeoutOption,
       CommandTree.clusterOption,
     ],

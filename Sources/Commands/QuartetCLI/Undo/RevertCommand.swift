@@ -7,36 +7,38 @@ import QuartetTopology
 /// `quartet kv revert`
 enum RevertCommand {
   static let spec = CommandSpec(
-    "revert", "Put back what some transactions have changed",
+    "revert", "Undo selected transactions",
     discussion: """
-      Shows the plan, and asks on a terminal. Then ordinary transactions put the earlier values back, newest first, while \
-      services go on. The plan says how to repeat it. It never touches 'system', and it needs values that are not compacted.
+      Shows the plan, and asks on a terminal. Then ordinary transactions restore the earlier values, newest first, \
+      while services keep running. The plan says how to repeat it. It never touches 'system', and it needs values that \
+      are not compacted.
 
-      A transaction is put back whole or not at all. If somebody else has changed one of its keys since, it is listed and \
-      left. The deletion of more than 128 keys is put back key by key.
+      A transaction is reverted entirely or not at all. If somebody else has changed one of its keys since, it is \
+      listed and skipped. The deletion of more than 128 keys is reverted key by key.
 
-      Operations of the encounter library have a request record. They are only listed, because a stolen key is also that \
-      of a working service. So is what a node of the chosen supplier has passed on for another. An operation that \
-      you name is removed with its record, so its request could run again. Exit code 1: later changes stand in the way of some transactions.
+      Operations of the encounter library have a request record. They are only listed, because a stolen key is also \
+      used by a legitimate service. Writes that the chosen supplier's nodes forwarded for others are only listed too. \
+      An operation that you name is removed with its record, so its request could run again. Exit code 1: later \
+      changes conflict with some transactions.
       """,
-    arguments: [ArgumentSpec("PREFIX", "With --prefix: only the transactions with a key that begins so.", .optional)],
+    arguments: [ArgumentSpec("PREFIX", "With --prefix: only transactions with a key under this prefix.", .optional)],
     options: [
-      OptionSpec("--keyspace", "NAME", "This keyspace alone. Revisions need it. Default: the four nations.", .keyspace),
+      OptionSpec("--keyspace", "NAME", "Only this keyspace. Revisions need it. Default: the four nations.", .keyspace),
       OptionSpec("--after", "REVISION", "The last good revision.", .wholeNumber),
-      OptionSpec("--through", "REVISION", "The last revision to put back.", .wholeNumber),
+      OptionSpec("--through", "REVISION", "The last revision to revert.", .wholeNumber),
     ] + AuditCommand.selectingOptions + [
-      OptionSpec("--prefix", nil, "PREFIX is given."),
-      OptionSpec("--operations", "NAMES", "Put these listed operations back too, with commas between; or 'all'."),
-      OptionSpec("--without-request-record", nil, "Put back only what has no request record. This is the default."),
-      OptionSpec("--key-by-key", nil, "Put back the other keys of a transaction of which some have changed since."),
+      OptionSpec("--prefix", nil, "Filter by PREFIX."),
+      OptionSpec("--operations", "NAMES", "Also revert these listed operations, comma-separated, or 'all'."),
+      OptionSpec("--without-request-record", nil, "Revert only what has no request record. This is the default."),
+      OptionSpec("--key-by-key", nil, "Revert a transaction's other keys if some have changed since."),
       OptionSpec("--plan", nil, "Show what would change, and change nothing."),
-      OptionSpec("--yes", nil, "Do not ask."),
+      OptionSpec("--yes", nil, "Do not ask for confirmation."),
       OptionSpec("--index-keys", "FILE", "With these keys the plan says what encrypted operations did."),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet kv revert --by b/service/booking --since 2h --plan", "What a stolen key has done."),
-      .init("quartet kv revert --keyspace england --after 412000 --through 412388", "A span of revisions."),
+      .init("quartet kv revert --keyspace england --after 412000 --through 412388", "A range of revisions."),
     ],
     action: .asynchronous { try await run($0) })
 

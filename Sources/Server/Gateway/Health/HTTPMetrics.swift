@@ -40,7 +40,7 @@ final class HTTPMetrics: Sendable {
         text.sample(["route": route.rawValue, "code": "\(code)"], count)
       }
     }
-    text.begin("http_request_duration_seconds", .histogram, "From a request's arrival to its answer, by route.")
+    text.begin("http_request_duration_seconds", .histogram, "HTTP request latency, by route.")
     for route in Route.allCases {
       guard let durations = durations[route] else { continue }
       var count: UInt64 = 0

@@ -14,17 +14,17 @@ extension PrometheusText {
       ], 1)
     single("node_ready", .gauge, "Whether the node is ready: it answers reads of every keyspace.", isReady ? 1 : 0)
     single("node_serving", .gauge, "Whether the node serves; when not, /readyz says why.", serves ? 1 : 0)
-    single("node_boots_total", .counter, "Starts of the node on this store.", status.bootCount)
-    single("node_uptime_seconds", .gauge, "Since the process started.", status.uptime.seconds)
+    single("node_boots_total", .counter, "Node starts on this data directory.", status.bootCount)
+    single("node_uptime_seconds", .gauge, "Time since the process started.", status.uptime.seconds)
     single("node_memory_bytes", .gauge, "Resident memory.", status.memory)
-    single("disk_free_bytes", .gauge, "Free on the data directory's volume.", status.diskFree)
+    single("disk_free_bytes", .gauge, "Free space on the data volume.", status.diskFree)
     single(
-      "disk_low", .gauge, "1 when fewer bytes are free than low-space asks for.", status.isLowOnSpace ? 1 : 0)
-    single("disk_used_bytes", .gauge, "Used by the node's files.", status.diskUsed)
-    single("fsync_age_seconds", .gauge, "How long the oldest write to disk is outstanding.", status.fsyncAge.seconds)
-    single("fsync_worst_seconds", .gauge, "The longest write to disk of the last minute.", status.fsyncWorst.seconds)
+      "disk_low", .gauge, "1 when free space is below the low-space setting.", status.isLowOnSpace ? 1 : 0)
+    single("disk_used_bytes", .gauge, "Size of the node's files.", status.diskUsed)
+    single("fsync_age_seconds", .gauge, "Age of the oldest pending disk write.", status.fsyncAge.seconds)
+    single("fsync_worst_seconds", .gauge, "Slowest disk write in the last minute.", status.fsyncWorst.seconds)
     single(
-      "sqlite_wal_reset_fix", .gauge, "Whether this libsqlite3 has the mend of the WAL-reset fault.",
+      "sqlite_wal_reset_fix", .gauge, "Whether this libsqlite3 has the fix for the WAL-reset bug.",
       status.hasWALResetFix ? 1 : 0)
     writePeers(status.peers)
     writeGroups(status.groups)
@@ -33,39 +33,39 @@ extension PrometheusText {
   }
 
   private mutating func writeDetail(_ detail: NodeStatus.Detail, of groups: [NodeStatus.Group]) {
-    begin("group_takes_writes", .gauge, "Whether the keyspace takes new data, as far as this node knows.")
+    begin("group_takes_writes", .gauge, "Whether the keyspace accepts new data, as far as this node knows.")
     for (group, more) in zip(groups, detail.groups) {
       sample(["keyspace": group.keyspace, "group": "\(group.group.rawValue)"], more.writeRefusal.isEmpty ? 1 : 0)
     }
-    begin("group_remembered_requests", .gauge, "Requests in the keyspace's memory; writes with a request id need room in it.")
+    begin("group_remembered_requests", .gauge, "Idempotency keys stored in the keyspace.")
     for (group, more) in zip(groups, detail.groups) {
       sample(["keyspace": group.keyspace, "group": "\(group.group.rawValue)"], more.remembered)
     }
     single(
-      "remembered_requests_limit", .gauge, "Requests that the memory of a keyspace holds at most.",
+      "remembered_requests_limit", .gauge, "Maximum idempotency keys per keyspace.",
       UInt64(Limits.rememberedRequestsMax))
     single(
-      "requests_refused_total", .counter, "Requests that were refused for lack of rights; the log names the callers.",
+      "requests_refused_total", .counter, "Requests refused for lack of permission; the log names the callers.",
       detail.facts?.refusals ?? 0)
-    begin("share_met", .gauge, "1 for each share that a caller has met at this node in the last five minutes.")
+    begin("share_met", .gauge, "1 for each quota that a caller exceeded at this node in the last five minutes.")
     let met = (detail.facts?.callers ?? []).flatMap { use in use.met.map { [use.name, use.keyspace, $0.word] } }
     for labels in Set(met).sorted(by: { $0.lexicographicallyPrecedes($1) }) {
       sample(["caller": labels[0], "keyspace": labels[1], "resource": labels[2]], 1)
     }
     if let left = detail.facts?.diskFullIn {
-      single("disk_full_in_seconds", .gauge, "How long the free space lasts at the pace of the last day.", left.seconds)
+      single("disk_full_in_seconds", .gauge, "Time until the disk is full, at the last day's rate.", left.seconds)
     }
     if let backup = detail.facts?.backup {
-      single("backup_lag_seconds", .gauge, "Writes of so long ago are in this node's backup.", backup.lag.seconds)
+      single("backup_lag_seconds", .gauge, "How far this node's backup lags behind writes.", backup.lag.seconds)
     }
     single("node_warnings", .gauge, "Warnings in the node's status; 'quartet cluster status' shows them.", detail.warnings.count)
   }
 
   private mutating func writePeers(_ peers: [NodeStatus.Peer]) {
-    single("peers_connected", .gauge, "Other nodes with a link to this one.", peers.count { $0.isConnected })
-    begin("peer_connected", .gauge, "Whether there is a link to the peer.")
+    single("peers_connected", .gauge, "Peers connected to this node.", peers.count { $0.isConnected })
+    begin("peer_connected", .gauge, "Whether the peer is connected.")
     for peer in peers { sample(["peer": peer.node], peer.isConnected ? 1 : 0) }
-    begin("peer_round_trip_seconds", .gauge, "Measured by heartbeats, so only by nodes that lead a keyspace.")
+    begin("peer_round_trip_seconds", .gauge, "Heartbeat round-trip time. Only leaders measure it.")
     for peer in peers where peer.isConnected && peer.roundTrip > .zero { sample(["peer": peer.node], peer.roundTrip.seconds) }
   }
 
@@ -97,13 +97,13 @@ extension PrometheusText {
     write(groups, "group_keys", "Live keys.") { $0.liveKeys }
     write(groups, "group_sessions", "Open sessions.") { $0.sessions }
     write(groups, "group_voters", "Nodes that vote.") { UInt64($0.voters.count) }
-    write(groups, "group_rebuild_received_bytes", "Bytes that have arrived of a snapshot.") { $0.received }
-    write(groups, "group_rebuild_bytes", "Bytes of the snapshot that is arriving.") { $0.receiving }
-    write(groups, "group_rebuilds_total", "How often the state was rebuilt from a leader.", .counter) { $0.rebuilds }
-    write(groups, "group_scrubs_total", "How often the whole state was read through.", .counter) { $0.scrubs }
+    write(groups, "group_rebuild_received_bytes", "Bytes received of the incoming snapshot.") { $0.received }
+    write(groups, "group_rebuild_bytes", "Size of the incoming snapshot.") { $0.receiving }
+    write(groups, "group_rebuilds_total", "Rebuilds from a leader's snapshot.", .counter) { $0.rebuilds }
+    write(groups, "group_scrubs_total", "Completed scrubs of the replica.", .counter) { $0.scrubs }
     begin(
       "group_last_contact_seconds", .gauge,
-      "Since the leader was heard, or on the leader since a majority confirmed it.")
+      "Time since the last contact with the leader, or on the leader with a quorum.")
     for group in groups {
       sample(["keyspace": group.keyspace, "group": "\(group.group.rawValue)"], group.lastContact.seconds)
     }
@@ -124,11 +124,11 @@ extension PrometheusText {
     for (keyspace, follower) in followers {
       sample(["keyspace": keyspace, "follower": follower.node], follower.lag)
     }
-    begin("follower_last_contact_seconds", .gauge, "Since the follower was heard.")
+    begin("follower_last_contact_seconds", .gauge, "Time since the last contact with the follower.")
     for (keyspace, follower) in followers {
       sample(["keyspace": keyspace, "follower": follower.node], follower.lastContact.seconds)
     }
-    begin("follower_fsync_age_seconds", .gauge, "How long the follower's oldest write to disk was outstanding.")
+    begin("follower_fsync_age_seconds", .gauge, "Age of the follower's oldest pending disk write.")
     for (keyspace, follower) in followers {
       sample(["keyspace": keyspace, "follower": follower.node], follower.fsyncAge.seconds)
     }

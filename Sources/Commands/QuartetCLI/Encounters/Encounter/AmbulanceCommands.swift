@@ -3,21 +3,22 @@ import QuartetJSON
 
 extension EncounterCommands {
   static let dispatch = DeskCommand(
-    "dispatch", "Ask for an ambulance",
+    "dispatch", "Request an ambulance",
     discussion: """
-      Puts a task in the queue of a service, and prints the task's id. A second request for the same need is merged into \
-      the open one, also after a hand-over: it passes on the place, and raises the priority if it is the higher.
+      Puts a task in the queue of a service, and prints the task's id. A second request for the same need is merged \
+      into the open one, even after a handover: it updates the location, and raises the priority if the new one is \
+      higher.
 
-      The service may be another nation's. If that nation does not answer, a warning says so, and the task waits in the \
-      queue of the encounter's own service.
+      The service may be another nation's. If that nation does not answer, a warning says so, and the task waits in \
+      the queue of the encounter's own service.
       """,
     arguments: [DeskWords.encounter],
     options: [
-      OptionSpec("--service", "NATION/ODS", "Whose queue it joins.", .service),
+      OptionSpec("--service", "NATION/ODS", "The ambulance service.", .service),
       DeskWords.priority,
-      OptionSpec("--to", "TEXT", "Where the patient is."),
-      OptionSpec("--postcode", "POSTCODE", "Of that place.", .postcode),
-      OptionSpec("--need", "NEED", "What for: one open task for each. Default ambulance."),
+      OptionSpec("--to", "TEXT", "The patient's location."),
+      OptionSpec("--postcode", "POSTCODE", "The location's postcode.", .postcode),
+      OptionSpec("--need", "NEED", "The need. Each has at most one open task. Default ambulance."),
     ] + DeskWords.writing,
     examples: [
       .init(
@@ -26,26 +27,26 @@ extension EncounterCommands {
     work: { try await $0.dispatch() })
 
   static let allocate = DeskCommand(
-    "allocate", "Send a unit to a task, and tell how it gets on",
+    "allocate", "Send a unit to a task, or update its status",
     discussion: """
-      Claims the task for --user and sends the unit as its leading one. A task that another desk has claimed is refused, as \
-      is a unit that is on another task.
+      Claims the task for --user and sends the unit as its leading one. A task that another dispatcher has claimed is \
+      refused, as is a unit that is on another task.
       """,
     arguments: [ArgumentSpec("TASK", "Its id, or Task/ID.")],
     options: [
       OptionSpec("--unit", "CALLSIGN", "Which unit.", .callsign),
       OptionSpec("--service", "NATION/ODS", "The unit's service. Default the task's.", .service),
-      OptionSpec("--lease", "N", "The number of a claim that was made before.", .wholeNumber),
-      OptionSpec("--support", nil, "The unit helps the one that leads."),
+      OptionSpec("--lease", "N", "An existing claim number.", .wholeNumber),
+      OptionSpec("--support", nil, "Send it as a supporting unit."),
       OptionSpec(
-        "--status", "STATUS", "Of a unit that is sent: mobile, on-scene, conveying, at-hospital, clear.",
+        "--status", "STATUS", "The unit's new status: mobile, on-scene, conveying, at-hospital, clear.",
         .word(UnitStatus.allCases.map(\.rawValue))),
       OptionSpec("--stand-down", nil, "Cancel the task and free its units; with --reason."), DeskWords.reason,
     ] + DeskWords.writing,
     examples: [
       .init("quartet encounter allocate TASK --unit A1", "Claim it and send A1."),
-      .init("quartet encounter allocate TASK --unit A1 --status on-scene", "A1 is there."),
-      .init("quartet encounter allocate TASK --stand-down --reason 'not needed'", "Nobody goes."),
+      .init("quartet encounter allocate TASK --unit A1 --status on-scene", "A1 has arrived."),
+      .init("quartet encounter allocate TASK --stand-down --reason 'not needed'", "No ambulance is sent."),
     ],
     work: { try await $0.allocate() })
 }

@@ -5,45 +5,45 @@ extension EncounterCommands {
   static let close = DeskCommand(
     "close", "End an encounter",
     discussion: """
-      With an outcome, nothing left to do, and the patient's practice told or a reason why not. --cancel is for a caller who \
-      hung up, --entered-in-error for what should never have been recorded: it is kept, and hidden.
+      Requires an outcome, no outstanding work, and either a practice to notify or a reason not to. --cancel is for a \
+      caller who hung up, --entered-in-error for what should never have been recorded: it is kept, and hidden.
       """,
     arguments: [DeskWords.encounter],
     options: [
       OptionSpec("--outcome", "CODE", "How it ended."),
       OptionSpec("--outcome-system", "URI", "Its code system. Default SNOMED CT."),
       OptionSpec("--tell", "ODS[,ODS…]", "Who gets the post event message, the first for action.", .organisations),
-      OptionSpec("--tell-nobody", "REASON", "Why nobody is told."),
-      OptionSpec("--cancel", nil, "It came to nothing; with --reason."),
+      OptionSpec("--tell-nobody", "REASON", "Why nobody is notified."),
+      OptionSpec("--cancel", nil, "Cancel the encounter; with --reason."),
       OptionSpec("--duplicate-of", "ID", "With --cancel: the encounter that is kept."),
       OptionSpec("--entered-in-error", nil, "It should never have been recorded; with --reason."), DeskWords.reason,
     ] + DeskWords.writing,
     examples: [
-      .init("quartet encounter close ID --outcome 19712007 --tell W97003", "Done, and the practice is told."),
-      .init("quartet encounter close ID --cancel --reason 'caller hung up'", "It came to nothing."),
+      .init("quartet encounter close ID --outcome 19712007 --tell W97003", "Close it and notify the practice."),
+      .init("quartet encounter close ID --cancel --reason 'caller hung up'", "An abandoned call."),
     ],
     work: { try await $0.close() })
 
   static let cancel = DeskCommand(
-    "cancel", "End an encounter that came to nothing",
+    "cancel", "Cancel an abandoned or duplicate encounter",
     discussion: """
-      The caller hung up, or it is a second record of one incident: --duplicate-of names the one that is kept, and the call \
-      counts once. Refused while something is still to be done for it. The same as 'quartet encounter close --cancel'.
+      For a duplicate, --duplicate-of names the encounter to keep, and the call counts once. It is refused while work \
+      is outstanding. The same as 'quartet encounter close --cancel'.
       """,
     arguments: [DeskWords.encounter],
     options: [DeskWords.reason, OptionSpec("--duplicate-of", "ID", "The encounter that is kept.")] + DeskWords.writing,
     examples: [
-      .init("quartet encounter cancel ID --reason 'caller hung up'", "It came to nothing."),
+      .init("quartet encounter cancel ID --reason 'caller hung up'", "An abandoned call."),
       .init("quartet encounter cancel ID --reason 'two callers' --duplicate-of OTHER", "OTHER is kept."),
     ],
     work: { try await $0.cancel() })
 
   static let enterInError = DeskCommand(
-    "entered-in-error", "Mark an encounter as one that should never have been recorded",
+    "entered-in-error", "Mark an encounter as entered in error",
     discussion: """
-      It is kept, hidden, and counted as no call; nothing can follow. Its open orders are cancelled, and its findings, \
-      triage and advice are marked too. Run it again for what a warning names as left. The same as 'quartet encounter \
-      close --entered-in-error'.
+      It is kept but hidden, does not count as a call, and allows no further steps. Its open orders are cancelled, and \
+      its findings, triage and advice are marked too. Run it again if a warning says that some remain. The same as \
+      'quartet encounter close --entered-in-error'.
       """,
     arguments: [DeskWords.encounter], options: [DeskWords.reason] + DeskWords.writing,
     examples: [

@@ -8,18 +8,18 @@ extension EncounterCommands {
     options: [
       OptionSpec("--open", "NATION/ODS", "Encounters that a service has open, oldest first.", .service),
       OptionSpec("--patient", "ID", "Encounters of a patient in all nations, latest first."),
-      OptionSpec("--dispatch", "NATION/ODS", "Tasks that wait for a unit, most urgent first.", .service),
-      OptionSpec("--callbacks", "NATION/ODS", "Callbacks that wait.", .service),
+      OptionSpec("--dispatch", "NATION/ODS", "Tasks waiting for a unit, most urgent first.", .service),
+      OptionSpec("--callbacks", "NATION/ODS", "Waiting callbacks.", .service),
       OptionSpec("--slots", "DOS-ID", "Free slots of a healthcare service, by its id in the directory of services."),
-      OptionSpec("--pharmacy", "ODS", "Items of prescriptions for a pharmacy, latest first.", .organisation),
-      OptionSpec("--nation", "NATION", "With --slots: whose keyspace. With --pharmacy: this nation alone.", .nation),
-      OptionSpec("--breaching-in", "TIME", "With --dispatch: those whose target passes within this time.", .duration),
+      OptionSpec("--pharmacy", "ODS", "Prescription items for a pharmacy, latest first.", .organisation),
+      OptionSpec("--nation", "NATION", "With --slots: the keyspace. With --pharmacy: only this nation.", .nation),
+      OptionSpec("--breaching-in", "TIME", "With --dispatch: tasks whose target falls within this time.", .duration),
       OptionSpec("--within", "TIME", "With --slots: how far from now (or --at). Default 7d.", .duration),
-      OptionSpec("--limit", "N", "At most so many. Default 100.", .wholeNumber), DeskWords.at,
+      OptionSpec("--limit", "N", "Maximum results. Default 100.", .wholeNumber), DeskWords.at,
     ] + DeskWords.asking,
     examples: [
       .init("quartet encounter list --open england/X26", "What 111 has open."),
-      .init("quartet encounter list --dispatch wales/RT4 --breaching-in 5m", "Who is late in five minutes."),
+      .init("quartet encounter list --dispatch wales/RT4 --breaching-in 5m", "Tasks about to breach."),
     ],
     work: { try await $0.list() })
 }

@@ -4,38 +4,38 @@ import QuartetJSON
 
 extension EncounterCommands {
   static let open = DeskCommand(
-    "open", "Open an encounter, and see whether the caller has called before",
+    "open", "Open an encounter, and check for a repeat caller",
     discussion: """
-      Says whom it is about: --patient of somebody on record; --number, looked up in all four nations, or with --new put on \
-      a new record; --patient-file with a Patient resource for a new record; nothing, for somebody unknown.
+      Identify the patient with --patient (an existing record), --number (looked up in all four nations, or registered \
+      with --new) or --patient-file (a new record). Give none for an unknown patient.
 
-      In the same transaction it is seen how often the patient has called within 96 hours: no, yes (two earlier calls or \
-      more), partial (ask the caller). Nations of which no node answered are named.
+      The same transaction checks for repeat calls within 96 hours: no, yes (two or more earlier calls) or partial \
+      (ask the caller). The output names unreachable nations.
       """,
     options: [
-      OptionSpec("--service", "NATION/ODS", "Whose service takes the call.", .service),
-      OptionSpec("--patient", "ID", "A patient on record."),
-      OptionSpec("--number", "NUMBER", "NHS, CHI or health and care number."),
-      OptionSpec("--new", nil, "With --number: make a record with it."),
+      OptionSpec("--service", "NATION/ODS", "The service that takes the call.", .service),
+      OptionSpec("--patient", "ID", "An existing patient."),
+      OptionSpec("--number", "NUMBER", "NHS, CHI or H&C number."),
+      OptionSpec("--new", nil, "With --number: create a record."),
       OptionSpec("--verified", nil, "With --new: the number was traced to the person."),
-      OptionSpec("--patient-file", "FILE", "A Patient resource to make a record of; '-' for standard input."),
+      OptionSpec("--patient-file", "FILE", "A Patient resource to register; '-' for standard input."),
       OptionSpec(
         "--class", "CLASS", "virtual (default), emergency, ambulatory, home or field.",
         .word(EncounterDesk.classes.map(\.word))),
       OptionSpec("--status", "STATUS", "planned, arrived or in-progress (default).", .word(EncounterDesk.openings)),
     ] + DeskWords.writing,
     examples: [
-      .init("quartet encounter open --service wales/7A1AU --class emergency", "Somebody unknown, a 999 call."),
+      .init("quartet encounter open --service wales/7A1AU --class emergency", "A 999 call for an unknown patient."),
       .init(
-        "quartet encounter open --service england/X26 --number 9434765919 --new", "Known by number for the first time."),
+        "quartet encounter open --service england/X26 --number 9434765919 --new", "A new patient with an NHS number."),
     ],
     work: { try await $0.open() })
 
   static let reopen = DeskCommand.operation(
-    "reopen", "Go on after an encounter that has ended",
+    "reopen", "Continue an encounter that has ended",
     discussion: """
-      What has ended stays so: a new encounter of the same patient is opened that is part of it, at home with it, and counted \
-      as a call.
+      The old encounter stays ended. A new one is opened as part of it, for the same patient and in the same keyspace, \
+      and counts as a call.
       """,
     arguments: [DeskWords.encounter],
     options: [

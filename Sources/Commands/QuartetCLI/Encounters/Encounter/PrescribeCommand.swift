@@ -7,19 +7,19 @@ extension EncounterCommands {
   static let prescribe = DeskCommand(
     "prescribe", "Issue a prescription, once",
     discussion: """
-      Of one medicine, or of one to four items out of a file; to a pharmacy electronically, or on a paper form. Without \
-      --number an electronic one gets a number that follows from the request id, so that a repeat has the same. A number \
-      that was used before is refused: an electronic one wherever it was, a form's in the nation whose form it is.
+      Prescribes one medicine, or one to four items from a file, electronically or on paper. Without --number, an \
+      electronic prescription's number is derived from the request id, so a retry gets the same one. Electronic \
+      numbers must be unique across all nations, and paper serial numbers within their nation.
 
-      It warns of the patient's active allergies, and issues the prescription all the same. Quartet knows no drug classes.
+      It warns of the patient's active allergies, but still issues the prescription. Quartet knows no drug classes.
       """,
     arguments: [DeskWords.encounter],
     options: [
       OptionSpec("--medicine", "CODE", "Its dm+d code.", .medicine),
       OptionSpec("--display", "TEXT", "With --medicine: its name."),
-      OptionSpec("--dosage", "TEXT", "With --medicine: as the patient is to read it."),
+      OptionSpec("--dosage", "TEXT", "With --medicine: instructions for the patient."),
       OptionSpec("--items", "FILE", "A MedicationRequest or a list of them instead; '-' for standard input."),
-      OptionSpec("--pharmacy", "ODS", "Who is to dispense it; an electronic one needs it.", .organisation),
+      OptionSpec("--pharmacy", "ODS", "The dispensing pharmacy. Required if electronic.", .organisation),
       OptionSpec("--number", "NUMBER", "An electronic prescription's number.", .prescription),
       OptionSpec("--paper", "SERIAL", "On a paper form with this serial number."), DeskWords.despiteDeath,
     ] + DeskWords.writing,

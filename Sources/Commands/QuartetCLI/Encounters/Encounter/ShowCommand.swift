@@ -3,10 +3,10 @@ import QuartetEncounters
 
 extension EncounterCommands {
   static let show = DeskCommand(
-    "show", "Print where an encounter stands and what belongs to it",
+    "show", "Show an encounter's status and related resources",
     discussion: """
-      The page says nothing of the patient but alerts, such as deceased; --json has the resources whole. An encounter that is not there ends with exit \
-      code 1.
+      The summary shows no patient details except alerts, such as deceased; --json has the full resources. Exit code \
+      1: the encounter does not exist.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -14,7 +14,7 @@ extension EncounterCommands {
       OptionSpec("--version", "N", "The resource as it was in this version.", .wholeNumber),
     ] + DeskWords.asking,
     examples: [
-      .init("quartet encounter show e-abcdefghijklmnopqrstuvwxyz", "The page."),
+      .init("quartet encounter show e-abcdefghijklmnopqrstuvwxyz", "The summary."),
       .init("quartet encounter show ID --history", "Who changed it when, by request."),
     ],
     work: { try await $0.show() })

@@ -3,18 +3,18 @@ import QuartetJSON
 
 extension EncounterCommands {
   static let triage = DeskCommand(
-    "triage", "Save answers of a triage, set what it led to, or both",
+    "triage", "Save triage answers, a disposition, or both",
     discussion: """
-      The first saved triage takes the encounter in progress; the disposition makes it triaged. A repeat caller is given no \
-      less than a clinician's callback: a lower priority is raised to it. An open task or callback that is less urgent than the \
-      disposition is raised too.
+      The first saved triage puts the encounter in progress; the disposition makes it triaged. A repeat caller gets at \
+      least a clinician's callback: a lower priority is raised to it. An open task or callback that is less urgent \
+      than the disposition is raised too.
       """,
     arguments: [DeskWords.encounter],
     options: [
       OptionSpec("--answers", "FILE", "A QuestionnaireResponse; '-' for standard input."),
       OptionSpec(
         "--replacing", "ID",
-        "With --answers: the response saved before that this one replaces. --expect-version is then its version."),
+        "With --answers: the earlier response to replace. --expect-version is then its version."),
       OptionSpec("--disposition", "CODE", "For example Dx06."),
       OptionSpec("--disposition-system", "URI", "Its code system. Default that of NHS Pathways."),
       DeskWords.priority,
