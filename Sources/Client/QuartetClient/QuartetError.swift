@@ -47,6 +47,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let lockLost = Code("lockLost")
     /// A node answered something that does not belong to the question.
     public static let malformedAnswer = Code("malformedAnswer")
+    /// A key or value that was read is not the text or JSON that was asked for.
+    public static let undecodable = Code("undecodable")
     /// The encounters library's data keys do not open this keyspace.
     package static let wrongDataKeys = Code("wrongDataKeys")
 

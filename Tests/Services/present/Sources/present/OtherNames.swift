@@ -1,0 +1,11 @@
+import Foundation
+import QuartetClient
+import QuartetEncounters
+
+// These compile only while Quartet's types of the same names hide nothing.
+
+final class Upload: Operation, @unchecked Sendable {}
+
+protocol Worker: Actor {}
+
+let steps: [QuartetClient.Operation] = [.delete(KeyRange(only: "greeting"), wantsPrevious: false)]
