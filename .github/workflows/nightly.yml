@@ -15,8 +15,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # These are the parts that 'Tests/run --help' lists.
-        part: [mistakes, seeds, members, damage, power, clusters, machines, clients, alerts, rehearsal, upgrade]
+        # These are the parts that 'Tests/run --help' lists. CI does not use the quick build, so 'plain' does.
+        part: [plain, mistakes, seeds, members, damage, power, clusters, machines, clients, alerts, rehearsal, upgrade]
     container:
       image: swift:6.3-bookworm
       # Scenarios mount small disks and make network namespaces. --init reaps the nodes whose parent a scenario kills.
@@ -29,4 +29,4 @@ jobs:
           persist-credentials: false
       - name: Let git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: Tests/run --long ${{ matrix.part }}
+      - run: Tests/run ${{ matrix.part != 'plain' && format('--long {0}', matrix.part) || '' }}
