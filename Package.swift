@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Every target is built in language mode 6 with warnings as errors. Tests/run and cluster/up pass
+// Every target is built in language mode 6 with warnings as errors. `Tests/run --all` passes
 // `--explicit-target-dependency-import-check error`, so an import that is not listed here fails the build.
 let strict: [SwiftSetting] = [
   .swiftLanguageMode(.v6),
@@ -11,16 +11,24 @@ let strict: [SwiftSetting] = [
   .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-// The hot path crosses eight targets, and generic code that is not compiled for the store at hand goes through tables of
-// functions: a put costs a tenth more without this. Packages of tools version 6.2 may be depended on all the same.
-let hot: [SwiftSetting] = strict + [.unsafeFlags(["-cross-module-optimization"], .when(configuration: .release))]
+// The optimiser takes two thirds of a build, so the scripts ask for less of it. cluster/INSTALL.md describes the builds.
+enum Build: String { case quick, test, full }
+guard let build = Build(rawValue: Context.environment["QUARTET_BUILD"] ?? "full") else {
+  fatalError("QUARTET_BUILD must be quick, test or full")
+}
 
-// What waits for people or for the network is not optimised: that would double the time of a build.
+// Optimised in every build: these loop over each byte, and are small. The hot path crosses eight targets, and without
+// cross-module optimisation a put costs a tenth more. Packages of tools version 6.2 may be depended on despite such flags.
+let hottest: [SwiftSetting] = strict + [.unsafeFlags(["-cross-module-optimization"], .when(configuration: .release))]
+
+// Never optimised: what waits for people or for the network.
 let cold: [SwiftSetting] = strict + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
-// What works in services, commands and benchmarks, never in a node, takes a third of the time. `cluster/up` and `Tests/run`
-// set the variable, because people wait for them; every other build optimises it.
-let beside: [SwiftSetting] = Context.environment["QUARTET_BUILD"] == "quick" ? cold : hot
+// The rest of a node, and the simulator.
+let hot: [SwiftSetting] = build == .quick ? cold : hottest
+
+// What works in services, commands and benchmarks, never in a node.
+let beside: [SwiftSetting] = build == .full ? hottest : cold
 
 // SwiftPM refuses a package in which two targets have one name, so that a service could not have a target called Storage or
 // HTTP. Ours are called Quartet and the name of their folder.
@@ -28,11 +36,10 @@ func name(_ folder: String) -> String { folder.lowercased().contains("quartet") 
 func dependencies(_ folders: [String]) -> [Target.Dependency] { folders.map { .target(name: name($0)) } }
 
 func library(
-  _ folder: String, _ uses: [String], _ settings: [SwiftSetting] = hot, hasPage: Bool = false
+  _ folder: String, _ uses: [String], _ settings: [SwiftSetting] = hot, exclude: [String] = []
 ) -> Target {
   .target(
-    name: name(folder), dependencies: dependencies(uses), path: folder, exclude: hasPage ? ["README.md"] : [],
-    swiftSettings: settings)
+    name: name(folder), dependencies: dependencies(uses), path: folder, exclude: exclude, swiftSettings: settings)
 }
 
 // What services imported before the targets had names of their own: these only pass on the modules of today.
@@ -65,8 +72,8 @@ let layers: KeyValuePairs<String, [Target]> = [
     .systemLibrary(name: "CQuartetSQLite", providers: [.apt(["libsqlite3-dev"])]),
     .systemLibrary(name: "CQuartetZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CQuartetLinux"),
-    library("Base", ["CQuartetOpenSSL"]),
-    library("JSON", ["Base"]),
+    library("Base", ["CQuartetOpenSSL"], hottest + (build == .full ? [] : [.define("QUARTET_PARTLY_OPTIMISED")])),
+    library("JSON", ["Base"], hottest),
     library("Network", ["Base", "CQuartetLinux", "CQuartetTLS"]),
     library("HTTP", ["Base", "Network"]),
     library("System", ["Base", "Network"], cold),
@@ -77,20 +84,20 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests("HTTPTests", ["HTTP", "Network", "Base", "TestSupport"]),
   ],
   "Store": [
-    library("Raft", ["Base"], hasPage: true),
+    library("Raft", ["Base"], exclude: ["README.md"]),
     library("Model", ["Base"]),
     library("Wire", ["Base", "Raft", "Model"]),
     library("Topology", ["Base"], cold),
     library("Rights", ["Base", "Model", "Wire"]),
-    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model", "Wire", "Rights"], cold, hasPage: true),
-    library("SQLite", ["CQuartetSQLite", "Base"]),
-    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration", "Rights"], hasPage: true),
-    library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], hasPage: true),
+    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model", "Wire", "Rights"], cold, exclude: ["README.md"]),
+    library("SQLite", ["CQuartetSQLite", "Base"], hottest),
+    library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration", "Rights"], exclude: ["README.md"]),
+    library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], exclude: ["README.md"]),
     library("Archive", ["Base", "Model", "Replica", "Storage", "SQLite", "Network", "CQuartetZlib"]),
     library(
       "Restore", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite", "Network", "System", "Archive", "Administration", "Rights", "Topology"]),
     // It computes more than it waits for the compiler.
-    tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], strict),
+    tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], build == .quick ? cold : strict),
     tests("ModelTests", ["Model", "Base"]),
     tests("WireTests", ["Wire", "Raft", "Model", "Base", "System", "TestSupport"], exclude: ["Golden"]),
     tests("TopologyTests", ["Topology", "Base", "System", "TestSupport"]),
@@ -109,12 +116,12 @@ let layers: KeyValuePairs<String, [Target]> = [
   ],
   "Client": [
     library("ClientCore", ["Base", "Model", "Wire"]),
-    library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], hasPage: true),
+    library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], exclude: ["README.md"]),
     library(
       "Operating",
       ["Base", "JSON", "Network", "System", "Raft", "Model", "Wire", "Topology", "Administration", "Rights", "QuartetClient"], cold),
     tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
-    tests("QuartetClientTests", ["QuartetClient", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
+    tests("QuartetClientTests", ["QuartetClient", "QuartetTesting", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
   ],
   "Health": [
     library("Identifiers", ["Base"]),
@@ -122,8 +129,10 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
     library(
       "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient", "CQuartetZlib"],
-      beside, hasPage: true),
-    library("Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside),
+      beside, exclude: ["README.md", "REFERENCE.md"]),
+    library(
+      "Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside,
+      exclude: ["README.md"]),
     tests(
       "IdentifiersTests", ["Identifiers", "Base", "TestSupport", "System"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
     tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
@@ -139,23 +148,20 @@ let layers: KeyValuePairs<String, [Target]> = [
       exclude: ["Packed"]),
   ],
   "Server": [
-    library("Gateway", ["Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "QuartetClient"], hasPage: true),
+    library("Gateway", ["Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "QuartetClient"], exclude: ["README.md"]),
     library(
       "Node",
       [
         "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
         "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights", "Archive",
       ]),
-    .target(
-      name: name("Serve"),
-      dependencies: dependencies([
+    .target(name: "CQuartetBoard"),
+    library(
+      "Serve",
+      [
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
-        "Encounters", "Import",
-      ]), path: "Serve", exclude: ["README.md", "board.png", "Board/README.md"],
-      resources: [
-        "board.html", "board.css", "board.js", "actions.js", "alerts.js", "call.js", "claims.js", "cluster.js", "dialogs.js",
-        "elements.js", "lists.js", "paper.js", "servers.js", "state.js", "taking.js",
-      ].map { .embedInCode("Board/Page/\($0)") }, swiftSettings: beside),
+        "Encounters", "Import", "CQuartetBoard",
+      ], beside, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page"]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],
@@ -216,7 +222,7 @@ for (layer, targets) in layers {
   }
 }
 
-// `Tests/run --quick` names the test targets that it needs, so that an edit does not recompile all the others.
+// Tests/run names the test targets that it needs, so that the others are not compiled.
 let wantedTests: [Substring]? = Context.environment["QUARTET_TEST_TARGETS"]?.split(separator: " ")
 
 let package = Package(
@@ -246,6 +252,10 @@ let package = Package(
       "quartet-prescriber", ["Base", "Encounters", "Identifiers", "Network", "QuartetClient"], path: "Tests/Prescriber", cold),
     // what several test targets need: threads, the project's files, temporary directories
     .target(name: name("TestSupport"), dependencies: dependencies(["Base", "JSON", "Network", "System"]), path: "Tests/Support", swiftSettings: cold),
+    // the pages against the code
+    tests(
+      "ManualTests",
+      ["QuartetTesting", "QuartetClient", "Encounters", "Topology", "System", "TestSupport"]),
     tests(
       "ClusterTests",
       [

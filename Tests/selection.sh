@@ -1,35 +1,38 @@
 # Sourced by Tests/run. It says which tests a plain 'Tests/run' leaves to 'Tests/run --all'.
-# Each entry is a regular expression for the names that 'swift test list' prints. Tests/run fails if one matches no test.
 
-# Of the scenarios on real processes, a plain run has these: one for each kind of fault.
+# A plain run does not build these targets, which take long to compile or need the optimiser. It still reaches the
+# encounters through the tests of commands, import and FHIR.
+deferred_targets=(EncountersTests RestoreTests SimulatorTests SyntheticTests)
+
+# The entries below are regular expressions for the names that 'swift test list' prints. --all fails if one matches no test.
+
+# Of the scenarios on real processes, a plain run has these.
 kept_scenarios=(
+  'Tour/tour'                # the README's tour, which loses a supplier during a call
   'Chaos/killsAndPauses'     # nodes are killed and paused
   'PowerLosses/synced'       # all nodes lose power
-  'FailingDisk/hangs'        # a disk hangs
-  'FailingDisk/failedSync'   # a disk reports an error
-  'FullDisk/oneNode'         # a disk is full
   'Damage/changedByteIsRead' # a bit flips on a disk
-  'Identity/restored\('      # a node starts from an old copy of its disk
-  'Members/away'             # machines are lost and replaced
-  'Clocks/fastNode'          # a clock is wrong
-  'Survivor/export'          # the majority is out of reach
-  'Access/stolenKey'         # a key is stolen, and its supplier is shut out
-  'HandOvers/killed'         # a client dies half way
-  'Backups/dev'              # everything is lost, and restored from backups
 )
 
-# These tests need no cluster, but they loop over many seeds or inputs for ten seconds or more. A plain run has all the others.
+# These tests need no cluster, but they loop over many seeds or inputs. A plain run has all the others.
 slow_tests=(
-  'SimulatorTests\.SmokeTests/'
-  'SimulatorTests\.DiskTests/smoke'
-  'SimulatorTests\.DeterminismTests/repeats\('
-  'EncountersTests\.SeedTests/seeds'
-  'EncountersTests\..*/indexes\('
-  'ImportTests\.SourceTests/twoSuppliers\(way'
-  'CLITests\.ImportTests/(brokenOff|changedMeanwhile|replacingBrokenOff)\('
+  'BadRowTests\.OddRowSeedTests/'
   'CLITests\.FamilyTests/families'
+  'CLITests\.ImportTests/(brokenOff|changedMeanwhile|replacingBrokenOff|queues)\('
+  'CLITests\.InflictedLossTests/compare'
+  'ClientCoreTests\.PropertyTests/exactlyOnce'
+  'EncountersTests\..*/indexes\('
+  'EncountersTests\.SeedTests/seeds'
+  '(HTTP|Topology|Wire)Tests\..*/fuzz\('
+  'ImportTests\.SourceTests/twoSuppliers\(way'
   'NetworkTests\.InputBufferTests/order'
+  'RaftTests\.(Random|Restart)WalkTests/'
   'RestoreTests\.RepositoryTests/(damage|interrupted)\('
-  'SyntheticTests\.VolumeTests/(shares|numbers)\('
+  'SimulatorTests\.DeterminismTests/repeats\('
+  'SimulatorTests\.DiskTests/smoke'
+  'SimulatorTests\.SmokeTests/'
+  'StorageTests\.LogDamageTests/frames'
+  'StorageTests\.StatePowerLossTests/'
   'SyntheticTests\.PublishedCodeTests/delay'
+  'SyntheticTests\.VolumeTests/(shares|numbers)\('
 )

@@ -1,5 +1,5 @@
-# Alert rules for Prometheus. 'Alerts' in RECOVERY.md says how to load them, and what to do when one fires.
-# The package installs that page in /usr/share/doc/quartet.
+# Alert rules for Prometheus. 'Alerts' in MONITORING.md says how to load them, and what to do when one fires.
+# The package installs that page in /usr/share/doc/quartet/cluster.
 groups:
   - name: quartet
     rules:
@@ -21,7 +21,7 @@ groups:
           severity: warning
         annotations:
           summary: The keyspace {{ $labels.keyspace }} keeps changing its leader.
-          runbook: RECOVERY.md#a-node-that-half-works
+          runbook: RECOVERY.md#partial-failure-of-a-node
 
       - alert: QuartetIsNotWatched
         expr: absent(quartet_node_alive)
@@ -146,7 +146,7 @@ groups:
           severity: warning
         annotations:
           summary: The memory of requests of {{ $labels.keyspace }} is at least half full.
-          runbook: RECOVERY.md#the-memory-of-requests
+          runbook: RECOVERY.md#too-many-idempotency-keys
 
       - alert: QuartetRefusesCallers
         expr: sum by (job) (increase(quartet_requests_refused_total[10m])) > 0
@@ -162,7 +162,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.caller }} has met its share of {{ $labels.resource }} in {{ $labels.keyspace }}."
-          runbook: RECOVERY.md#a-caller-meets-its-share
+          runbook: RECOVERY.md#a-caller-exceeds-its-quota
 
       - alert: QuartetNodeWarns
         expr: quartet_node_warnings > 0
@@ -180,4 +180,4 @@ groups:
           severity: warning
         annotations:
           summary: The FHIR server at {{ $labels.instance }} cannot record who has looked.
-          runbook: RECOVERY.md#reads-are-not-recorded
+          runbook: RECOVERY.md#the-access-log-is-failing

@@ -29,12 +29,14 @@ install_prerequisites() {
   "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${missing[@]}"
 }
 
-# Builds the program for use on this machine, and sets 'quartet' to its path. Call it in the project's root.
+# The scripts share one build only while they pass the same options. Debug information and a second pass over each module
+# would cost a tenth of the build each.
+build_options=(-c release -Xswiftc -enable-testing -debug-info-format none -Xswiftc -no-emit-module-separately-wmo)
+
+# Makes the quick build of the program, and sets 'quartet' to its path. Call it in the project's root.
 build_quickly() {
   install_prerequisites
-  local build=(swift build -c release --static-swift-stdlib --product quartet)
-  build+=(--explicit-target-dependency-import-check error)
   echo "building; the first time takes a few minutes" >&2
-  QUARTET_BUILD=quick "${build[@]}" >&2
-  quartet=$(QUARTET_BUILD=quick "${build[@]}" --show-bin-path)/quartet
+  QUARTET_BUILD=quick swift build --product quartet "${build_options[@]}" >&2
+  quartet=$PWD/.build/release/quartet
 }

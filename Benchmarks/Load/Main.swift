@@ -65,6 +65,9 @@ struct Main {
   }
 
   private static func perform(_ command: String, _ words: [String]) async throws -> Int32 {
+    if !Build.isOptimised, command != "compare", command != "report" {
+      System.say("quartet-bench: this program is \(Build.unoptimisedNotice)")
+    }
     switch command {
     case "run": return try await run(try RunOptions(words))
     case "failover": return try await failover(try RunOptions(words))

@@ -42,6 +42,7 @@ struct QuartetCluster {
     guard access(executable, X_OK) == 0 else {
       throw Problem("\(executable) is missing: build it with 'swift build -c release --product quartet'")
     }
+    try BuildCheck.warnUnlessOptimised(executable, log: "\(directory)/version.log")
     var words = [executable, "dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls"] : [])
     if writesBackups { words += ["--backup", "\(directory)/backups"] }
     if count == 3 {

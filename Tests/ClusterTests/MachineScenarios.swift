@@ -76,7 +76,7 @@ extension ClusterScenarios {
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
     }
 
-    /// The runbook "A supplier is attacked".
+    /// The runbook "A supplier is compromised".
     private func attacked(_ machines: Machines) async throws {
       let own = ["england-2", "wales-1"]
       let stolen =
@@ -86,27 +86,28 @@ extension ClusterScenarios {
       _ = try await eventually("B may be lost", within: .seconds(60)) {
         try? await machines.shell("quartet cluster drill supplier B --plan")
       }
-      print("measured: \(try await machines.manual("Practise", of: "RECOVERY").split(separator: "\n").last ?? "")")
+      print("measured: \(try await machines.manual("Run a drill", of: "RECOVERY").split(separator: "\n").last ?? "")")
       for keyspace in ["system", "wales"] {
         _ = try await eventually("B leads \(keyspace)", within: .seconds(60)) {
           try? await machines.shell("quartet cluster transfer \(keyspace) wales-1")
         }
       }
-      let isolated = try await machines.manual("Shut it out", of: "RECOVERY")
+      let isolated = try await machines.manual("Isolate the supplier", of: "RECOVERY")
       #expect(isolated.contains("Supplier B is isolated since"))
       print("measured: \(isolated.split(separator: "\n").first { $0.hasPrefix("Done") } ?? "")")
       try await machines.shell("quartet kv delete ix/slot/x --keyspace wales")
-      #expect(try await machines.manual("See what it did", of: "RECOVERY").contains("b/service/booking  put ix/slot/x"))
+      #expect(
+        try await machines.manual("Audit its writes", of: "RECOVERY").contains("b/service/booking  put ix/slot/x"))
       for name in own { try await machines.shell("ssh \(name) systemctl restart quartet") }
       try await machines.shell("! \(stolen) || exit 1")
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 5)
-      try await machines.manual("Make new keys", of: "RECOVERY")
+      try await machines.manual("Issue new keys", of: "RECOVERY")
       for name in own {
         try await machines.shell("ssh \(name) systemctl kill quartet; rm -r \(name)")
         try await machines.manual("Prepare a machine", node: name)
         try await machines.manual("Start a node", node: name)
       }
-      #expect(try await machines.manual("Take it back", of: "RECOVERY").contains("Done:"))
+      #expect(try await machines.manual("Readmit the supplier", of: "RECOVERY").contains("Done:"))
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
       try await machines.shell("! \(stolen) || exit 1")
     }

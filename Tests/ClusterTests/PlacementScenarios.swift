@@ -199,7 +199,7 @@ extension ClusterScenarios {
           try lab.start(name)
           _ = try await eventually("the blank node answers") { await lab.status(name) }
         }
-        try await untilStatus(lab, says: "A lost majority")
+        try await untilStatus(lab, says: "Quorum loss")
         try await lab.kill(home + abroad)
         let restored = "\(lab.directory)/restored"
         let learners = abroad.dropFirst(2).map(lab.data)
@@ -230,7 +230,7 @@ extension ClusterScenarios {
         try await machines.manual("Describe another node")
         for step in ["Prepare a machine", "Start a node"] { try await machines.manual(step, node: home[1]) }
         try await machines.manual("Add it")
-        #expect(try await machines.manual("Rule a nation at home", of: "PLACEMENT").contains("Proven:"))
+        #expect(try await machines.manual("Set up a local quorum", of: "PLACEMENT").contains("Proven:"))
         try await machines.shell("quartet grant a/service/calls records")
         let keys = try IndexKeys(file: LabFiles.bytes(of: machines.directory + "/index-keys.json"))
         let client = try await machines.client(on: home[0])

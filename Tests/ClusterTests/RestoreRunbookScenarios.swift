@@ -28,22 +28,22 @@ extension ClusterScenarios {
         desk.cancel()
         _ = await desk.result
         _ = try await eventually("status names the runbook", within: .seconds(30)) {
-          try await machines.shell("quartet cluster status || true").firstRange(of: "'A lost majority' in")
+          try await machines.shell("quartet cluster status || true").firstRange(of: "'Quorum loss' in")
         }
-        let report = try await machines.manual("A lost majority", of: "BACKUP")
+        let report = try await machines.manual("Restore from surviving nodes", of: "BACKUP")
         let certain = try #require(
           report.firstMatch(of: /england: certain through revision (\d+)/).flatMap { UInt64($0.1) })
-        try await machines.manual("Prove them", of: "BACKUP")
-        #expect(try await machines.manual("Read one without Quartet", of: "BACKUP").contains("|probe/"))
-        try await machines.manual("Found the new cluster", of: "BACKUP")
+        try await machines.manual("Verify backups", of: "BACKUP")
+        #expect(try await machines.manual("Read a backup without Quartet", of: "BACKUP").contains("|probe/"))
+        try await machines.manual("Bootstrap the new cluster", of: "BACKUP")
         let acknowledged = written.all
         let kept = try await keys(machines)
         #expect(acknowledged.allSatisfy { kept.contains($0.key) || $0.revision.rawValue > certain } && kept.count > 50)
         try await machines.shell("rm -r restored")
-        try await machines.manual("Everything is lost", of: "BACKUP")
+        try await machines.manual("Restore from backups", of: "BACKUP")
         guard Lab.isLong else { return }
         try await lose(machines.names, machines)
-        try await machines.manual("Found the new cluster", of: "BACKUP")
+        try await machines.manual("Bootstrap the new cluster", of: "BACKUP")
         #expect(try await keys(machines).isSuperset(of: acknowledged.prefix(100).map(\.key)))
       }
     }

@@ -1,5 +1,5 @@
 # Sourced by cluster/rehearse: it compares the desks' journal with the rows that the store holds at the end.
-# Sources/Health/Encounters/README.md describes those rows under "Rows in the store".
+# Sources/Health/Encounters/REFERENCE.md describes those rows under "Key layout".
 
 # Prints the rows of all nations under the given prefixes.
 rows() {

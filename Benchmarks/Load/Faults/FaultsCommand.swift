@@ -21,6 +21,9 @@ struct FaultsCommand {
     if let logs = options.logs { try LocalFiles.makeDirectory(logs) }
     directory = "\(try Run.dataRoot(at: options.data).path)/faults-\(getpid())"
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
+    guard options.systems.contains(where: \.isQuartet) else { return }
+    try LocalFiles.makeDirectory(directory)
+    try BuildCheck.warnUnlessOptimised(quartet, log: "\(directory)/version.log")
   }
 
   func run() async throws -> FaultReport {

@@ -186,6 +186,7 @@ public final class NodeServer: Sendable {
       context.log.info(
         "version \(Versions.program) started, boot \(record.bootCount), store \(record.store), client \(clientAddress), "
           + "peer \(peerAddress), http \(gateway.address)\(context.tls == nil ? ", without TLS" : ", with TLS")")
+      if !Build.isOptimised { context.log.warning("this program is \(Build.unoptimisedNotice)") }
       return NodeServer(
         client: clientAddress, peer: peerAddress, http: gateway.address, mailbox: mailbox, thread: thread, ending: ending)
     }

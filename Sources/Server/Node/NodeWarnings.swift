@@ -72,7 +72,7 @@ enum NodeWarnings {
   static func rivals(_ rivals: [(node: NodeID, keyspace: String)]) -> [String] {
     Dictionary(grouping: rivals, by: \.node).sorted { $0.key < $1.key }.map { node, led in
       "\(node) has a rival history of \(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")), without the last "
-        + "change of voters; this node does not follow it. If that lasts, read 'Rival histories' in RECOVERY.md before "
+        + "change of voters; this node does not follow it. If that lasts, read 'Split brain' in RECOVERY.md before "
         + "you stop or replace any node"
     }
   }
@@ -83,7 +83,7 @@ enum NodeWarnings {
     return byName.sorted { $0.key < $1.key }.prefix(8).map { name, uses in
       let met = uses.map { "\($0.met.map(\.title).joined(separator: ", ")) in '\($0.keyspace)'" }
       return "\(name) has met its share of \(met.joined(separator: ", and of ")) in the last five minutes: "
-        + "run 'quartet cluster callers', and see 'A caller meets its share' in RECOVERY.md"
+        + "run 'quartet cluster callers', and see 'A caller exceeds its quota' in RECOVERY.md"
     }
   }
 

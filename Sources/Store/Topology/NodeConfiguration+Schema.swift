@@ -51,7 +51,7 @@ extension NodeConfiguration {
         "The node's certificate, followed by its authority's. It must have this node's name, nation and supplier."),
       Knob(
         "key", .path, .off(example: .text("/etc/quartet/tls/node.key")),
-        "The node's private key. Only its owner may have access to the file."),
+        "The node's private key. Only its owner and group may have access to the file."),
     ])
 
   private static let nodes = SettingsSchema.Table(

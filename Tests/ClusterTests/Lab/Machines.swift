@@ -48,7 +48,7 @@ struct Machines: Sendable {
 
   func start(isMoved: Bool = false) async throws {
     for name in names { try await manual("Start a node", node: name) }
-    try await manual("Found the cluster")
+    try await manual("Bootstrap the cluster")
     if isMoved { try await manual("Finish an upgrade") }
     try await manual("Grant roles")
     try await manual("Make the keys")

@@ -1,3 +1,4 @@
+import QuartetBase
 import Testing
 
 @testable import QuartetCLI
@@ -59,8 +60,15 @@ struct FindingCommandsTests {
 
   @Test("An option without its command is not offered as its own correction")
   func optionAlone() async throws {
-    #expect(try await run("--version").errors.contains("did you mean 'quartet version'?"))
     #expect(try await run("--man").errors.contains("it goes with 'quartet help'"))
+  }
+
+  @Test("--version is the command version, which says if the program is not fully optimised")
+  func version() async throws {
+    let text = try await run("--version").output
+    #expect(text.hasPrefix("quartet \(Versions.program), "))
+    #expect(text.contains("not fully optimised") == !Build.isOptimised)
+    #expect(try await run("--version", "--json").output == run("version", "--json").output)
   }
 
   @Test("A mistyped topic of help is named")

@@ -213,7 +213,7 @@ struct MadeUpCluster {
     let line = """
       No keyspace takes writes: 2 of 5 voters can take them, 3 are needed: bring back 1 of england-2, scotland-1 and \
       northern-ireland-1. Reads are answered where a stale answer will do. If the nodes are lost for good, see \
-      'A lost majority' in RECOVERY.md.
+      'Quorum loss' in RECOVERY.md.
       """
     expect(MadeUpCluster(down: down, leaders: [:]), line, .unavailable)
     expect(MadeUpCluster(down: down), line, .unavailable)

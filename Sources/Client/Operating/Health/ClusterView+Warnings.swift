@@ -22,7 +22,7 @@ extension ClusterView {
     return [
       "a rival history with other members runs on \(WriteProblem.list(dissenters)). Both sides have changed their "
         + "members, so neither yields, and this status shows only one. Stop the nodes of the side that you give up: see "
-        + "'Rival histories' in RECOVERY.md"
+        + "'Split brain' in RECOVERY.md"
     ]
   }
 

@@ -56,8 +56,8 @@ package enum WriteProblem: Hashable {
         + "see 'Writes are refused' in RECOVERY.md"
     case .leaderUnreachable(let name):
       return
-        "its leader \(name) runs, but cannot be reached from here. Repair or stop that node: see 'A node that half "
-        + "works' in RECOVERY.md"
+        "its leader \(name) runs, but cannot be reached from here. Repair or stop that node: see "
+        + "'Partial failure of a node' in RECOVERY.md"
     case .noRoom(let names):
       return "\(Self.list(names)) \(names.count == 1 ? "is" : "are") low on disk space: free space there, or add disks"
     case .full(let names):
@@ -79,7 +79,7 @@ package enum WriteProblem: Hashable {
   var rest: String {
     switch self {
     case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:
-      "Reads are answered where a stale answer will do. If the nodes are lost for good, see 'A lost majority' in RECOVERY.md."
+      "Reads are answered where a stale answer will do. If the nodes are lost for good, see 'Quorum loss' in RECOVERY.md."
     case .noMajority, .noLeader, .leaderUnreachable, .full: "Reads are answered where a stale answer will do."
     case .noRoom: "Reads and deletes go on. Revert any damage before you compact: see 'Full disks' in RECOVERY.md."
     case .refusedByLeader: ""

@@ -34,6 +34,9 @@ public struct ArgumentParser: Sendable {
 
   /// - Parameter words: the command line without the program's name.
   public func parse(_ words: [String]) throws(UsageError) -> Outcome {
+    // With other words, this is the option of 'encounter show'.
+    let isVersion = words.filter { $0 != "--json" } == ["--version"]
+    let words = isVersion ? ["version"] + words.filter { $0 == "--json" } : words
     var line = Line(spec: root)
     var position = 0
     while position < words.count {
@@ -78,7 +81,6 @@ public struct ArgumentParser: Sendable {
       line.wantsHelp = true
       return
     }
-    if words == ["--version"] { throw line.error("'quartet' has no option --version", hint: "did you mean 'quartet version'?") }
     // The option may stand before the words that name its command, so every command's options are looked at; a name
     // takes a value with all commands or with none. `--restored` does not, so it must follow its command.
     guard let option = line.spec.optionsOfTree.first(where: { $0.name == name }) else {

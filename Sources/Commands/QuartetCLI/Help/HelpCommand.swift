@@ -4,7 +4,7 @@ import QuartetJSON
 /// `quartet help` and `quartet version`.
 enum HelpCommand {
   static let version = CommandSpec(
-    "version", "Print the program's version and the formats that it speaks",
+    "version", "Print the program's version and whether it is optimised",
     examples: [.init("quartet version --json", "For programs.")],
     action: .blocking { invocation in
       let range = Versions.protocolRange
@@ -12,11 +12,12 @@ enum HelpCommand {
         invocation.console.json([
           "version": .string(Versions.program), "feature_level": .integer(Versions.featureLevel),
           "protocol_min": .integer(range.lowerBound), "protocol_max": .integer(range.upperBound),
+          "optimised": .bool(Build.isOptimised),
         ])
       } else {
         invocation.console.line(
           "quartet \(Versions.program), feature level \(Versions.featureLevel), "
-            + "protocol \(range.lowerBound) to \(range.upperBound)")
+            + "protocol \(range.lowerBound) to \(range.upperBound)" + (Build.isOptimised ? "" : ", \(Build.unoptimisedNotice)"))
       }
       return .ok
     })

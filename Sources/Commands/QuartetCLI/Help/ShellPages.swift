@@ -33,7 +33,7 @@ struct ShellPages {
         lines += line.isEmpty ? [".PP"] : line.hasPrefix(" ") ? [".br", Self.roff(line), ".br"] : [Self.roff(line)]
       }
     }
-    lines += [".SH SEE ALSO", "/usr/share/doc/quartet/MACHINES.md, /usr/share/doc/quartet/RECOVERY.md"]
+    lines += [".SH SEE ALSO", "/usr/share/doc/quartet/README.md, /usr/share/doc/quartet/cluster/RECOVERY.md"]
     return lines.joined(separator: "\n") + "\n"
   }
 

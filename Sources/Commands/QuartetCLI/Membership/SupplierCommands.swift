@@ -102,7 +102,7 @@ enum SupplierCommands {
       if !lacking.isEmpty {
         console.say(
           "warning: \(lacking.joined(separator: ", ")) may have lost acknowledged writes. The isolation gives up every "
-            + "write that only supplier \(isolation.supplier) or a node that is down has: see 'Shut it out' in RECOVERY.md"
+            + "write that only supplier \(isolation.supplier) or a node that is down has: see 'Isolate the supplier' in RECOVERY.md"
         )
       }
       if let warning = isolation.backupWarning { console.say("warning: afterwards, \(warning)") }

@@ -1,23 +1,8 @@
+import CQuartetBoard
 import QuartetHTTP
 
-/// Serves the files under `Page`, which the build embeds in the program.
+/// Serves the files under `Page`, which CQuartetBoard embeds in the program.
 enum BoardFiles {
-  private static let scripts: [String: [UInt8]] = [
-    "actions.js": PackageResources.actions_js,
-    "alerts.js": PackageResources.alerts_js,
-    "board.js": PackageResources.board_js,
-    "call.js": PackageResources.call_js,
-    "claims.js": PackageResources.claims_js,
-    "cluster.js": PackageResources.cluster_js,
-    "dialogs.js": PackageResources.dialogs_js,
-    "elements.js": PackageResources.elements_js,
-    "lists.js": PackageResources.lists_js,
-    "paper.js": PackageResources.paper_js,
-    "servers.js": PackageResources.servers_js,
-    "state.js": PackageResources.state_js,
-    "taking.js": PackageResources.taking_js,
-  ]
-
   /// With trusted types required, the browser refuses to turn any text into markup.
   private static func policy(_ servers: [OtherServer]) -> String {
     let sources = (["'self'"] + servers.map(\.origin)).joined(separator: " ")
@@ -26,17 +11,18 @@ enum BoardFiles {
   }
 
   static func response(to path: [String], connectingTo servers: [OtherServer]) -> HTTPResponse? {
-    let file: (type: String, bytes: [UInt8])
+    let file: (type: String, name: String)
     switch path {
-    case ["board"]: file = ("text/html", PackageResources.board_html)
-    case ["board", "board.css"]: file = ("text/css", PackageResources.board_css)
+    case ["board"]: file = ("text/html", "board.html")
+    case ["board", "board.css"]: file = ("text/css", "board.css")
     default:
-      guard path.count == 2, path[0] == "board", let script = scripts[path[1]] else { return nil }
-      file = ("text/javascript", script)
+      guard path.count == 2, path[0] == "board", path[1].hasSuffix(".js"), !path[1].utf8.contains(0) else { return nil }
+      file = ("text/javascript", path[1])
     }
+    guard let text = quartet_board_file(file.name) else { return nil }
     let headers: HTTPHeaders = [
       "content-type": "\(file.type); charset=utf-8", "content-security-policy": policy(servers),
     ]
-    return HTTPResponse(.ok, headers: headers, body: file.bytes)
+    return HTTPResponse(.ok, headers: headers, body: Array(String(cString: text).utf8))
   }
 }

@@ -4,7 +4,7 @@ import QuartetWire
 
 /// What status, readiness and metrics say about the measurements.
 extension Replicas {
-  private static let runbook: String = "see 'A node that half works' in RECOVERY.md"
+  private static let runbook: String = "see 'Partial failure of a node' in RECOVERY.md"
 
   /// Why writes fail under this leader; nil if nothing shows that they do.
   func measuredWriteFailure(_ slot: Int, leader: NodeID, at now: Moment) -> String? {

@@ -54,7 +54,7 @@ extension Replicas {
       return "the replicas' states differ, and too few have told theirs to say which is right"
     }
     if groups[slot].raft.role == .leader, !isMajorityWell(slot) {
-      return "a majority of the replicas is out of service: the group has stopped; see 'Restoring everything' in RECOVERY.md"
+      return "a majority of the replicas is out of service: the group has stopped; see 'A keyspace cannot repair itself' in RECOVERY.md"
     }
     return nil
   }
@@ -101,7 +101,7 @@ extension Replicas {
       groups[slot].doubt = nil
       leaveService(
         slot,
-        "the replicas' states differ and no majority agrees; the group has stopped: see 'Restoring everything' in RECOVERY.md",
+        "the replicas' states differ and no majority agrees; the group has stopped: see 'A keyspace cannot repair itself' in RECOVERY.md",
         .none, at: now, into: &effects)
     }
   }

@@ -1,0 +1,11 @@
+/// How this program was compiled. Package.swift decides.
+package enum Build {
+  #if DEBUG || QUARTET_PARTLY_OPTIMISED
+    package static let isOptimised: Bool = false
+  #else
+    package static let isOptimised: Bool = true
+  #endif
+
+  package static let unoptimisedNotice: String =
+    "not fully optimised: for production and benchmarks, build with 'swift build -c release'"
+}

@@ -1,0 +1,65 @@
+// Embeds the board's files as C strings. SwiftPM's embedInCode writes a Swift literal for each byte, which compiles slowly.
+
+#include "board.h"
+
+#include <string.h>
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const struct {
+  const char *name;
+  const unsigned char *text;
+} files[] = {
+  {"actions.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/actions.js" suffix(, 0)
+  }},
+  {"alerts.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/alerts.js" suffix(, 0)
+  }},
+  {"board.css", (const unsigned char[]){
+#embed "../Serve/Board/Page/board.css" suffix(, 0)
+  }},
+  {"board.html", (const unsigned char[]){
+#embed "../Serve/Board/Page/board.html" suffix(, 0)
+  }},
+  {"board.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/board.js" suffix(, 0)
+  }},
+  {"call.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/call.js" suffix(, 0)
+  }},
+  {"claims.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/claims.js" suffix(, 0)
+  }},
+  {"cluster.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/cluster.js" suffix(, 0)
+  }},
+  {"dialogs.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/dialogs.js" suffix(, 0)
+  }},
+  {"elements.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/elements.js" suffix(, 0)
+  }},
+  {"lists.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/lists.js" suffix(, 0)
+  }},
+  {"paper.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/paper.js" suffix(, 0)
+  }},
+  {"servers.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/servers.js" suffix(, 0)
+  }},
+  {"state.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/state.js" suffix(, 0)
+  }},
+  {"taking.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/taking.js" suffix(, 0)
+  }},
+};
+
+const char *quartet_board_file(const char *name) {
+  for (size_t index = 0; index < sizeof files / sizeof files[0]; index++) {
+    if (strcmp(files[index].name, name) == 0) return (const char *)files[index].text;
+  }
+  return NULL;
+}

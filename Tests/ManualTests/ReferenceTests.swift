@@ -1,0 +1,69 @@
+import QuartetTopology
+import Testing
+
+@Suite("The reference tables list what the code has")
+struct ReferenceTests {
+  private let encounters = "Sources/Health/Encounters"
+  private let serve = "Sources/Server/Serve"
+
+  private func compare(_ code: Set<String>, with page: String, _ heading: String) throws {
+    let table = try Page(page).tableNames(under: heading)
+    let (missing, surplus) = (code.subtracting(table), table.subtracting(code))
+    #expect(missing.isEmpty, "add these to '\(heading)' in \(page)")
+    #expect(surplus.isEmpty, "remove these from '\(heading)' in \(page)")
+  }
+
+  private func codes(in path: String) throws -> Set<String> {
+    try matches(of: #"\bCode\(\s*[".]\K[\w-]+"#, in: path)
+  }
+
+  @Test func clientErrors() throws {
+    let client = "Sources/Client/QuartetClient"
+    try compare(codes(in: client), with: "\(client)/README.md", "## Errors")
+  }
+
+  @Test func encounterErrorsAndWarnings() throws {
+    let page = "\(encounters)/REFERENCE.md"
+    try compare(codes(in: "\(encounters)/EncounterError.swift"), with: page, "## Error codes")
+    try compare(codes(in: "\(encounters)/Engine/EncounterWarning.swift"), with: page, "## Warnings")
+  }
+
+  @Test func fhirErrorsAndWarnings() throws {
+    let errors = try matches(of: #"(\bProblem|self\.init)\(\s*[\w.()]+,\s*"\K[a-z-]+(?=")"#, in: serve)
+    let ofLibrary = try codes(in: "\(encounters)/EncounterError.swift")
+    try compare(errors.subtracting(ofLibrary), with: "\(serve)/README.md", "## Errors")
+    let warnings = try matches(of: #"\.warning\(\s*"[\w-]+",\s*code:\s*"\K[\w-]+"#, in: serve)
+    try compare(warnings, with: "\(serve)/README.md", "### Partial and stale results")
+  }
+
+  @Test func fhirTagsAndExtensions() throws {
+    let prefix = #"extensionBase \+ "|extensionBase\)|quartet\.example/StructureDefinition/|\.tag\(\s*""#
+    let table = try Page("\(serve)/README.md").tableNames(under: "## Tags and extensions")
+    let missing = try matches(of: #"(\#(prefix))\K[\w-]+(?="[^#])"#, in: "Sources").subtracting(table)
+    #expect(missing.isEmpty)
+  }
+
+  @Test func metricsAndAlerts() throws {
+    let metrics = try matches(of: #"(single\(|begin\(|write\(\s*groups,)\s*"\K\w+(?=")"#, in: "Sources/Server")
+    try compare(Set(metrics.map { "quartet_" + $0 }), with: "cluster/MONITORING.md", "## Metrics")
+    let alerts = try matches(of: #"alert: \K\w+"#, in: "cluster", files: "alerts.yml")
+    try compare(alerts, with: "cluster/MONITORING.md", "## Alerts")
+  }
+
+  @Test func settings() throws {
+    let schemas = ["### Topology file": TopologyFile.schema, "### Node configuration": NodeConfiguration.schema]
+    for (heading, schema) in schemas {
+      let names = schema.tables.flatMap { table in
+        table.knobs.map { table.name.isEmpty ? $0.key : "\(table.name).\($0.key)" }
+      }
+      try compare(Set(names), with: "cluster/README.md", heading)
+    }
+  }
+
+  /// Status has no codes for its warnings, so this checks only that the listed ones exist.
+  @Test func messages() throws {
+    for message in try Page("cluster/MESSAGES.md").tableNames(under: "# Messages") {
+      _ = try matches(of: #"\Q"# + message.replacing("…", with: #"\E.*\Q"#) + #"\E"#, in: "Sources")
+    }
+  }
+}
