@@ -27,13 +27,13 @@ public struct ReadOptions: Hashable, Sendable {
 /// How a write is named, remembered and carried out.
 public struct WriteOptions: Hashable, Sendable {
   /// The request's own name, so that another process can send it again and is answered the same; zero: none. Make one
-  /// with ``QuartetBase/Identifier/random()``.
+  /// with `Identifier.random()`.
   public var request: Identifier
   /// To be set by who sends ``request`` for the first time, and only then. Else `notApplied` is said only where it holds for every
   /// copy of the write: that this one did nothing says nothing of those before it.
   public var isNew = false
   /// How long the outcome is remembered under ``request``, in the keyspace's log time; at most
-  /// ``QuartetBase/Limits/keepForMax``. An hour unless it is set, so that a write whose outcome is `unknown` can be sent again.
+  /// `Limits.keepForMax`. An hour unless it is set, so that a write whose outcome is `unknown` can be sent again.
   /// Zero: for no longer than this client's session needs, and whoever sends the same id later executes it again.
   public var keepFor: Interval {
     get { chosenKeepFor ?? (request.isZero ? .zero : .seconds(3_600)) }

@@ -6,7 +6,7 @@ public import QuartetWire
 
 /// A keyspace that can be watched.
 public protocol ChangeSource: KeyValueStore {
-  /// Answers one question of a watch. Programs use ``watch(_:after:options:)``, which asks them.
+  /// Answers one question of a watch. Programs use `watch`, which asks them.
   func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply
 }
 

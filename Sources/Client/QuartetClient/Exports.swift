@@ -18,11 +18,9 @@
 @_exported public import struct QuartetModel.LeaseID
 @_exported public import struct QuartetModel.LeaseState
 @_exported public import enum QuartetModel.LeaseStep
-@_exported public import enum QuartetModel.OperationResult
 @_exported public import struct QuartetModel.ProvenWriter
 @_exported public import struct QuartetModel.RangeQuery
 @_exported public import struct QuartetModel.RangeResult
-@_exported public import struct QuartetModel.Stamp
 @_exported public import struct QuartetModel.Transaction
 @_exported public import struct QuartetModel.TransactionResult
 @_exported public import struct QuartetModel.Value

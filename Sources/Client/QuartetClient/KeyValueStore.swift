@@ -82,7 +82,7 @@ extension KeyValueStore {
     try await delete(KeyRange(only: key), wantsPrevious: wantsPrevious, options: options)
   }
 
-  /// Deletes every key of `range`, at most ``QuartetBase/Limits/rangeDeleteKeysMax`` or none (`tooLarge`).
+  /// Deletes every key of `range`, at most `Limits.rangeDeleteKeysMax` or none (`tooLarge`).
   @discardableResult
   public func delete(
     _ range: KeyRange, wantsPrevious: Bool = false, options: WriteOptions = .standard
@@ -151,7 +151,7 @@ extension KeyValueStore {
     }
   }
 
-  /// Rows of a range. At most ``QuartetBase/Limits/rangeKeysMax`` keys and ``QuartetBase/Limits/rangeBytesMax`` bytes in one
+  /// Rows of a range. At most `Limits.rangeKeysMax` keys and `Limits.rangeBytesMax` bytes in one
   /// answer; see ``pages(_:size:options:)`` for more.
   public func range(
     _ query: RangeQuery, options: ReadOptions = .standard

@@ -25,7 +25,7 @@ public final class QuartetClient: Sendable {
     /// Of calls that do not say their own.
     public var timeout: Interval
     /// How long a session outlives its last command, in the log time of its keyspace; at most
-    /// ``QuartetBase/Limits/keepForMax``.
+    /// `Limits.keepForMax`.
     public var sessionTimeToLive: Interval
     /// Writes of one keyspace that may wait for a place in the session's window; one more is refused as `overloaded`.
     public var queueMax: Int
@@ -179,7 +179,7 @@ public final class QuartetClient: Sendable {
   }
 
   /// Asks the keyspace's leader to hand over, to `node`, or to the best (nil). Returns when it has begun:
-  /// ``cluster()`` tells who leads.
+  /// `cluster` tells who leads.
   public func transferLeadership(
     of keyspace: String, to node: String? = nil, timeout: Interval? = nil
   ) async throws(QuartetError) {

@@ -18,7 +18,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public static let overloaded = Code(.overloaded)
     public static let invalidArgument = Code(.invalidArgument)
     public static let unknownKeyspace = Code(.unknownKeyspace)
-    /// A limit of ``QuartetBase/Limits`` is passed; the message names it.
+    /// A limit of `Limits` is passed; the message names it.
     public static let tooLarge = Code(.tooLarge)
     public static let tooStale = Code(.tooStale)
     public static let compacted = Code(.compacted)

@@ -31,6 +31,19 @@ struct OverloadTests {
     #expect(try await store.asOf(last.revision).get(key).string == text)
   }
 
+  @Test("The steps of a transaction take strings too")
+  func steps() async throws {
+    let (key, text) = ("a", "text")
+    let puts: [QuartetClient.Operation] = [
+      .put(key: key, value: "1"), .put(key: Key("b"), value: text), .put(key: "c\(1)", value: Value(text)),
+    ]
+    _ = try await store.transaction(Transaction(success: puts))
+    let result = try await store.transaction(Transaction(success: [.delete(key: key), .get(key: "b")])).value
+    let rest = try await store.range(RangeQuery(range: KeyRange(start: key, end: "c"))).value
+    #expect(try rest.items.map { try $0.string } == [text])
+    #expect(result.responses == [.delete(count: 1, previous: []), .range(rest)])
+  }
+
   @Test("Leases and locks take a Duration")
   func leases() async throws {
     let (key, timeToLive) = ("desk", Duration.seconds(2.5))

@@ -4,7 +4,7 @@ import QuartetEncounters
 func firstCall(nodes: [String]) async throws -> [QueueItem] {
   let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400"]
   defer { quartet.close() }
-  let store = EncounterStore(quartet)
+  let store = EncounterStore(quartet, secrets: .development)  // for real patients, pass IndexKeys(file:)
   let agent = Agent(user: "555086689106", role: "call handler", organisation: "X26", software: "example 1")
 
   let open = OpenEncounter(

@@ -35,7 +35,15 @@ extension QuartetModel.Operation {
   public static func put(
     key: String, json content: some Encodable, wantsPrevious: Bool = false
   ) throws(QuartetError) -> Self {
-    .put(key: Key(key), value: try Value(json: content), wantsPrevious: wantsPrevious)
+    try .put(key: Key(key), json: content, wantsPrevious: wantsPrevious)
+  }
+
+  /// A step of a transaction that sets `key` to the JSON of `content`.
+  @_disfavoredOverload
+  public static func put(
+    key: Key, json content: some Encodable, wantsPrevious: Bool = false
+  ) throws(QuartetError) -> Self {
+    .put(key: key, value: try Value(json: content), wantsPrevious: wantsPrevious)
   }
 }
 

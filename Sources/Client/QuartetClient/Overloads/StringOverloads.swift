@@ -2,16 +2,19 @@ public import QuartetBase
 public import QuartetModel
 
 // Everything here is disfavoured, so that a call with literals, or one to a service's own extension, is never ambiguous.
+// There are no new conformances, because a service may have declared the same.
 
-extension Key: ExpressibleByStringInterpolation {}
-
-extension Value: ExpressibleByStringInterpolation {
+extension Value {
   /// The UTF-8 of `text`.
   @_disfavoredOverload
   public init(_ text: String) { self.init(Array(text.utf8)) }
 }
 
 extension KeyRange {
+  /// The keys from `start` up to, but without, `end`.
+  @_disfavoredOverload
+  public init(start: String, end: String?) { self.init(start: Key(start), end: end.map { Key($0) }) }
+
   /// Exactly `key`.
   @_disfavoredOverload
   public init(only key: String) { self.init(only: Key(key)) }
@@ -33,6 +36,24 @@ extension Operation {
   public static func put(key: String, value: String, wantsPrevious: Bool = false) -> Operation {
     .put(key: Key(key), value: Value(value), wantsPrevious: wantsPrevious)
   }
+
+  @_disfavoredOverload
+  public static func put(key: Key, value: String, wantsPrevious: Bool = false) -> Operation {
+    .put(key: key, value: Value(value), wantsPrevious: wantsPrevious)
+  }
+
+  @_disfavoredOverload
+  public static func put(key: String, value: Value, wantsPrevious: Bool = false) -> Operation {
+    .put(key: Key(key), value: value, wantsPrevious: wantsPrevious)
+  }
+
+  @_disfavoredOverload
+  public static func delete(key: String, wantsPrevious: Bool = false) -> Operation {
+    .delete(KeyRange(only: key), wantsPrevious: wantsPrevious)
+  }
+
+  @_disfavoredOverload
+  public static func get(key: String) -> Operation { .range(RangeQuery(range: KeyRange(only: key))) }
 }
 
 extension KeyValueStore {
@@ -56,10 +77,10 @@ extension KeyValueStore {
   /// Sets `key` to `value`. With a lease, the key is deleted when the lease ends.
   @discardableResult @_disfavoredOverload
   public func put(
-    _ key: String, _ value: [UInt8], lease: LeaseID? = nil, wantsPrevious: Bool = false,
+    _ key: String, _ value: some Sequence<UInt8> & Sendable, lease: LeaseID? = nil, wantsPrevious: Bool = false,
     options: WriteOptions = .standard
   ) async throws(QuartetError) -> Reply<PutResult> {
-    try await store(Value(value), at: Key(key), lease: lease, wantsPrevious: wantsPrevious, options: options)
+    try await store(Value(Array(value)), at: Key(key), lease: lease, wantsPrevious: wantsPrevious, options: options)
   }
 
   /// Sets `key` to `value`. With a lease, the key is deleted when the lease ends.

@@ -13,7 +13,7 @@ public struct IndexKeys: Sendable {
   package let data: DataKeys
 
   /// - Parameters:
-  ///   - nations: one secret for the numbers of each nation's registry, in the order of ``QuartetBase/Nation/allCases``.
+  ///   - nations: one secret for the numbers of each nation's registry, in the order of `Nation.allCases`.
   ///   - demographics: for names, dates and postcodes, which no nation owns.
   public init(nations: [[UInt8]], demographics: [UInt8]) {
     self.init(nations: nations, demographics: demographics, data: .clear)

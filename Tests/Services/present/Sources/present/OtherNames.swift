@@ -9,3 +9,7 @@ final class Upload: Operation, @unchecked Sendable {}
 protocol Worker: Actor {}
 
 let steps: [QuartetClient.Operation] = [.delete(KeyRange(only: "greeting"), wantsPrevious: false)]
+
+// Services declared these before the client took strings.
+extension Key: @retroactive ExpressibleByStringInterpolation {}
+extension Value: @retroactive ExpressibleByStringInterpolation {}
