@@ -7,5 +7,5 @@ package enum Build {
   #endif
 
   package static let unoptimisedNotice: String =
-    "not fully optimised: for production and benchmarks, build with 'swift build -c release'"
+    "not fully optimised: use cluster/package for production, and 'swift build -c release' for benchmarks"
 }

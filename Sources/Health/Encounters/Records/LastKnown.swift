@@ -30,8 +30,8 @@ extension EncounterStore {
   /// ```
   ///
   /// - Throws: `unavailable` if no node has a state that is young enough. Writes through that store are refused.
-  public nonisolated(nonsending) func lastKnown<Value>(
-    maxAge: Interval, _ read: nonisolated(nonsending) (EncounterStore<LastKnownKeyspace<Store>>) async throws -> Value
+  public func lastKnown<Value>(
+    maxAge: Interval, _ read: (EncounterStore<LastKnownKeyspace<Store>>) async throws -> Value
   ) async rethrows -> LastKnown<Value> {
     let ledger = AgeLedger()
     var stale = over { LastKnownKeyspace(store: $1, maxAge: maxAge, node: nil, ledger: ledger) }

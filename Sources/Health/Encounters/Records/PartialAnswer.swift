@@ -16,9 +16,9 @@ extension EncounterStore {
   /// Answers although some nations are silent: `read` gets a store in which their keyspaces are empty.
   ///
   /// - Throws: `unavailable` if no nation answers, or if what `read` does not find may be in a silent one.
-  public nonisolated(nonsending) func despiteSilence<Value>(
+  public func despiteSilence<Value>(
     timeout: Interval = .seconds(5),
-    _ read: nonisolated(nonsending) (EncounterStore<AnsweringKeyspace<Store>>) async throws -> Value
+    _ read: (EncounterStore<AnsweringKeyspace<Store>>) async throws -> Value
   ) async throws -> PartialAnswer<Value> {
     // A silent nation must leave time to ask the others.
     let silent = try await silentNations(within: min(timeout / 2, .seconds(3)))

@@ -2,13 +2,12 @@ import Foundation
 import QuartetClient
 import QuartetEncounters
 
-/// This must compile: calls from an actor, with values and closures that are not Sendable.
+/// This must compile: calls from an actor, with values that are not Sendable.
 @MainActor
 final class Screen {
   final class Draft: Encodable { var text = "" }
 
   let draft = Draft()
-  var limit = 10
 
   func save(_ photo: Data, as key: String, in keyspace: Keyspace) async throws {
     try await keyspace.put(key, photo)
@@ -18,7 +17,7 @@ final class Screen {
   func load(_ service: Service, from quartet: QuartetClient, keyFile path: String) async throws {
     let keys = try IndexKeys(file: Array(Data(contentsOf: URL(filePath: path))))
     let store = EncounterStore(quartet, secrets: keys)
-    _ = try await store.lastKnown(maxAge: .seconds(60)) { try await $0.dispatchQueue(of: service, limit: limit) }
-    _ = try await store.despiteSilence { try await $0.dispatchQueue(of: service, limit: limit) }
+    _ = try await store.lastKnown(maxAge: .seconds(60)) { @Sendable in try await $0.dispatchQueue(of: service) }
+    _ = try await store.despiteSilence { @Sendable in try await $0.dispatchQueue(of: service) }
   }
 }
