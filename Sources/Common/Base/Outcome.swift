@@ -34,7 +34,7 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
 
   public var description: String {
     switch self {
-    // EACCES. SQLite's own code 13 becomes `full`.
+    // EACCES. SQLite's own code 13 becomes `corrupt`.
     case .io(13, let what): "permission denied at \(what): check the owner of the directory and its files"
     case .io(let code, let what): "input or output failed (code \(code)) at \(what)"
     case .full(let what): "no space left at \(what)"
