@@ -54,6 +54,14 @@ extension JSONValue {
     ]
   }
 
+  /// The warning must have passed ``Call/disclosing(_:)``.
+  func naming(substanceOf warning: EncounterWarning) -> JSONValue {
+    guard let substance = warning.substance else { return self }
+    var named = self
+    named.setMember("extension", to: [["url": "https://quartet.example/StructureDefinition/substance", "valueString": .string(substance)]])
+    return named
+  }
+
   /// FHIR allows no empty list.
   static func list(_ elements: [JSONValue]) -> JSONValue? { elements.isEmpty ? nil : .array(elements) }
 

@@ -11,6 +11,7 @@ extension Call {
     "MedicationRequest": [IssuePrescription.name],
     "MedicationDispense": [RecordDispense.name], "QuestionnaireResponse": [RecordTriage.name],
     "CarePlan": [SetDisposition.name],
+    "Flag": [AmendEncounter.name], "Location": [AmendEncounter.name],
   ]
 
   private static let entriesMax: Int = 64
@@ -87,7 +88,7 @@ extension Call {
       return response
     case .put where isUpdated: return try await writing(needsID: false) { try await $0.update(type, id) }
     case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
-    default: throw needsOperation(type, allow: isUpdated ? "GET, PUT" : isDeleted ? "GET, DELETE" : "GET")
+    default: throw needsOperation(type, allow: "GET" + (isUpdated ? ", PUT" : "") + (isDeleted ? ", DELETE" : ""))
     }
   }
 

@@ -94,6 +94,9 @@ private final class TableWalk {
   func call(of patient: String) async throws -> String {
     let call = try await run("Encounter/$openEncounter", Sample.opening()).reference("encounter")
     try await run("\(call)/$linkPatient", ["patient": .string(patient)])
+    try await run("\(call)/$finishLink", [:])
+    try await run("\(call)/$amendEncounter", ["complaint": "a fall", "note": "rang again"])
+    try await run("Encounter/$takeCall", ["service": "england/X27", "encounter": R4.Encounter(.virtual).json])
     let answers = R4.QuestionnaireResponse([("Is the person awake?", "yes")]).json
     let response = try await run("\(call)/$recordTriage", ["response": answers]).references("made")
     try await expect("QuestionnaireResponse?encounter=\(call)", finds: response)

@@ -10,7 +10,7 @@ enum AppointmentCommands {
       .init("quartet appointment search 2000001 --nation england", "Free slots of the next seven days."),
       .init("quartet appointment arrived APPOINTMENT", "The patient has arrived."),
     ],
-    commands: [publish, withdraw, search, rebook, cancel, arrived, seen, noShow])
+    commands: [publish, withdraw, search, list, rebook, cancel, arrived, seen, noShow])
 
   private static let appointment = ArgumentSpec("APPOINTMENT", "Its id, or Appointment/ID.")
 
@@ -83,6 +83,17 @@ enum AppointmentCommands {
       return .ok
     })
 
+  private static let list = DeskCommand(
+    "list", "List who is booked with a healthcare service",
+    discussion: "It begins six hours ago, so that it has the patients who are late or still waiting.",
+    arguments: [ArgumentSpec("DOS-ID", "The service, as for 'quartet appointment search'.")],
+    options: [
+      OptionSpec("--nation", "NATION", "The keyspace.", .nation), OptionSpec("--at", "TIME", "Begin at this time instead.", .moment),
+      OptionSpec("--within", "TIME", "How far ahead. Default 24h.", .duration), DeskWords.limit,
+    ] + DeskWords.asking,
+    examples: [.init("quartet appointment list 2000001 --nation england", "Tonight's patients, by time.")],
+    work: { try await $0.listAppointments() })
+
   private static let rebook = DeskCommand(
     "rebook", "Move a booking to another slot",
     discussion: """
@@ -97,13 +108,13 @@ enum AppointmentCommands {
 
   private static let cancel = DeskCommand(
     "cancel", "Cancel a booking and free its slot",
-    discussion: "The same as 'quartet encounter book APPOINTMENT --cancel'.",
+    discussion: "Also for a patient who arrived and left unseen. The same as 'quartet encounter book APPOINTMENT --cancel'.",
     arguments: [appointment], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet appointment cancel ID --reason 'cannot come'", "Somebody else may have the slot.")],
     work: { try await $0.cancelAppointment() })
 
   private static let arrived = attendance(
-    "arrived", "Record that the patient has arrived", .arrived,
+    "arrived", "Record that the patient has arrived, even after a no-show", .arrived,
     .init("quartet appointment arrived ID --organisation FH123", "In the waiting room."))
   private static let seen = attendance(
     "seen", "Record that the patient has been seen", .fulfilled,
@@ -151,7 +162,7 @@ extension EncounterDesk {
   }
 
   /// By what the slots of a service are found: its id in the directory of services, or that of its record.
-  private func healthcareService(_ word: String, _ timeout: Interval) async throws(CommandFailure) -> String {
+  func healthcareService(_ word: String, _ timeout: Interval) async throws(CommandFailure) -> String {
     guard !word.allSatisfy(\.isNumber), let called = ResourceWord(word, type: R4.HealthcareService.type) else {
       return word
     }

@@ -91,8 +91,8 @@ enum DispatchCommands {
   private static let unit = DeskCommand.operation(
     "unit", "Update a unit's status",
     discussion: """
-      The leading unit's status is the task's: on-scene puts the encounter in progress, clear ends the task and frees \
-      every unit on it. A supporting unit's clear frees only that unit. A status cannot go backwards.
+      The leading unit's status is the task's. On-scene puts the encounter in progress. Each unit clears for itself: \
+      the lead passes on, and the last unit ends the task. A status cannot go backwards.
       """,
     arguments: [DeskWords.task],
     options: [
@@ -125,10 +125,11 @@ enum DispatchCommands {
     options: DeskWords.asking, examples: [.init("quartet dispatch where england/RX6 A1", "Prints the task's id.")],
     work: { try await $0.whereUnit() })
 
-  private static let reject = DeskCommand.operation(
+  private static let reject = DeskCommand(
     "reject", "Requeue a task that its unit cannot start or finish",
     discussion: """
-      It returns to its old position in the queue; its units are freed. With --unit or --lease it is refused if \
+      The leading unit is freed, and a supporting one takes the lead. Without one, the task returns to its old position \
+      in the queue. With --unit or --lease it is refused if \
       another unit or claim has followed, so a late crew cannot take the task from its successor. It is refused once \
       the patient is on board.
       """,
@@ -137,14 +138,17 @@ enum DispatchCommands {
       DeskWords.reason, OptionSpec("--unit", "CALLSIGN", "The leading unit that cannot go.", .callsign), DeskWords.lease,
     ] + DeskWords.writing,
     examples: [.init("quartet dispatch reject TASK --unit A1 --reason 'broken down'", "To be sent again.")],
-    make: { desk in
+    work: { desk in
       let reason = try desk.need("--reason", "why the unit cannot go")
       let task = try await desk.subject(R4.Task.type, "TASK")
-      return RejectTask(
+      let rejection = RejectTask(
         task, reason: reason, unit: desk.invocation.has("--unit") ? try await desk.unit(of: task) : nil,
         lease: try desk.invocation.integer("--lease", in: 1...UInt64.max))
-    },
-    answer: { _, task in DeskAnswer("task", task, "back in the queue; its units are free") })
+      let done = try await desk.perform(rejection)
+      let goesOn = done.warnings.contains { $0.code == .leadPassed }
+      desk.report(done, DeskAnswer("task", done.result, goesOn ? "the unit is free" : "back in the queue; its units are free"))
+      return .ok
+    })
 
   private static let standDown = DeskCommand.operation(
     "stand-down", "Cancel a task that no longer needs an ambulance",

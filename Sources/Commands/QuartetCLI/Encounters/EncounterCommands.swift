@@ -22,13 +22,13 @@ enum EncounterCommands {
       .init("quartet encounter show ID", "Its status and related resources."),
     ],
     commands: [
-      open, show, list, triage, dispatch, allocate, prescribe, book, close, move, transfer, cancel, enterInError, reopen,
+      open, take, amend, show, list, triage, dispatch, allocate, prescribe, book, close, move, transfer, cancel, enterInError, reopen,
     ])
 
   static let storeGroup = DeskGroup(
     "encounters", "Check, reindex and encrypt all encounters",
     examples: [.init("quartet encounters check", "Check every invariant in all four nations.")],
-    commands: [check, rebuild, SealCommand.command, EncryptCommand.command])
+    commands: [check, rebuild, finishLinks, SealCommand.command, EncryptCommand.command])
 
   private static let steps: KeyValuePairs<String, MoveEncounter.Step> = [
     "arrive": .arrive, "attend": .attend, "leave": .leave, "come-back": .comeBack,

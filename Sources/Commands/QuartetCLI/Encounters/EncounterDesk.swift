@@ -71,7 +71,12 @@ struct EncounterDesk: Sendable {
   ) async throws(CommandFailure) -> Performed<Result> {
     let request = try request(step: step)
     do {
-      return try await body(request)
+      let performed = try await body(request)
+      // The request's own record does not show that another patient's allergy was read.
+      let others = performed.warnings.filter { $0.code == .possibleAllergy }.compactMap(\.owner.value)
+      for patient in Set(others) { try? noteAccess(to: patient) }
+      if !others.isEmpty { await invocation.store(accesses) }
+      return performed
     } catch {
       var failure = CommandFailure(error)
       if error.code == .deceased { failure.message += "; --despite-death overrides it" }
@@ -265,6 +270,15 @@ struct EncounterDesk: Sendable {
     return warning
   }
 
+  /// A substance goes to standard output, because standard error often ends in a log.
+  func show(_ warnings: [EncounterWarning]) {
+    for warning in warnings {
+      console.say("warning: \(warning)")
+      guard let substance = warning.substance else { continue }
+      console.line("\(warning.code == .possibleAllergy ? "possibly allergic, by another record" : "allergic"): \(substance)")
+    }
+  }
+
   /// What was done: as members of one object, or as the lines given.
   func report<Result>(_ performed: Performed<Result>, _ members: [JSONMember], _ lines: [String]) {
     let warnings = performed.warnings.map(advised)
@@ -282,7 +296,7 @@ struct EncounterDesk: Sendable {
       console.json(.object(head + members + (named.map { [JSONMember("resources", .array($0.map(\.json)))] } ?? [])))
     } else {
       for line in lines { console.line(line) }
-      for warning in warnings { console.say("warning: \(warning)") }
+      show(warnings)
       if performed.isRepeat { console.say("this request had been carried out before; that is what it gave then") }
       if let time = performed.clusterTime, let stated = performed.statedTime, !invocation.has("--at") {
         let seconds = stated.seconds(since: time)

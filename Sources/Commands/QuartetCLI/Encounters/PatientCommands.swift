@@ -8,8 +8,8 @@ enum PatientCommands {
   static let group = DeskGroup(
     "patient", "Find patients in all nations, link callers to them, merge records",
     discussion: """
-      Numbers and names are looked up by keyed hashes, never stored in keys. Searches return ids, not personal \
-      details; 'quartet fhir export --patient ID' has the whole record.
+      Numbers and names are looked up by keyed hashes, never stored in keys. \
+      'quartet fhir export --patient ID' has the whole record.
       """,
     examples: [
       .init("quartet patient find 9434765919", "Search all four nations."),
@@ -68,9 +68,11 @@ enum PatientCommands {
     discussion: """
       If it was opened for an unknown patient, the placeholder's record is replaced by the patient's, and the call \
       counts as the patient's. The answer includes a new repeat-caller check.
+      With --reason it corrects the patient of any call, even one that has ended. Its orders, findings and allergies \
+      follow, and warnings name what does not.
       """,
     arguments: [patient],
-    options: [OptionSpec("--encounter", "ID", "Which encounter.")] + DeskWords.writing,
+    options: [OptionSpec("--encounter", "ID", "Which encounter."), DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet patient link ID --encounter ENCOUNTER", "Identify the caller.")],
     make: { desk in
       _ = try desk.need("--encounter", "which encounter it is about")
@@ -78,7 +80,7 @@ enum PatientCommands {
       guard let encounter = try await desk.resource(R4.Encounter.type, option: "--encounter") else {
         throw CommandFailure.usage("--encounter is needed: which encounter it is about")
       }
-      return LinkPatient(patient, to: encounter)
+      return LinkPatient(patient, to: encounter, reason: desk.invocation.text("--reason"))
     },
     answer: { _, result in EncounterDesk.answer(result) })
 
@@ -135,6 +137,7 @@ extension EncounterDesk {
               "patient": .string("Patient/\($0.patient)"), "verified": .bool($0.isVerified),
               "agreement": $0.agreement.map { .integer($0) }, "alerts": $0.alerts.json,
               "differences": .array($0.differences.map { .string($0) }),
+              "name": .text(PatientLabel($0.record).name), "birth_date": .text(PatientLabel($0.record).born),
             ])
           }),
         "keyspaces": .array(
@@ -145,11 +148,12 @@ extension EncounterDesk {
     } else if found.patients.isEmpty {
       console.say("nobody is on record with that")
     } else {
-      var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">AGREE", "ALERTS"])
+      var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">AGREE", "ALERTS", "BORN", "NAME"])
       for match in found.patients {
         table.add([
           match.patient.text, match.patient.home?.description ?? "-", match.isVerified ? "yes" : "no",
           match.agreement.map { "\($0) of 5" } ?? "-", match.alerts.text ?? "-",
+          PatientLabel(match.record).born ?? "-", PatientLabel(match.record).name ?? "-",
         ])
       }
       console.write(table.text)

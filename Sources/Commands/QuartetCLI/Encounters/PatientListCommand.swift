@@ -12,8 +12,8 @@ extension PatientCommands {
   static let list: DeskCommand = DeskCommand(
     "list", "List a patient's allergies, medicines, conditions, observations or appointments",
     discussion: """
-      It covers all four nations and all records that were merged, and leaves out what was entered in error. Medicines \
-      are prescription items. Exit code 75 when a nation did not answer.
+      It covers all four nations and all records that are certainly the patient's, and warns of possible ones. It leaves \
+      out what was entered in error. Medicines are prescription items. Exit code 75 when a nation did not answer.
       """,
     arguments: [
       patient, ArgumentSpec("KIND", kinds.map(\.key).joined(separator: ", ") + ".", .one, .word(kinds.map(\.key))),
@@ -38,11 +38,14 @@ extension EncounterDesk {
       return try await store.record(of: patient, only: type, timeout: timeout)
     }
     try noteAccess(to: patient)
+    let warnings = found.value.warnings
+    for other in Set(warnings.compactMap(\.owner.value)) { try noteAccess(to: other) }
     let resources = found.value.resources.filter { !$0.json.isEnteredInError }
     if invocation.isJSON {
       console.json([
         "patient": .string("Patient/\(found.value.patient)"), "resources": .array(resources.map(\.json)),
         "doubtful": .array(found.value.doubtful.map { .string($0) }), "silent": found.silent.json,
+        "warnings": .array(warnings.map(\.json)),
       ])
       return report(silent: found.silent)
     }
@@ -52,7 +55,8 @@ extension EncounterDesk {
       table.add([resource.id.text] + cells.map { $0?.shortened(to: TextLimit.name) ?? "-" })
     }
     console.write(table.text)
-    for name in found.value.doubtful { console.say("warning: \(name) may be this patient's too") }
+    show(warnings)
+    for name in found.value.doubtful where !warnings.contains(where: { $0.about.first == name }) { console.say("warning: \(name) may be this patient's too") }
     return report(silent: found.silent)
   }
 

@@ -39,7 +39,10 @@ enum PrescriptionCommands {
 
   private static let dispense = DeskCommand.operation(
     "dispense", "Record that an item was dispensed",
-    discussion: "With --partly, the rest can be dispensed later.",
+    discussion: """
+      Record it before you hand the medicine over: it warns of allergies, expiry, the same medicine in another item, and \
+      a corrected patient. With --partly, the rest can be dispensed later.
+      """,
     arguments: [item],
     options: [
       OptionSpec("--pharmacy", "ODS", "Which pharmacy.", .organisation), OptionSpec("--partly", nil, "The rest is still to come."),
@@ -98,20 +101,27 @@ extension EncounterDesk {
       let found = try await store.prescriptions(forPharmacy: pharmacy, limit: limit, timeout: timeout)
       (items, silent) = (found.value, found.silent)
     }
+    let orders = try await orders(R4.MedicationRequest.type, items.map(\.item))
+    let byID = Dictionary(grouping: orders, by: \.id)
+    func order(_ item: PrescriptionFound) -> ListedOrder? { byID[item.item]?.first { $0.id.home == item.item.home } }
     if invocation.isJSON {
       let rows: [JSONValue] = items.map {
-        [
+        let row: JSONValue = [
           "item": .string("MedicationRequest/\($0.item)"), "issued": .time($0.issued, isKnown: $0.isIssueKnown, $0.partialIssue),
           "status": .string($0.status.rawValue),
         ]
+        return (order($0)?.itemColumns ?? []).added(to: row, of: order($0))
       }
       console.json(["items": .array(rows), "silent": silent.json])
     } else {
-      var table = TextTable(["ITEM", "ISSUED", "STATUS"])
+      let details = ["NUMBER", "NAME", "BORN", "ALERTS", "MEDICINE", "QUANTITY", "DOSAGE", "PRESCRIBER"]
+      var table = TextTable(["ITEM", "ISSUED", "STATUS"] + details)
       for item in items {
-        table.add([item.item.text, item.issued.shown(isKnown: item.isIssueKnown, item.partialIssue), item.status.rawValue])
+        table.add([item.item.text, item.issued.shown(isKnown: item.isIssueKnown, item.partialIssue), item.status.rawValue]
+          + (order(item)?.itemColumns.cells ?? details.map { _ in Self.unknown }))
       }
       console.write(table.text)
+      show(orders.compactMap(\.warning))
     }
     return report(silent: silent)
   }
@@ -124,6 +134,7 @@ extension EncounterDesk {
       try await store.prescription(number, form, timeout: timeout)
     }
     for item in items { try noteAccess(to: PatientReference(in: item.resource.json)?.record, near: item.nation) }
+    let warnings = try await store.orders(R4.MedicationRequest.type, items.map(\.id), timeout: timeout).compactMap(\.warning)
     // Some were imported that break the rule. A slip has none, and must not look like a number that nobody used.
     if items.isEmpty, form == .electronic {
       do {
@@ -143,7 +154,8 @@ extension EncounterDesk {
               "keyspace": .string($0.nation.description), "status": .string($0.resource.status?.rawValue ?? ""),
               "resource": $0.resource.json,
             ]
-          })
+          }),
+        "warnings": .array(warnings.map(\.json)),
       ])
     } else if items.isEmpty {
       console.say("this number was never used")
@@ -156,6 +168,7 @@ extension EncounterDesk {
         ])
       }
       console.write(table.text)
+      show(warnings)
     }
     return items.isEmpty ? .no : .ok
   }

@@ -19,6 +19,8 @@ struct FHIRExport {
     var isWhole: Bool
     /// Nil unless one node's own state was taken.
     var stale: StaleReply<ReadResult.Value>?
+    /// The resources whose calls could not be read.
+    var unchecked: [String] = []
   }
 
   /// What a patient's export may lack.
@@ -76,8 +78,7 @@ struct FHIRExport {
       var (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
       gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
       for nation in nations {
-        let keyspace = client.keyspace("\(nation)")
-        parts.append(try await write(keyspace, of: nation, keys, asOf: revision, selection, to: file, after: parts))
+        parts.append(try await write({ client.keyspace("\($0)") }, of: nation, keys, asOf: revision, selection, to: file, after: parts))
       }
       return (parts, gaps)
     }
@@ -94,7 +95,7 @@ struct FHIRExport {
       // These reads have no bound on their age, or a long export would fail halfway.
       let pinned = LastKnownKeyspace(client.keyspace("\(nation)"), maxAge: Bounds.intervalMax, node: state.node)
       let asOf = revision == .zero ? state.revision : revision
-      var part = try await write(pinned, of: nation, keys, asOf: asOf, selection, to: file, after: parts)
+      var part = try await write({ $0 == nation ? pinned : keyspace($0) }, of: nation, keys, asOf: asOf, selection, to: file, after: parts)
       part.stale = state
       parts.append(part)
     }
@@ -129,7 +130,7 @@ struct FHIRExport {
   }
 
   private func write<Store>(
-    _ keyspace: Store, of nation: Nation, _ keys: IndexKeys, asOf revision: Revision,
+    _ keyspace: (Nation) -> Store, of nation: Nation, _ keys: IndexKeys, asOf revision: Revision,
     _ selection: Exporter<EncryptedKeyspace<Store>>.Selection, to file: OutputFile, after parts: [Part]
   ) async throws -> Part {
     let before = parts.reduce(0) { $0 + $1.count }
@@ -137,14 +138,17 @@ struct FHIRExport {
       selection: selection, timeout: timeout, write: { try file.write($0) },
       onProgress: { invocation.console.progress("\(before + $0) resources", isMilestone: false) })
     let warn = invocation.damageWarning()
-    let store = EncounterStore(secrets: keys) { _ in keyspace }.reportingDamage(to: warn).store(of: nation)
+    let store = EncounterStore(secrets: keys, keyspace: keyspace).reportingDamage(to: warn)
+    exporter.otherKeyspace = { store.store(of: $0) }
+    var unchecked: [String] = []
+    exporter.onUnchecked = { unchecked.append($0) }
     var isWhole = true
     exporter.onDamage = { key in
       isWhole = false
       warn(DamagedRow(key, of: nation))
     }
-    let exported = try await exporter.export(store, asOf: revision)
-    return Part(keyspace: exported.keyspace, revision: exported.revision, count: exported.count, isWhole: isWhole)
+    let exported = try await exporter.export(store.store(of: nation), asOf: revision)
+    return Part(keyspace: exported.keyspace, revision: exported.revision, count: exported.count, isWhole: isWhole, unchecked: unchecked)
   }
 
   private func selection<Store>(
@@ -166,7 +170,7 @@ struct FHIRExport {
       Set($0.map { "\($0.type)/\($0.id)" })
     }
     let all = subjects + [.patient(patient, near: .england)]
-    return (selection, Gaps(doubtful: found.value.doubtful, silent: found.silent, subjects: all))
+    return (selection, Gaps(doubtful: found.value.doubtful + found.value.warnings.compactMap(\.about.first), silent: found.silent, subjects: all))
   }
 
   /// The record that an option names.
@@ -190,11 +194,13 @@ struct FHIRExport {
   /// The report goes to standard error. As JSON it goes to standard output if the data does not.
   private func report(_ parts: [Part], _ gaps: Gaps) {
     let count = parts.reduce(0) { $0 + $1.count }
+    let unchecked = parts.flatMap(\.unchecked)
     guard invocation.isJSON else {
       for one in gaps.doubtful {
         invocation.console.say(
-          "warning: \(one) is left out: it may be this patient's, but the facts fit no single person")
+          "warning: \(one) is left out: it may be this patient's, but is on no record that was merged with this one")
       }
+      for one in unchecked { invocation.console.say("warning: \(one) may name the wrong patient, because its call could not be read") }
       for nation in gaps.silent { invocation.console.say("This may not be all: \(nation) did not answer") }
       if invocation.recordsReads, !gaps.isRecorded {
         invocation.console.say("warning: this export may not be in the record of reads")
@@ -205,6 +211,7 @@ struct FHIRExport {
     let json = JSONValue.object(present: [
       "exported": .integer(count), "keyspaces": .array(parts.map(Self.json)),
       "doubtful": gaps.doubtful.isEmpty ? nil : .array(gaps.doubtful.map { .string($0) }),
+      "unchecked": unchecked.isEmpty ? nil : .array(unchecked.map { .string($0) }),
       "silent": gaps.silent.isEmpty ? nil : gaps.silent.json, "recorded": .bool(gaps.isRecorded),
     ])
     if invocation.text("--out") == nil { invocation.console.say(json: json) } else { invocation.console.json(json) }

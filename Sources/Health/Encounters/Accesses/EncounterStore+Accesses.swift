@@ -64,14 +64,8 @@ extension EncounterStore {
     var search = try await RecordSearch(self, located, scanning: []) { timeout }
     var ids = Set(search.ids)
     // A link may leave the record that was made with the call unmerged.
-    for encounter in try await search.encounters(limit: .max).map(\.encounter) {
-      guard let home = encounter.home else { continue }
-      let clock = Deadline(timeout)
-      let caller = try await reading { () async throws(QuartetError) in
-        try await patients(of: encounter, at: home, clock)?.caller
-      }
-      if let caller { ids.insert(caller) }
-    }
+    let calls = try await search.encounters(limit: .max).map(\.encounter)
+    ids.formUnion(try await RecordReader(self) { timeout }.callers(of: calls))
     return ids.sorted()
   }
 

@@ -36,7 +36,7 @@ extension R4 {
     }
 
     /// SNOMED CT's codes for no known allergy: at all, or to drugs, food, the environment or latex.
-    private static let absences: Set<String> = ["716186003", "409137002", "429625007", "428607008", "716184000"]
+    private static let absences: Set<String> = ["716186003", "409137002", "429625007", "428607008", "716184000", "160244002"]
 
     private var statesAbsence: Bool {
       let codes = json["code"]?.codes ?? []
@@ -53,8 +53,7 @@ extension R4 {
 
     /// Whether a medicine has the code or the very name of a substance. Quartet knows no classes or ingredients.
     func isTo(_ medicine: JSONValue) -> Bool {
-      let (codes, names) = (medicine.systemsAndCodes, medicine.names)
-      return substances.contains { !$0.systemsAndCodes.isDisjoint(with: codes) || !$0.names.isDisjoint(with: names) }
+      substances.contains(where: medicine.sharesCodeOrName)
     }
   }
 }
@@ -64,6 +63,11 @@ extension JSONValue {
 
   /// The codes of a CodeableConcept, in any system.
   var codes: Set<String> { Set(codings.compactMap { $0["code"]?.string }) }
+
+  /// Compares two CodeableConcepts.
+  func sharesCodeOrName(with other: JSONValue) -> Bool {
+    !systemsAndCodes.isDisjoint(with: other.systemsAndCodes) || !names.isDisjoint(with: other.names)
+  }
 
   /// The codes of dm+d are those of SNOMED CT, so both count as one system. So does a code without a system.
   fileprivate var systemsAndCodes: Set<[String]> {

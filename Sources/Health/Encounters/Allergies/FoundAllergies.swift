@@ -8,27 +8,46 @@ package struct FoundAllergies: Sendable {
   /// Warnings are part of a request's record, which has a limit of size.
   static let namedMax: Int = 100
 
-  package var active: [R4.AllergyIntolerance] = []
+  /// Those of possible records are among them.
+  var entries: [RecordEntry] = []
   /// Whatever kept the search from being complete has the code `unchecked`. The others are alerts of other records
   /// that may be the patient's.
   package var warnings: [EncounterWarning] = []
-  /// The active `Flag` resources, if they were asked for.
-  package var flags: [JSONValue] = []
-  /// Whether a record with the patient's number was left out, because it seems to be another person's.
-  package var hasRival: Bool = false
+  /// The resources of the second type that was asked for.
+  var others: [RecordEntry] = []
+  /// Those of that type which the caller's roles may not read, as `Type/id`.
+  package var unreadable: [String] = []
+  /// The records that are only possibly the patient's.
+  package var possibleRecords: [ResourceID] = []
   /// The record that was made with the call, if a link has replaced it.
   package var caller: ResourceID?
   /// Nil if the patient was not found.
   var patient: ResourceID?
   var silent: [Nation] = []
+
+  package var active: [JSONValue] { entries.filter(\.isCertain).map(\.resource.json) }
+  package var possible: [EncounterWarning] { entries.filter { !$0.isCertain }.compactMap(\.possibleAllergyWarning) }
+  package var certainOthers: [JSONValue] { others.filter(\.isCertain).map(\.resource.json) }
 }
 
 extension EncounterStore {
   /// Searches the patient's whole record. It follows index rows only, so it never waits for a scan.
-  package func allergies(in encounter: ResourceID, withFlags: Bool = false, timeout: Interval) async -> FoundAllergies {
+  ///
+  /// - Parameter type: a second type of resource to look for.
+  package func allergies(in encounter: ResourceID, with type: String, timeout: Interval) async -> FoundAllergies {
+    guard let home = encounter.home else { return FoundAllergies() }
+    let clock = Deadline(timeout)
+    return await allergies(near: home, with: type, clock) { try? await patients(of: encounter, at: home, clock) }
+  }
+
+  typealias CallPatients = (patient: ResourceID, caller: ResourceID?)
+
+  func allergies(
+    near home: Nation, with type: String, _ clock: Deadline, of whom: @escaping @Sendable () async -> CallPatients?
+  ) async -> FoundAllergies {
     var found = FoundAllergies()
     do throws(EncounterError) {
-      try await searchAllergies(in: encounter, withFlags: withFlags, Deadline(timeout), &found)
+      try await searchAllergies(of: whom, near: home, with: type, clock, &found)
     } catch {
       let isRefused = error.code == .unauthorised
       found.warnings.append(.allergiesUnchecked(isRefused ? "your roles may not read them" : "they could not be read"))
@@ -37,10 +56,10 @@ extension EncounterStore {
   }
 
   private func searchAllergies(
-    in encounter: ResourceID, withFlags: Bool, _ clock: Deadline, _ found: inout FoundAllergies
+    of whom: @escaping @Sendable () async -> CallPatients?, near home: Nation, with type: String, _ clock: Deadline,
+    _ found: inout FoundAllergies
   ) async throws(EncounterError) {
-    guard let home = encounter.home else { return }
-    async let patients = try? patients(of: encounter, at: home, clock)
+    async let patients = whom()
     let indexes = try await indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
     guard let (named, caller) = await patients else {
       return found.warnings.append(.allergiesUnchecked("no patient's record was found"))
@@ -60,39 +79,38 @@ extension EncounterStore {
     if !indexes.stale.isEmpty {
       let old = without(found.silent, lastKnown: indexes.stale.map(\.nation))
       let half = Deadline(clock.rest / 2)
-      if (try? await readAllergies(of: named, near: home, in: old, withFlags: withFlags, half, &found)) != nil {
+      if (try? await readAllergies(of: named, near: home, in: old, with: type, half, &found)) != nil {
         return
       }
     }
     found = before
-    try await readAllergies(of: named, near: home, in: without(found.silent), withFlags: withFlags, clock, &found)
+    try await readAllergies(of: named, near: home, in: without(found.silent), with: type, clock, &found)
   }
 
   private func readAllergies(
-    of named: ResourceID, near home: Nation, in store: EncounterStore<AnsweringKeyspace<Store>>, withFlags: Bool,
+    of named: ResourceID, near home: Nation, in store: EncounterStore<AnsweringKeyspace<Store>>, with type: String,
     _ clock: Deadline, _ found: inout FoundAllergies
   ) async throws(EncounterError) {
-    let (damage, caller) = (DamageLog(), found.caller)
+    let damage = DamageLog()
     let answering = store.reportingDamage { damage.note($0) }
     var patient = named
     if patient.home == nil {
       patient = try await answering.locate(R4.Patient.type, patient, near: home, timeout: clock.rest)
     }
-    func search(for type: String) async throws(EncounterError) -> RecordSearch<AnsweringKeyspace<Store>> {
-      try await RecordSearch(answering, patient, only: type, lookalikes: caller.map { [$0] } ?? [], scanning: []) {
-        clock.rest
-      }
+    var search = try await RecordSearch(
+      answering, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: []
+    ) { clock.rest }
+    found.possibleRecords = search.related.filter { !$0.isCertain }.map(\.record.id)
+    for other in search.related where other.isCertain || other.isCaller {
+      found.warnings += EncounterWarning.of(other.record.resource.alerts, inLookalike: other.record.id)
     }
-    var allergies = try await search(for: R4.AllergyIntolerance.type)
-    found.hasRival = allergies.hasRival
-    for other in allergies.lookalikes {
-      found.warnings += EncounterWarning.of(other.resource.alerts, inLookalike: other.id)
-    }
-    let record = try await allergies.record()
-    found.active = record.allergies.filter(\.isActive)
-    if withFlags {
-      var flags = try await search(for: "Flag")
-      found.flags = try await flags.record().resources.map(\.json).filter { $0["status"] == "active" }
+    let record = try await search.record()
+    found.warnings += record.warnings
+    found.entries = record.entries.filter { $0.activeAllergy != nil }.sorted { $0.reference < $1.reference }
+    do {
+      found.others = try await search.record(only: type).entries
+    } catch  where error.code == .unauthorised {
+      found.unreadable = try await search.candidates().map(\.description)
     }
     if let row = damage.rows.first { found.warnings.append(.allergiesUnchecked("the row \(row) is damaged")) }
     if !record.doubtful.isEmpty {
@@ -104,8 +122,8 @@ extension EncounterStore {
 
   /// Returns the encounter's patient. If a link has replaced the record that was made with the call, it returns that
   /// record too: between nations such a record may stay unmerged.
-  func patients(of encounter: ResourceID, at home: Nation, _ clock: Deadline) async throws(QuartetError)
-    -> (patient: ResourceID, caller: ResourceID?)?
+  private func patients(of encounter: ResourceID, at home: Nation, _ clock: Deadline) async throws(QuartetError)
+    -> CallPatients?
   {
     let type = R4.Encounter.type
     let keys = [Keys.body(type, encounter), Keys.oldBody(type, encounter, 1), Keys.oldHead(type, encounter, 1)]

@@ -105,7 +105,7 @@ extension R4.Appointment {
   }
 }
 
-/// The slot is free again.
+/// The patient will not come, or has left unseen. The slot is free again.
 public struct CancelAppointment: EncounterOperation {
   public static let name = "cancelAppointment"
   public var appointment: ResourceID
@@ -145,7 +145,8 @@ public struct MarkAttendance: EncounterOperation {
       case .fulfilled: .fulfil
       case .noShow: .miss
       }
-    let (loaded, status) = try view.appointment(appointment, event)
+    var (loaded, status) = try view.appointment(appointment, event)
+    try view.followLink(&loaded)
     var changed = loaded.resource
     changed.setStatus(status)
     return try view.update(loaded, changed)

@@ -35,10 +35,10 @@ public enum SlotEvent: String, Hashable, Sendable, CaseIterable, Encodable {
 extension LifeCycles {
   /// The status changes of an appointment.
   public static let appointment = LifeCycle<AppointmentStatus, AppointmentEvent>([
-    (from: [.booked], event: .arrive, to: .arrived),
+    (from: [.booked, .noshow], event: .arrive, to: .arrived),
     (from: [.arrived, .checkedIn], event: .fulfil, to: .fulfilled),
     (from: [.booked], event: .miss, to: .noshow),
-    (from: [.booked], event: .cancel, to: .cancelled),
+    (from: [.booked, .arrived, .checkedIn], event: .cancel, to: .cancelled),
   ])
 
   /// The status changes of a slot.

@@ -10,6 +10,9 @@ public struct RequestCallback: EncounterOperation {
   /// When the call is due; nil: by the priority's target from the request's time.
   public var due: Instant?
 
+  /// A callback that is due later has a wrong month or year.
+  fileprivate static let dueSecondsMax: Int64 = 27 * 86_400
+
   public init(for encounter: ResourceID, by provider: Service, _ priority: Priority, due: Instant? = nil) {
     self.encounter = encounter
     self.provider = provider
@@ -24,6 +27,7 @@ public struct RequestCallback: EncounterOperation {
     try view.require(provider.nation == view.home, "provider", "the queue is of the encounter's own nation")
     let rank = view.rank(of: priority, for: loaded.resource)
     let latest = loaded.resource.repeatCaller == .yes ? view.at.adding(seconds: Priority.clinicianCallbackSeconds) : nil
+    let due = view.plausible(due, ahead: Self.dueSecondsMax, called: "due")
     let deadline = [due ?? priority.targetSeconds.map { view.at.adding(seconds: $0) }, latest].compactMap { $0 }.min()
     let unchanged = VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version)
     if let open = try view.openWork(encounter).first(where: { $0.value.string == R4.Task.Kind.callback.rawValue }),
@@ -37,7 +41,7 @@ public struct RequestCallback: EncounterOperation {
     var task = R4.Task(.callback, encounter: encounter, patient: loaded.resource.json["subject"], at: view.at)
     task.setService(provider.code)
     task.setPriority(priority, rank: rank)
-    task.setClock(start: view.at, deadline: deadline)
+    task.setClock(start: min(view.at, view.now), deadline: deadline)
     let made = try view.createInMinute(task, role: "task")
     // A clinician's call beside an ambulance need not be as urgent as that.
     if loaded.resource.triage?.isAmbulance == false { view.warnIfBelowTriage(rank, of: loaded.resource, task: made.id) }
@@ -133,6 +137,7 @@ public struct PutBackCallback: EncounterOperation {
     let item = try view.callback(callback, .putBack)
     try view.requireLease(lease, on: item.loaded.resource.lease, of: item.loaded.reference)
     let start = item.loaded.resource.clockStart ?? view.at
+    let due = view.plausible(due, ahead: RequestCallback.dueSecondsMax, called: "due") ?? view.at
     return try view.advance(item, because: reason) {
       $0.endLease()
       $0.setClock(start: start, deadline: due)

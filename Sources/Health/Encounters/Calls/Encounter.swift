@@ -44,10 +44,7 @@ extension R4 {
     /// The common rank of its priority.
     public var rank: Int? { json["priority"]?.rank }
     /// The priority that its triage gave.
-    var triage: Priority? {
-      guard let coding = json["priority"]?["coding"]?[0], let system = coding["system"]?.string else { return nil }
-      return coding["code"]?.string.flatMap { Priority(system: system, code: $0) }
-    }
+    var triage: Priority? { json["priority"]?.statedPriority }
 
     public var repeatCaller: RepeatCaller.Answer? {
       json.extension(Self.repeatCallerURL)?["valueCode"]?.string.flatMap { RepeatCaller.Answer(rawValue: $0) }
@@ -122,12 +119,14 @@ extension JSONValue {
   var rank: Int? { code(in: Vocabulary.rank).flatMap { Int($0) } }
 
   /// Of such a CodeableConcept: the common rank of the nation's own code.
-  var rankOfCode: Int? {
+  var rankOfCode: Int? { statedPriority?.rank }
+
+  var statedPriority: Priority? {
     for coding in self["coding"]?.array ?? [] {
       guard let system = coding["system"]?.string, let code = coding["code"]?.string,
         let priority = Priority(system: system, code: code)
       else { continue }
-      return priority.rank
+      return priority
     }
     return nil
   }

@@ -69,6 +69,8 @@ extension CloseEncounter: FollowedUp {
 }
 
 /// The caller hung up, or it is a second record of one incident.
+///
+/// Its orders stand, and a warning names them. The call that is kept is raised to a duplicate's priority.
 public struct CancelEncounter: EncounterOperation {
   public static let name = "cancelEncounter"
   public var encounter: ResourceID
@@ -117,11 +119,16 @@ public struct CancelEncounter: EncounterOperation {
       }
       changed.json.setExtension(
         R4.Encounter.duplicateURL, "valueReference", .reference(R4.Encounter.type, duplicateOf))
+      if !loaded.resource.notes.isEmpty || loaded.resource.scene?.isSafe == false {
+        let text = "this call has notes or a danger at the scene: amend the call that is kept with them"
+        view.warnings.append(EncounterWarning(.notMoved, text, about: [loaded.reference]))
+      }
       // One incident, one call.
       _ = try view.forgetCall(encounter)
     } else {
       view.warnUnlessAttended(loaded)
     }
+    view.warnings.append(.unfinished(encounter))
     changed.setReason(reason)
     changed.setStatus(status, at: view.at)
     return try view.update(loaded, changed)
@@ -132,6 +139,10 @@ extension CancelEncounter: FollowedUp {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
+    if performed.takeUnfinished() {
+      if let duplicateOf { performed.warnings += await store.raise(duplicateOf, toDuplicate: encounter, request, clock) }
+      performed.warnings += await store.warnings(ofOrdersIn: encounter, types: CallParts.orderTypes, although: "the call is cancelled", clock)
+    }
     await store.takeBackWarnings(ofEnded: encounter, clock, &performed.warnings)
   }
 }

@@ -90,8 +90,8 @@ extension EncounterStore {
     namedBy resources: [StoredJSON], _ clock: Deadline
   ) async throws(EncounterError) -> [StoredJSON] {
     var places: [StoredJSON] = []
-    for request in resources where request.type == R4.ServiceRequest.type {
-      for id in R4.ServiceRequest(json: request.json)?.places ?? [] where !places.contains(where: { $0.id == id }) {
+    for request in resources {
+      for id in request.json.patientPlaces where !places.contains(where: { $0.id == id }) {
         do {
           let located = try await locate(R4.Location.type, id, near: request.nation, timeout: clock.rest)
           guard let found = try await readIfSound(R4.Location.self, located, includingHidden: true, clock) else {

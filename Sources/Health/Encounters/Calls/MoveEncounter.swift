@@ -54,12 +54,19 @@ public struct TransferCare: EncounterOperation {
     request.json.setMember("reasonCode", to: [["text": .string(reason)]])
     var changed = loaded.resource
     changed.setService(service)
+    let work = view.request.isMinimal ? [] : try view.row(Keys.openWork(encounter)).flatMap { SharedRow($0) }?.entries ?? []
+    if !work.isEmpty {
+      view.warnings.append(
+        EncounterWarning(
+          .notMoved, "the call's tasks stay with their services: move those that \(service) takes over",
+          about: work.map { "\(R4.Task.type)/\(HandedOver($0.value)?.successor.text ?? $0.id)" }))
+    }
     let made = try view.createInMinute(request, role: "request")
     return Arranged(encounter: try view.update(loaded, changed), made: ["request": made])
   }
 }
 
-extension TransferCare: FollowedUp {
+extension TransferCare: FollowedUp, Reducible {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {

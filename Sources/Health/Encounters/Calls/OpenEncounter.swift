@@ -41,6 +41,11 @@ public struct OpenEncounter: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     try view.requireNew(encounter, "Encounter")
+    return try open(&view)
+  }
+
+  /// Opens an encounter whose resource has been checked.
+  func open(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     var status = status
     if !isStatusGiven, let stated = encounter.status, Self.openings.contains(stated) { status = stated }
     try view.require(
@@ -98,6 +103,8 @@ public struct ReopenEncounter: EncounterOperation {
     var draft = R4.Encounter(.virtual)
     if let `class` = old.resource.json["class"] { draft.json.setMember("class", to: `class`) }
     draft.json.setMember("partOf", to: .reference(R4.Encounter.type, encounter))
+    // One incident counts as one call.
+    _ = try view.forgetCall(encounter)
     return try view.open(draft, of: followed, patient, at: old.resource.service, status: status)
   }
 }

@@ -90,6 +90,7 @@ public struct SetDisposition: EncounterOperation {
     } else {
       view.warnings.append(.notRaised("your roles may not change it"))
     }
+    if let earlier = loaded.resource.rank, rank < earlier { view.warnings.append(.unfinished(encounter)) }
     return disposed
   }
 
@@ -108,6 +109,9 @@ extension SetDisposition: FollowedUp {
   ) async {
     let told = await store.passOn(
       priority, place: nil, reason: Self.raisingReason, isEndNews: false, request, clock, warnings: &performed.warnings)
+    if performed.takeUnfinished() {
+      performed.warnings += await store.warnings(ofOrdersIn: encounter, types: [R4.Appointment.type], although: CallChange.reason, clock)
+    }
     let raised = performed.result.raisedTasks
     performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in
       !raised.contains { $0.id == task.id }

@@ -41,6 +41,10 @@ struct Facts {
   /// Whose it is, if it says so in another way than by a record's id and names no encounter.
   var described: PatientReference?
   var isFoundByEncounter = false
+  /// The encounter for which it was recorded, and the Reference by which it names its patient.
+  var partOfCall: (encounter: ResourceID, named: JSONValue)?
+  /// The patient of an encounter.
+  var subject: JSONValue = .null
   /// The encounter of a resource that would be marked with it, and is not marked.
   var unmarkedPartOf: ResourceID?
   /// A patient's alerts, and those that the record denies.
@@ -60,6 +64,7 @@ struct Facts {
     {
       described = reference
     }
+    if let encounter = json.encounterReferred, let named = PatientReference(in: json) { partOfCall = (encounter, named.json) }
     if json.isMarkedWithItsEncounter, !json.isEnteredInError { unmarkedPartOf = json.encounterReferred }
     switch type {
     case R4.Slot.type:
@@ -95,6 +100,7 @@ struct Facts {
       guard let encounter = R4.Encounter(json: json) else { return }
       hasDisposition = encounter.disposition != nil
       hasOutcome = encounter.outcome != nil
+      subject = json["subject"] ?? .null
       isRepeatCaller = encounter.repeatCaller == .yes
       rank = encounter.rank
     case R4.Appointment.type:

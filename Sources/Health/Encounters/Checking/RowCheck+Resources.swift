@@ -25,6 +25,7 @@ extension RowCheck {
         ["index/\(nation)"], isNote: true)
     }
     checkOwner(name, body.facts)
+    checkLink(name, body.facts)
     if let gap = body.gap { report(gap.isUrgent ? 4 : 15, gap.reason, name, isNote: !gap.isUrgent) }
     switch name.type {
     case R4.Task.type: checkWorkElsewhere(name, body.facts)

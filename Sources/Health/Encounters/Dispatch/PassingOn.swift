@@ -11,7 +11,8 @@ import QuartetJSON
 struct PassOnToTask: EncounterOperation {
   static let name = "passOnToTask"
   var task: ResourceID
-  var priority: Priority
+  /// Nil for an amendment, which always makes a version, so that feeds report it.
+  var priority: Priority?
   var place: ResourceID?
   var reason: String?
 
@@ -27,12 +28,13 @@ struct PassOnToTask: EncounterOperation {
       loaded.resource.setStatus(.requested, at: view.at)
     }
     if let place, try isNews(place, to: loaded.resource, &view) { loaded.resource.setMovedTo(place, at: view.at) }
-    if priority.rank < loaded.resource.rank ?? .max {
+    if priority == nil || loaded.resource.movedTo != stored.movedTo { view.warnOfCrew(on: loaded) }
+    if let priority, priority.rank < loaded.resource.rank ?? .max {
       return PassedOn(task: try view.reprioritise(loaded, to: priority, reason: reason), wasRaised: true)
     }
     let unchanged = VersionedID(type: R4.Task.type, id: task, version: loaded.version)
     return PassedOn(
-      task: loaded.resource == stored ? unchanged : try view.update(loaded, loaded.resource), wasRaised: false)
+      task: priority != nil && loaded.resource == stored ? unchanged : try view.update(loaded, loaded.resource), wasRaised: false)
   }
 
   /// A request may be repeated after a later one. The task's request lists all places, the latest first.
@@ -76,16 +78,16 @@ extension EncounterStore {
   /// A chain of hand-overs has this many tasks at most.
   static var handOversMax: Int { 32 }
 
-  /// Tells each task that a warning `not-passed-on` names, and takes that warning back.
+  /// Tells each task that a warning of this code names, and takes that warning back.
   ///
   /// - Parameter isEndNews: whether the caller must be warned if the task has ended.
   /// - Returns: the tasks that have the news now.
   func passOn(
-    _ priority: Priority, place: ResourceID?, reason: String?, isEndNews: Bool, _ request: Request, _ clock: Deadline,
-    warnings: inout [EncounterWarning]
+    _ priority: Priority?, place: ResourceID?, reason: String?, isEndNews: Bool, _ request: Request, _ clock: Deadline,
+    code: EncounterWarning.Code = .notPassedOn, warnings: inout [EncounterWarning]
   ) async -> [PassedOn] {
     var told: [PassedOn] = []
-    for warning in warnings where warning.code == .notPassedOn {
+    for warning in warnings where warning.code == code {
       guard let first = warning.about.first.flatMap({ LocalReference($0) })?.id else { continue }
       if let nation = first.home, await isAway(nation, before: clock.rest) { continue }
       let news = PassOnToTask(task: first, priority: priority, place: place, reason: reason)
@@ -93,7 +95,8 @@ extension EncounterStore {
         let task = try await deliver(news, request, Deadline(clock.rest / 2))
         warnings.removeAll { $0 == warning }
         if let task {
-          told.append(task)
+          told.append(task.result)
+          warnings += task.warnings.filter { $0.code == .tellCrew && !warnings.contains($0) }
         } else if isEndNews {
           let text = "the other nation's task has ended, so no ambulance comes for this request: ask for one anew"
           warnings.append(EncounterWarning(.notPassedOn, text, about: warning.about))
@@ -105,9 +108,14 @@ extension EncounterStore {
     return told
   }
 
+  /// Tells the tasks that ``DecisionView/spread(_:in:)`` could not change.
+  func spread(_ priority: Priority?, place: ResourceID?, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]) async {
+    _ = await passOn(priority, place: place, reason: CallChange.reason, isEndNews: false, request, clock, code: .notUpdated, warnings: &warnings)
+  }
+
   /// Returns nil if the task has ended without a successor.
   private func deliver(_ news: PassOnToTask, _ request: Request, _ clock: Deadline) async throws(EncounterError)
-    -> PassedOn?
+    -> Performed<PassedOn>?
   {
     let label = "pass on to \(news.task)"
     var news = news
@@ -115,7 +123,7 @@ extension EncounterStore {
       var step = request.step("\(label), now \(news.task)").within(clock)
       step.isNew = false
       do {
-        return try await perform(news, as: step).result
+        return try await perform(news, as: step)
       } catch {
         guard error.code == .invalidTransition else { throw error }
       }

@@ -3,17 +3,18 @@ import QuartetBase
 /// Asks for an ambulance: a request and a task in the queue of a service. A second request for the same need while the
 /// first is open is merged into it: it raises the priority if it is the higher, and another location becomes where the
 /// patient is now. The task stays in its queue, and a warning says so if that is another service's. A task that another
-/// nation's service has taken over is given the priority and the place too.
+/// nation's service has taken over is given the priority and the place too, and so are the call's other tasks.
 public struct RequestAmbulance: EncounterOperation {
   public static let name = "requestAmbulance"
   public var encounter: ResourceID
   /// Whose queue. For a service of another nation the task is made at home, and then handed over as by ``MutualAid``.
   public var service: Service
   public var priority: Priority
+  /// An empty one stands for the place that the call has already.
   public var location: R4.Location
   /// What for: one open task for each.
   public var need: String
-  /// From which the waiting counts; nil: the request's time.
+  /// From which the waiting counts; nil: the request's time. So it is if this lies ahead, or more than a day before.
   public var clockStart: Instant?
 
   public init(
@@ -37,14 +38,40 @@ public struct RequestAmbulance: EncounterOperation {
     if !priority.isAmbulance(of: service.nation) { try view.requireAmbulance(priority) }
     try view.require(keyPart(need) != nil, "need", "it has 1 to 64 of A-Z, a-z, 0-9, - and .")
     try view.requireNew(location, R4.Location.type)
+    var isRaise = false
+    var arranged = try arrange(&view, loaded, &isRaise)
+    guard let task = arranged.task else { return arranged }
+    // A first ambulance is no reason to make a clinician's call as urgent.
+    var change = CallChange(priority: priority, concernsCallbacks: isRaise, own: (task, need))
+    if !location.isEmpty, let place = arranged.made["location"]?.id {
+      change.place = (place, location)
+      // A call that was never amended keeps its places in its requests alone.
+      if loaded.resource.place != nil || loaded.resource.scene?.isSafe == true {
+        arranged.encounter = try view.update(loaded, try view.moving(loaded, to: place, location, isKnownMove: arranged.wasMerged))
+      }
+    }
+    try view.spread(change, in: encounter)
+    return arranged
+  }
+
+  /// Returns the place for a new task.
+  private func firstPlace(_ view: inout DecisionView, _ call: Loaded<R4.Encounter>) throws(DecisionStop) -> VersionedID {
+    guard location.isEmpty else { return try view.createInMinute(location, role: "location") }
+    if let known = try view.place(of: call) { return VersionedID(type: R4.Location.type, id: known, version: 1) }
+    view.warnings.append(EncounterWarning(.incomplete, "the request has no address: amend the call", about: [call.reference]))
+    return try view.createInMinute(location, role: "location")
+  }
+
+  private func arrange(_ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, _ isRaise: inout Bool) throws(DecisionStop) -> Arranged {
     if let holder = try view.row(Keys.task(ofNeed: need, encounter: encounter)) {
-      return try merge(&view, loaded, into: String(decoding: holder, as: UTF8.self))
+      return try merge(&view, loaded, into: String(decoding: holder, as: UTF8.self), &isRaise)
     }
     if let work = try view.workElsewhere(encounter, for: need).first {
+      isRaise = priority.rank < (try view.evidence(R4.Task.self, work.task).rank ?? .max)
       return try merge(&view, loaded, into: work.task, handedOverFrom: work.origin)
     }
     let patient = loaded.resource.json["subject"]
-    let place = try view.createInMinute(location, role: "location")
+    let place = try firstPlace(&view, loaded)
     var request = R4.ServiceRequest(
       encounter: encounter, patient: patient, code: .concept(Vocabulary.needCode, need), performer: service, at: view.at
     )
@@ -57,7 +84,8 @@ public struct RequestAmbulance: EncounterOperation {
     task.setService(service.nation == view.home ? service.code : keyPart(loaded.resource.service) ?? service.code)
     task.setNeed(need)
     task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
-    let start = clockStart ?? view.at
+    let stated = view.plausible(clockStart, ahead: DecisionView.clockSlackSeconds, called: "clockStart")
+    let start = min(stated ?? view.at, view.now)
     task.setClock(start: start, deadline: priority.targetSeconds.map { start.adding(seconds: $0) })
     if service.nation != view.home {
       // The intent stands in the task from the start, so any client can complete the hand-over if this one dies.
@@ -77,7 +105,7 @@ public struct RequestAmbulance: EncounterOperation {
   /// One open task for one need: what is asked for a second time can only make it more urgent, and tell where the
   /// patient is now.
   private func merge(
-    _ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, into holder: String
+    _ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, into holder: String, _ isRaise: inout Bool
   ) throws(DecisionStop) -> Arranged {
     guard let reference = LocalReference(holder) else { throw .refused(.damaged("a row of an index cannot be read")) }
     var task = try view.require(R4.Task.self, ResourceID(reference.id.text, at: view.home) ?? reference.id)
@@ -88,10 +116,12 @@ public struct RequestAmbulance: EncounterOperation {
       var changed = task.resource
       changed.setMovedTo(place.id, at: view.at)
       made["location"] = place
+      view.warnOfCrew(on: task)
       made["task"] = try view.update(task, changed)
       task = try view.require(R4.Task.self, task.id)
     }
     if let rank = task.resource.rank, priority.rank < rank {
+      isRaise = true
       made["task"] = try view.reprioritise(task, to: priority, reason: nil)
     }
     view.warnIfBelowTriage(min(priority.rank, task.resource.rank ?? .max), of: loaded.resource, task: task.id)
@@ -138,23 +168,11 @@ public struct RequestAmbulance: EncounterOperation {
     if let clockStart, clockStart != task.clockStart { view.warnings.append(.replaced("clockStart", of: about)) }
   }
 
-  /// Keeps where the patient is now, if that is another place than was known. The request names all, the latest first.
+  /// Keeps where the patient is now, if that is another place than was known.
   private func relocate(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) -> VersionedID? {
-    guard let focus = task.focus, (focus.home ?? view.home) == view.home,
-      let request = try view.loadUnlessDamaged(R4.ServiceRequest.self, focus)
-    else { return try view.createInMinute(location, role: "location") }
-    let places = request.resource.json["locationReference"]?.array ?? []
-    // A place that is damaged, or at home in another nation, counts as another place.
-    if let latest = places.first?.referenced(R4.Location.type),
-      var known = try view.loadUnlessDamaged(R4.Location.self, latest)?.resource.json
-    {
-      known.setMember("id", to: nil)
-      if known == location.json { return nil }
-    }
+    guard !location.isEmpty, try !view.isAt(location, task) else { return nil }
     let place = try view.createInMinute(location, role: "location")
-    var changed = request.resource
-    changed.json.setMember("locationReference", to: .array([.reference(R4.Location.type, place.id)] + places))
-    try view.update(request, changed)
+    try view.record(place.id, inRequestOf: task)
     return place
   }
 }
@@ -171,7 +189,7 @@ extension RequestAmbulance: CheckedFirst {
   }
 }
 
-extension RequestAmbulance: FollowedUp {
+extension RequestAmbulance: FollowedUp, Reducible {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
@@ -185,6 +203,8 @@ extension RequestAmbulance: FollowedUp {
     } else {
       await store.warnOfFirstTask(of: service, clock, &performed)
     }
+    let place = location.isEmpty ? nil : performed.result.made["location"]?.id
+    await store.spread(priority, place: place, request, clock, warnings: &performed.warnings)
   }
 
   private static let handOverReason = "this service was asked"

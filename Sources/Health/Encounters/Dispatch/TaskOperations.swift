@@ -1,5 +1,5 @@
 /// Makes a task more urgent. Its place in the queue never falls: the clock stays. If the task was handed over to another
-/// nation, the one that took its place is raised.
+/// nation, the one that took its place is raised. So are the call's other open tasks and callbacks.
 public struct UpgradePriority: EncounterOperation {
   public static let name = "upgradePriority"
   public var task: ResourceID
@@ -17,6 +17,9 @@ public struct UpgradePriority: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.task(task, .dispatch)
     try view.requireAmbulance(priority)
+    if let encounter = loaded.resource.encounter {
+      try view.spread(CallChange(priority: priority, own: (task, loaded.resource.need)), in: encounter)
+    }
     if let successor = loaded.resource.successor {
       view.warnings.append(.notPassedOn(to: successor))
       return VersionedID(type: R4.Task.type, id: task, version: loaded.version)
@@ -30,12 +33,13 @@ public struct UpgradePriority: EncounterOperation {
   }
 }
 
-extension UpgradePriority: FollowedUp {
+extension UpgradePriority: FollowedUp, Reducible {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
     let told = await store.passOn(
       priority, place: nil, reason: reason, isEndNews: true, request, clock, warnings: &performed.warnings)
+    await store.spread(priority, place: nil, request, clock, warnings: &performed.warnings)
     guard let news = told.first else { return }
     performed.result = news.task
     if !news.wasRaised {
@@ -127,6 +131,9 @@ public struct StandDown: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let item = try view.dispatch(task, .standDown)
     try view.endRequest(of: item.loaded.resource, "revoked")
+    for unit in item.loaded.resource.crew where unit.status?.hasPatientOnBoard == true {
+      view.warnings.append(.patientOnBoard(unit, of: item.loaded.reference))
+    }
     return try view.advance(item, because: reason) { $0.endLease() }
   }
 }

@@ -43,8 +43,8 @@ public struct AllocateUnit: EncounterOperation {
   }
 }
 
-/// Where a unit is in its work. The leading unit's status is the task's; clear ends the task and frees every unit on
-/// it.
+/// Where a unit is in its work. The leading unit's status is the task's. Each unit clears for itself: the lead passes on,
+/// and the last unit ends the task.
 public struct UpdateUnitStatus: EncounterOperation {
   public static let name = "updateUnitStatus"
   public var task: ResourceID
@@ -60,12 +60,20 @@ public struct UpdateUnitStatus: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let loaded = try view.task(task, .dispatch)
+    var loaded = try view.task(task, .dispatch)
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit is of another service than the task")
     // Older programs may have put two spellings on one task, as two units.
     let leads = unit.answers(to: loaded.resource.lead) && !loaded.resource.support.contains(unit.callsign)
+    if status == .clear {
+      let crew = loaded.resource.crew
+      if let own = crew.first(where: { unit.answers(to: $0.callsign) }), own.status == .conveying {
+        view.warnings.append(.patientOnBoard(own, of: loaded.reference))
+      }
+      if crew.count > 1 { loaded.resource.setReached(loaded.resource.hasReachedPatient) }
+    }
+    if status == .onScene { try attend(&view, loaded.resource) }
     return leads ? try leading(&view, loaded) : try supporting(&view, loaded)
   }
 
@@ -73,11 +81,16 @@ public struct UpdateUnitStatus: EncounterOperation {
     let event: DispatchEvent = status == .clear ? .clear : .progress
     let next = try view.next(LifeCycles.dispatch, loaded.resource.status, event, of: loaded.reference)
     try requireForward(from: loaded.resource.unitStatus, of: loaded.reference)
+    if status == .clear, let passed = try view.passLead(of: loaded) { return passed }
+    if status == .clear, !loaded.resource.hasReachedPatient {
+      let text = "the task is completed, though no unit was on scene: request another ambulance if the patient still needs one. "
+        + "To divert a unit and keep the call's place, reject the task instead"
+      view.warnings.append(EncounterWarning(.notReached, text, about: [loaded.reference]))
+    }
     var changed = loaded.resource
     changed.setUnitStatus(status)
     changed.setStatus(next, at: view.at)
     if next == .completed { try view.endRequest(of: loaded.resource, "completed") }
-    if status == .onScene { try attend(&view, loaded.resource) }
     return try view.update(loaded, changed)
   }
 
@@ -116,7 +129,8 @@ public struct UpdateUnitStatus: EncounterOperation {
   }
 }
 
-/// The unit cannot go, or go on: the task returns to its old place in the queue, its units are free.
+/// The leading unit cannot go, or go on, and is free. A supporting unit takes the lead. Without one, the task returns to
+/// its old place in the queue.
 ///
 /// Name the unit or the claim, so that a late request cannot take the task from its successor. It is refused once the
 /// patient is on board.
@@ -153,11 +167,11 @@ public struct RejectTask: EncounterOperation {
       throw .refused(
         EncounterError(.leaseLost, "another claim has followed this one: leave the task to it", about: about))
     }
-    if let status = present.unitStatus, status.order >= UnitStatus.conveying.order {
+    if let status = present.unitStatus, status.hasPatientOnBoard {
       throw .refused(
         EncounterError(
           .invalidTransition,
-          "the patient is on board ('\(status.rawValue)'): send a supporting unit, and clear the task when it is done",
+          "the patient is on board ('\(status.rawValue)'): send a supporting unit, and clear this one when that has the patient",
           about: about))
     }
     if lease == nil, let claim = present.lease, claim.isRunning(at: view.now) {
@@ -165,6 +179,9 @@ public struct RejectTask: EncounterOperation {
         EncounterWarning(
           .claimEnded, "this ended claim \(claim.number), which was running: tell its desk", about: about))
     }
+    var rejected = item.loaded
+    rejected.resource.setReason(reason)
+    if let passed = try view.passLead(of: rejected) { return passed }
     return try view.advance(item, because: reason) { $0.clearCrew() }
   }
 }

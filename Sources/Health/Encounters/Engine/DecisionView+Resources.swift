@@ -41,8 +41,8 @@ extension DecisionView {
       return try load(type, id)
     } catch {
       guard case .refused(let refusal) = error, refusal.code == .damaged else { throw error }
-      warnings.append(
-        EncounterWarning(.damaged, "a damaged resource was left as it is: run 'quartet encounters check'", about: refusal.about))
+      let warning = EncounterWarning(.damaged, "a damaged resource was left as it is: run 'quartet encounters check'", about: refusal.about)
+      if !warnings.contains(warning) { warnings.append(warning) }
       return nil
     }
   }
@@ -210,7 +210,8 @@ extension DecisionView {
       let owner = "\(staged.type)/\(staged.id)"
       for entry in before where !after.contains(where: { $0.key == entry.key }) { removed.append((entry, owner)) }
       // An older program that wrote the version before left out rows of these kinds.
-      for entry in after where !before.contains(entry) || entry.isUntold || entry.key.isOfPlainSpelling || entry.key.isFiling {
+      for entry in after
+      where !before.contains(entry) || entry.isUntold || entry.key.isOfPlainSpelling || entry.key.isFiling || entry.key.isOfQueue {
         added.append((entry, owner))
       }
       if staged.type == R4.Patient.type {

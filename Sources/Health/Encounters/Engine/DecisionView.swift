@@ -194,9 +194,9 @@ public struct DecisionView: Sendable {
 
   func isKnown(_ key: Key) -> Bool { rows[key] != nil }
 
-  /// One condition for each row that was read: that it is as it was.
+  /// One condition for each row that was read: that it is as it was. Earlier versions never change, so they need none.
   var compares: [Compare] {
-    pinned.map { key in
+    pinned.filter { !$0.isOfHistory }.map { key in
       let row = rows[key] ?? .absent
       // A remembered row may be of another history, in which the same revision held other content.
       guard row.isRemembered, let bytes = row.bytes else {

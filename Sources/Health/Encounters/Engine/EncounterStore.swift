@@ -85,17 +85,26 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
     let clock = Deadline(request.deadline)
+    let preparing = request.isMinimal ? nil : operation as? any Prepared
+    let operation = await preparing?.prepared(in: self, clock) as? Work ?? operation
     do throws(EncounterError) {
       try await (operation as? any CheckedFirst)?.check(in: self, request, clock)
-      let performed = try await namingBadRows { (store) async throws(EncounterError) in
+      var performed = try await namingBadRows { (store) async throws(EncounterError) in
         try await store.carryOut(operation, as: request, within: clock)
       }
+      await readSubstances(of: &performed.warnings, near: performed.nation, clock)
       guard let followed = operation as? any FollowedUp else { return performed }
       return await followed.followingUp(performed, in: self, request, clock)
     } catch {
       // A triage is saved also for a role that may not change the tasks.
       if error.code == .unauthorised, let plain = (operation as? SetDisposition)?.raisingLess as? Work {
         return try await perform(plain, as: request.within(clock))
+      }
+      if !request.isMinimal, (operation as? any Reducible)?.isReduced(after: error) == true {
+        var minimal = request.within(clock)
+        minimal.isMinimal = true
+        if error.outcome != .notApplied { minimal.isNew = false }
+        return try await perform(operation, as: minimal)
       }
       guard let patient = (operation as? any PatientRecording)?.recorded else { throw error.told(of: request) }
       throw await explaining(error, of: patient, clock).told(of: request)

@@ -69,6 +69,40 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let doubtfulCode = Code("doubtful-code")
     /// An open encounter names its service without an ODS code, so it is in no service's list.
     public static let notListed = Code("not-listed")
+    /// A record that may be the patient's has an active allergy.
+    public static let possibleAllergy = Code("possible-allergy")
+    /// Another record may be the patient's.
+    public static let possibleRecord = Code("possible-record")
+    /// No record is certainly the patient's, so a new one was made.
+    public static let newRecord = Code("new-record")
+    /// The patient has a prescription that must be checked against an allergy.
+    public static let openPrescription = Code("open-prescription")
+    /// The patient has another prescription for the same medicine.
+    public static let sameMedicine = Code("same-medicine")
+    /// A prescription has expired, or is not valid yet.
+    public static let notValid = Code("not-valid")
+    /// A prescription lacks its quantity or prescriber, or a request for an ambulance its address.
+    public static let incomplete = Code("incomplete")
+    /// An order was made before its call was linked to the present patient.
+    public static let relinked = Code("relinked")
+    /// Something has not followed a link, a transfer or the cancelling of a duplicate call.
+    public static let notMoved = Code("not-moved")
+    /// A change has not reached another task of the call.
+    public static let notUpdated = Code("not-updated")
+    /// A change has reached another task than the one that the request named.
+    public static let alsoChanged = Code("also-changed")
+    /// A call was cancelled or became more urgent, and an order of it still stands.
+    public static let orderStands = Code("order-stands")
+    /// A call has changed after a unit was sent.
+    public static let tellCrew = Code("tell-crew")
+    /// The leading unit has left a task, which goes on with another.
+    public static let leadPassed = Code("lead-passed")
+    /// A unit was freed whose last status says that it carries the patient.
+    public static let patientOnBoard = Code("patient-on-board")
+    /// A task was completed, and no unit had reported that it reached the patient.
+    public static let notReached = Code("not-reached")
+    /// Only earlier releases return it, when they repeat a request of this one.
+    public static let unfinished = Code("unfinished")
 
     public var description: String { name }
   }
@@ -78,6 +112,13 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   public var message: String
   /// Resources concerned, as `Type/id`.
   public var about: [String]
+  /// What the patient reacts to, if the warning is of an allergy. **This is patient data**: show it, but never log it.
+  public var substance: String?
+  /// The patient on whose record ``substance`` stands.
+  package var owner = Uncompared<ResourceID>()
+
+  /// The ``substance`` of an allergy that cannot be read, or is on a restricted record.
+  package static let withheldSubstance = "not shown"
 
   init(_ code: Code, _ message: String, about: [String] = []) {
     self.code = code
@@ -87,13 +128,24 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
 
   public var description: String { message + (about.isEmpty ? "" : " (\(about.joined(separator: ", ")))") }
 
-  /// As a request record holds it, and as commands print it.
+  /// As commands print it.
   package var json: JSONValue {
-    ["code": .string(code.name), "message": .string(message), "about": .array(about.map { .string($0) })]
+    .object(present: [
+      "code": .string(code.name), "message": .string(message), "about": .array(about.map { .string($0) }),
+      "substance": substance.map { .string($0) },
+    ])
+  }
+
+  /// Roles that may not read allergies may read request records, so these only say that there was a substance.
+  var recorded: JSONValue {
+    var recorded = json
+    if substance != nil { recorded.setMember("substance", to: true) }
+    return recorded
   }
 
   init?(_ json: JSONValue) {
     guard let code = json["code"]?.string, let message = json["message"]?.string else { return nil }
     self.init(Code(code), message, about: (json["about"]?.array ?? []).compactMap(\.string))
+    if json["substance"] != nil { substance = Self.withheldSubstance }
   }
 }

@@ -8,6 +8,21 @@ protocol CheckedFirst: EncounterOperation {
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
 }
 
+/// An operation that looks something up before it is decided. What it finds is no argument, so a repeat may find more.
+protocol Prepared: EncounterOperation {
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self
+}
+
+/// An operation whose main effect must not fail for a side effect. After such a failure it is decided once more with
+/// ``Request/isMinimal``, and warns of what it leaves out.
+protocol Reducible: EncounterOperation {
+  func isReduced(after error: EncounterError) -> Bool
+}
+
+extension Reducible {
+  func isReduced(after error: EncounterError) -> Bool { error.code == .unauthorised }
+}
+
 /// An operation that has more to do after its transaction. A repeat of the request does that again.
 protocol FollowedUp: EncounterOperation {
   /// It cannot fail, because the request has been carried out. It says in the warnings what it could not do.
@@ -24,6 +39,24 @@ extension FollowedUp {
     guard var own = performed as? Performed<Result> else { return performed }
     await followUp(in: store, request, clock, &own)
     return own as? Performed<Other> ?? performed
+  }
+}
+
+extension EncounterWarning {
+  /// A decision records this if a step follows its transaction, and the step takes it back. So the repeat of a request
+  /// that an earlier release carried out starts no such step.
+  static func unfinished(_ encounter: ResourceID) -> EncounterWarning {
+    EncounterWarning(
+      .unfinished, "the change may not have reached everything in the call: repeat the request with this release",
+      about: ["\(R4.Encounter.type)/\(encounter)"])
+  }
+}
+
+extension Performed {
+  /// Takes the warning `unfinished` back, and returns whether there was one.
+  mutating func takeUnfinished() -> Bool {
+    defer { warnings.removeAll { $0.code == .unfinished } }
+    return warnings.contains { $0.code == .unfinished }
   }
 }
 

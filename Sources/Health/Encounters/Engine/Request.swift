@@ -27,6 +27,8 @@ public struct Request: Hashable, Sendable {
   package var ignoresMemberOrder = false
   /// Whether it runs although a restore has undone it. Only the steps that tidy up a request over a border do.
   var replacesUndone = false
+  /// Whether a ``Reducible`` operation leaves out what it can do without.
+  var isMinimal = false
   /// The cluster's time when it is decided, as the store learns it; nil where nobody tells it.
   package var clusterTime: Instant?
   /// How long it may take.
@@ -55,6 +57,7 @@ public struct Request: Hashable, Sendable {
     var step = self
     step.id = Identifier(high: digest.word0 | 1, low: digest.word1)
     step.expectedVersion = nil
+    step.isMinimal = false
     return step
   }
 }

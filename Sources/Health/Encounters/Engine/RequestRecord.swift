@@ -36,7 +36,7 @@ struct RequestRecord: Hashable {
       "correlation": correlation.isZero ? nil : .string(correlation.hex), "at": .integer(at.milliseconds),
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
-      "paper": isFromPaper ? true : nil, "warnings": warnings.isEmpty ? nil : .array(warnings.map(\.json)),
+      "paper": isFromPaper ? true : nil, "warnings": warnings.isEmpty ? nil : .array(warnings.map(\.recorded)),
       "undone": undone.map { .integer($0) }, "sorted": sortedArguments.map { .string($0) },
     ]).serialized()
   }

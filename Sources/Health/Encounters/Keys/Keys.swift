@@ -184,6 +184,11 @@ enum Keys {
 extension Key {
   /// Whether it is of a row by the plain spelling. Older programs neither write nor delete these.
   var isOfPlainSpelling: Bool { bytes.starts(with: Array("un/pid/pd/".utf8)) }
+  var isOfHistory: Bool { bytes.starts(with: "h/".utf8) || bytes.starts(with: "hv/".utf8) }
+
+  /// Whether it is a task's place in a queue. Each version of the task writes it, so that feeds report the change.
+  var isOfQueue: Bool { bytes.starts(with: "q/disp/".utf8) || bytes.starts(with: "q/cas/".utf8) }
+
   /// Whether the row leads from a patient to a resource. Programs before 0.3.0 do not know these rows.
   var isFiling: Bool { bytes.starts(with: Keys.filings.utf8) }
 }

@@ -34,11 +34,13 @@ extension R4 {
     public var due: Instant? { json.extension(Self.dueURL)?["valueInstant"]?.instant }
     public var lease: Lease? { Lease(json) }
 
-    /// What a message about a prescription asks of the pharmacy. The item's status cannot tell, as it may have changed.
+    /// What a message about an order asks of its recipient. The item's status cannot tell, as it may have changed.
     enum Topic: String {
       case issue = "issue-prescription"
       case cancel = "cancel-prescription"
       case cancelItem = "cancel-item"
+      /// An order is for the message's `subject`, whomever it named before.
+      case correctPatient = "correct-patient"
     }
 
     mutating func setTopic(_ topic: Topic) { json.setMember("topic", to: .concept(Vocabulary.topic, topic.rawValue)) }

@@ -8,7 +8,7 @@ extension R4.Patient {
   private static let searchedMax = 3
 
   /// Present names come first, and the official one leads them.
-  var names: [JSONValue] { Self.ordered(json["name"], preferring: "official") }
+  package var names: [JSONValue] { Self.ordered(json["name"], preferring: "official") }
   var addresses: [JSONValue] { Self.ordered(json["address"], preferring: "home") }
 
   private static func ordered(_ list: JSONValue?, preferring use: String) -> [JSONValue] {

@@ -102,6 +102,12 @@ extension R4 {
       setLinks(links + [["other": .reference(Self.type, other), "type": "replaced-by"]])
     }
 
+    /// Takes ``replace(by:)`` back.
+    mutating func reinstate() {
+      json.setMember("active", to: true)
+      setLinks(links.filter { $0["type"]?.string != "replaced-by" })
+    }
+
     /// Says that `other` was merged into this record, or takes it back.
     mutating func setReplaces(_ other: ResourceID, _ isSo: Bool) {
       let others = links.filter { Self.replaced($0) != other }

@@ -45,6 +45,7 @@ extension EncounterStore {
           patient: id, agreement: known?.agreement, isVerified: identity.verified.contains(number),
           alerts: record.alerts)
         match.identity = identity
+        match.stored.value = record
         found.patients = [match] + found.patients.filter { $0 != known }
       }
     }

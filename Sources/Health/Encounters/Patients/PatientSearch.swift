@@ -33,15 +33,27 @@ struct PatientSearch {
 
   private typealias Answer = (hits: [Hit], revision: Revision)
 
-  /// Ids of the patients, with the number of demographics in which they agree.
-  func run(
-    in store: some KeyValueStore, within clock: Deadline
-  ) async throws(QuartetError) -> (agreements: [String: Int], revision: Revision) {
+  private var parts: [Part] {
     var parts: [Part] = []
     for row in likeness.rows {
       if row.pair.isIndexed { parts.append(Part(range: Keys.patients(alike: row.code))) }
       if row.isPlain { parts.append(Part(range: Keys.patients(alikeInPlain: row.code), pair: row.pair)) }
     }
+    return parts
+  }
+
+  var ranges: [KeyRange] { parts.map(\.range) }
+
+  /// Returns the details in which each patient agrees, given the rows of ``ranges``.
+  func agreements(in rows: [KeyRange: [KeyValue]]) -> [String: Set<Int>] {
+    let hits = parts.flatMap { part in (rows[part.range] ?? []).compactMap { hit($0, in: part) } }
+    return Dictionary(hits.map { ($0.patient, $0.agreed) }) { $0.union($1) }
+  }
+
+  /// Ids of the patients, with the number of demographics in which they agree.
+  func run(
+    in store: some KeyValueStore, within clock: Deadline
+  ) async throws(QuartetError) -> (agreements: [String: Int], revision: Revision) {
     var agreed: [String: Set<Int>] = [:]
     var doubtful: Set<String> = []
     var revision = Revision.zero
@@ -99,15 +111,15 @@ struct PatientSearch {
       pages.options = clock.reading
       guard let page = try await pages.next() else { return answer }
       answer.revision = page.revision
-      for row in page.value.items {
-        guard let patient = keyPart(row.key.lastPart) else { continue }
-        var agreed = likeness.agreed(CallerMarks.fields(row.json?["fields"] ?? row.json))
-        for variant in row.json?["variants"]?.array ?? [] {
-          agreed.formUnion(likeness.agreed(CallerMarks.fields(variant)))
-        }
-        answer.hits.append(
-          Hit(patient: patient, agreed: agreed.union(part.pair?.places ?? []), isByPlain: part.pair != nil))
-      }
+      answer.hits += page.value.items.compactMap { hit($0, in: part) }
     }
+  }
+
+  private func hit(_ row: KeyValue, in part: Part) -> Hit? {
+    guard let patient = keyPart(row.key.lastPart) else { return nil }
+    let json = row.json
+    var agreed = likeness.agreed(CallerMarks.fields(json?["fields"] ?? json))
+    for variant in json?["variants"]?.array ?? [] { agreed.formUnion(likeness.agreed(CallerMarks.fields(variant))) }
+    return Hit(patient: patient, agreed: agreed.union(part.pair?.places ?? []), isByPlain: part.pair != nil)
   }
 }

@@ -26,6 +26,9 @@ public struct PatientsFound: Hashable, Sendable {
     /// Whether it has the number that ``EncounterStore/match(_:timeout:)`` was given, and is that person's beyond doubt.
     public var isSamePerson = false
     var identity: PersonIdentity?
+    /// The record itself, so that the person who asked can confirm the name and date of birth.
+    public var record: R4.Patient? { stored.value }
+    var stored = Uncompared<R4.Patient>()
   }
 
   public struct KeyspaceRevision: Hashable, Sendable {
@@ -67,7 +70,7 @@ extension EncounterStore {
           found.patients.append(
             PatientsFound.Match(
               patient: patient, agreement: nil, isVerified: current.contains(where: \.isVerified), alerts: record.alerts,
-              identity: PersonIdentity(patient: record.json)))
+              identity: PersonIdentity(patient: record.json), stored: Uncompared(value: record)))
         }
       }
     }
@@ -143,6 +146,7 @@ extension EncounterStore {
         let alerts = answer.records[id]?.alerts ?? []
         var match = PatientsFound.Match(patient: patient, agreement: agreement, isVerified: false, alerts: alerts)
         match.identity = answer.records[id].map { PersonIdentity(patient: $0.json) }
+        match.stored.value = answer.records[id]
         match.compare(with: person)
         matches.append(match)
       }

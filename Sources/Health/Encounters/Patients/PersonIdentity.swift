@@ -204,6 +204,19 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     return "no date of birth tells whether it is the same person"
   }
 
+  /// Whether another record has this one's number, and nothing speaks against one person. A family name may change,
+  /// so another one counts only if no date of birth agrees.
+  func sharesNumberBeyondDoubt(with other: PersonIdentity) -> Bool {
+    guard agreesInNumber(with: other) == true, contradictions(with: other).isEmpty else { return false }
+    return agreesInBirthDate(with: other) == true || [.same, .unknown].contains(names(comparedWith: other))
+      || names.contains { name in other.names.contains { name.family == nil || $0.family == name.family } }
+  }
+
+  /// Whether both were traced, and to different numbers of one scheme.
+  func wasTracedApart(from other: PersonIdentity) -> Bool {
+    verified.isDisjoint(with: other.verified) && !Set(verified.map(\.scheme)).isDisjoint(with: other.verified.map(\.scheme))
+  }
+
   /// What the earlier record has that keeps this one from being its next version; nil if it can be.
   package func obstacle(toReplacing earlier: PersonIdentity) -> String? {
     if let difference = difference(from: earlier) { return difference.description }

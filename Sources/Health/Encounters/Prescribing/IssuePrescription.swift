@@ -3,7 +3,7 @@ import QuartetIdentifiers
 /// Issues a prescription of one to four items. A number is used once for ever, and a second use is refused
 /// (`duplicate`). A token's number is unique in all four nations, and a paper form's in its own nation.
 ///
-/// It warns of the patient's active allergies, and issues the prescription all the same.
+/// It warns of the patient's active allergies and of the same medicine in another item, and issues the prescription all the same.
 public struct IssuePrescription: EncounterOperation {
   public static let name = "issuePrescription"
   public static let itemsMax = 4
@@ -50,8 +50,11 @@ public struct IssuePrescription: EncounterOperation {
       let issued = try issued(item, of: number, place: place, for: loaded, &view)
       let made = try view.create(issued, role: "item-\(place)")
       view.warnOfReplaced(in: item.json, by: issued.json, at: "items[\(place)]", of: made)
+      let doubts = [issued.validityWarning(at: view.at, about: made.reference), issued.completenessWarning(about: made.reference)]
+      view.warnings += doubts.compactMap(\.self)
       written.append(made)
     }
+    if form == .paper { try claimNormalisedSerial(for: written[0], &view) }
     if form == .electronic, let first = written.first {
       var message = R4.Communication(
         .prescriptions, about: .reference(R4.MedicationRequest.type, first.id), encounter: encounter, patient: subject,
@@ -60,6 +63,15 @@ public struct IssuePrescription: EncounterOperation {
       written.append(try view.create(message, role: "message"))
     }
     return Written(written)
+  }
+
+  /// The item claims its number as it was typed, which is all that earlier releases check.
+  private func claimNormalisedSerial(for first: VersionedID, _ view: inout DecisionView) throws(DecisionStop) {
+    let serial = PrescriptionForm.normalised(serial: number)
+    guard serial != number else { return }
+    let code = view.secrets.code(ofPrescription: serial, system: form.system, registry: view.home)
+    let claim = IndexEntry(key: Keys.claim(ofPrescription: code), place: .claim(view.home, rule: 3, owner: first.reference))
+    try view.writeEntries(removed: [], added: [(claim, first.reference)])
   }
 
   private func checkArguments(_ view: inout DecisionView) throws(DecisionStop) {

@@ -69,6 +69,8 @@ public struct CancelItem: EncounterOperation {
 }
 
 /// An item was given out, in part or whole. Any pharmacy may begin, and then only that one may go on.
+///
+/// It checks the item again: its patient, allergies, validity and other items with the same medicine.
 public struct RecordDispense: EncounterOperation {
   public static let name = "recordDispense"
   public var item: ResourceID
@@ -86,42 +88,49 @@ public struct RecordDispense: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try view.require(Service.isCode(pharmacy), "pharmacy", "it is an ODS code")
-    let loaded = try view.item(item)
+    var loaded = try view.item(item)
     let event: PrescriptionEvent = isWhole ? .dispense : .dispensePart
     let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
     try requireNoOtherPharmacy(&view, loaded)
     try requireNotInError(&view, loaded)
+    try view.followLink(&loaded)
+    if let warning = loaded.resource.validityWarning(at: view.at, about: loaded.reference) { view.warnings.append(warning) }
     try view.requireAlive(loaded.resource.patient, isOverridden: true)
     try warnIfGivenOut(&view, loaded)
     let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
     var changed = loaded.resource
     changed.setStatus(status)
-    if !isWhole {
-      changed.setPartlyGiven()
-      // The rest is this pharmacy's work, so the item moves to its list.
-      if let first = changed.pharmacy, first != pharmacy {
-        view.warnings.append(
-          EncounterWarning(
-            .replaced,
-            "'dispenseRequest.performer' is now \(pharmacy), and the item has left the list of the first pharmacy",
-            about: [loaded.reference]))
-        changed.setPharmacy(pharmacy)
-      } else if changed.pharmacy == nil {
-        changed.setPharmacy(pharmacy)
-      }
+    if !isWhole { changed.setPartlyGiven() }
+    if let first = changed.pharmacy, first != pharmacy {
+      view.warnings.append(
+        EncounterWarning(
+          .replaced,
+          "'dispenseRequest.performer' is now \(pharmacy), and the item has left the list of the first pharmacy",
+          about: [loaded.reference]))
     }
+    if changed.pharmacy != pharmacy { changed.setPharmacy(pharmacy) }
     return Written([try view.update(loaded, changed), try view.create(given, role: "dispense")])
   }
 
-  /// The request that last changed an item which is partly given out has made the dispense.
+  /// Returns the pharmacy of the latest dispense. Each has made a version of the item, under the same request.
+  private func lastPharmacy(_ view: inout DecisionView) throws(DecisionStop) -> String? {
+    var next = try view.stored(R4.MedicationRequest.type, item)?.head
+    // A link makes versions too.
+    while let head = next {
+      let id = ResourceID(home: view.home, request: head.request, role: "dispense")
+      if let dispense = try view.load(R4.MedicationDispense.self, id) {
+        return dispense.resource.json["performer"]?[0]?["actor"]?.organisationCode
+      }
+      next = try view.row(Keys.oldHead(R4.MedicationRequest.type, item, head.version - 1)).flatMap { ResourceHead($0) }
+      if next?.version != head.version - 1 { break }
+    }
+    return nil
+  }
+
   private func requireNoOtherPharmacy(
     _ view: inout DecisionView, _ loaded: Loaded<R4.MedicationRequest>
   ) throws(DecisionStop) {
-    guard loaded.resource.isPartlyGiven, let head = try view.stored(R4.MedicationRequest.type, item)?.head,
-      let earlier = try view.load(
-        R4.MedicationDispense.self, ResourceID(home: view.home, request: head.request, role: "dispense")),
-      let other = earlier.resource.json["performer"]?[0]?["actor"]?.organisationCode, other != pharmacy
-    else { return }
+    guard loaded.resource.isPartlyGiven, let other = try lastPharmacy(&view), other != pharmacy else { return }
     throw .refused(
       .broken(rule: 16, "pharmacy \(other) has begun to give it out: send the patient there", [loaded.reference]))
   }
@@ -131,8 +140,13 @@ public struct RecordDispense: EncounterOperation {
     throws(DecisionStop)
   {
     guard let id = loaded.resource.encounter, (id.home ?? view.home) == view.home,
-      let encounter = try view.load(R4.Encounter.self, id), encounter.resource.status == .enteredInError
+      let encounter = try view.load(R4.Encounter.self, id)
     else { return }
+    if encounter.resource.status == .cancelled {
+      view.warnings.append(
+        EncounterWarning(.orderStands, "its call was cancelled: check that it is still meant", about: [loaded.reference]))
+    }
+    guard encounter.resource.status == .enteredInError else { return }
     throw .refused(
       .broken(
         rule: 17, "its encounter was entered in error: do not give it out", [loaded.reference, encounter.reference]))

@@ -114,6 +114,16 @@ extension EncounterStore {
     }
   }
 
+  /// Returns a paper form's serial number as it was typed at its issue.
+  private func storedSerial(_ typed: String, in nation: Nation, _ clock: Deadline) async throws(EncounterError) -> String {
+    let serial = PrescriptionForm.normalised(serial: typed)
+    let codes = [typed, serial].map { secrets.code(ofPrescription: $0, system: PrescriptionForm.paper.system, registry: nation) }
+    let keys = [Keys.items(ofPrescription: codes[0]), Keys.claim(ofPrescription: codes[1])]
+    guard let rows = try? await store(of: nation).get(keys, options: clock.reading).value, rows[0] == nil else { return typed }
+    guard let claim = ClaimRow(rows[1]?.value?.bytes ?? []), let owner = LocalReference(claim.owner) else { return serial }
+    return try await bodies(owner.type, [owner.id], near: nation, clock)[owner.id]?["groupIdentifier"]?["value"]?.string ?? serial
+  }
+
   private func soundItems(
     ofPrescription number: String, _ form: PrescriptionForm, _ clock: Deadline
   ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
@@ -122,6 +132,7 @@ extension EncounterStore {
     let number = form == .electronic ? (try? PrescriptionNumber(number).text) ?? number : number
     for nation in Nation.allCases {
       let registry = IndexEntries.registry(of: form, home: nation)
+      let number = form == .paper ? try await storedSerial(number, in: nation, clock) : number
       let key = Keys.items(
         ofPrescription: secrets.code(ofPrescription: number, system: form.system, registry: registry))
       let reply = try await reading { () async throws(QuartetError) in

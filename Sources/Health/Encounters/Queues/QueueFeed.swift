@@ -114,7 +114,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
     private func items() async throws(QuartetError) -> [QueueItem] {
       let ordered = rows.values.sorted { $0.key < $1.key }
       let reader = feed.store.listReader(of: feed.nation, Deadline(patience))
-      return try await reader.listed(QueueItem.self, ordered).withoutDoubles().map(\.item)
+      return try await reader.listed(QueueItem.self, ordered).withoutDoubles().map(\.queued)
     }
 
     /// Items are compared by their task, because a new priority gives a task another key.
@@ -123,7 +123,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
       let tasks = Set(items.map(\.task))
       return QueueUpdate(
         items: items, entered: items.filter { before[$0.task] == nil },
-        changed: items.filter { item in before[item.task].map { $0 != item } ?? false },
+        changed: items.filter { item in before[item.task].map(item.hasChanged) ?? false },
         left: (last?.items ?? []).filter { !tasks.contains($0.task) }, isBehind: isBehind,
         clusterTime: origin?.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }, revision: revision)
     }

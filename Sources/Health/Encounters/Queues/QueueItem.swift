@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import QuartetJSON
 
 /// A task as a queue shows it: no word about the patient.
@@ -23,6 +23,11 @@ public struct QueueItem: Hashable, Sendable {
   public var isStartKnown = true
   /// Whether the task cannot be read. The item then has only what the key of its row tells. Somebody may still wait.
   public var isDamaged = false
+  /// When its row was last written.
+  package var written = Uncompared<Revision>()
+
+  /// Whether the task has changed since, also in what an item does not show, such as the call's notes.
+  package func hasChanged(since earlier: QueueItem) -> Bool { self != earlier || written.value != earlier.written.value }
 
   /// Stands in for a task that cannot be read.
   init(damaged id: ResourceID, rank: Int?, clockStart: Instant?, deadline: Instant?) {

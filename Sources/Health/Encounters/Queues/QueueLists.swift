@@ -51,8 +51,16 @@ extension EncounterStore {
     _ range: KeyRange, of nation: Nation, _ limit: Int, _ timeout: Interval
   ) async throws(EncounterError) -> [QueueItem] {
     try await reading { () async throws(QuartetError) in
-      try await listReader(of: nation, Deadline(timeout)).list(QueueItem.self, range, limit: limit).map(\.item)
+      try await listReader(of: nation, Deadline(timeout)).list(QueueItem.self, range, limit: limit).map(\.queued)
     }
+  }
+}
+
+extension Listed<QueueItem> {
+  var queued: QueueItem {
+    var item = item
+    item.written.value = row.revision
+    return item
   }
 }
 

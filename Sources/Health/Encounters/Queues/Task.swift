@@ -116,6 +116,7 @@ extension R4 {
       setLead(nil)
       setUnitStatus(nil)
       setSupporters([])
+      setReached(false)
       endLease()
     }
     mutating func setReason(_ reason: String?) {

@@ -12,6 +12,7 @@ struct ListedRow: Sendable {
   let place: String
   /// What the row says.
   let json: JSONValue?
+  let revision: Revision
 
   fileprivate init?(_ row: KeyValue, at nation: Nation) {
     let parts = row.key.parts
@@ -23,6 +24,7 @@ struct ListedRow: Sendable {
     self.id = id
     self.place = place
     json = row.json
+    revision = row.modRevision
   }
 }
 

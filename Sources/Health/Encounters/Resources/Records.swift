@@ -91,6 +91,11 @@ extension R4 {
       self.json = json
     }
 
+    /// In a request for an ambulance it stands for the place that the call has already.
+    public static let unstated = Location()
+
+    private init() { json = .resource(Self.type) }
+
     /// - Parameter description: as the caller says it.
     public init(_ description: String, postcode: String? = nil) {
       json = .resource(Self.type)

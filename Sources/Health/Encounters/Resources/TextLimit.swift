@@ -9,6 +9,9 @@ package enum TextLimit {
 }
 
 extension String {
+  /// An empty value erases nothing, so it counts as none.
+  package var unlessBlank: String? { allSatisfy(\.isWhitespace) ? nil : self }
+
   /// Returns the text, or its beginning and an ellipsis if it has more bytes than `bytesMax`.
   package func shortened(to bytesMax: Int) -> String {
     guard utf8.count > bytesMax else { return self }

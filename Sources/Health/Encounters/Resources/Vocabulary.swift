@@ -28,7 +28,7 @@ public enum Vocabulary {
   public static let taskInput = "https://quartet.example/CodeSystem/task-input"
   /// `pem`, `eps`.
   public static let channel = "https://quartet.example/CodeSystem/channel"
-  /// The `topic` of a message about a prescription: `issue-prescription`, `cancel-prescription`, `cancel-item`.
+  /// The `topic` of a message about an order: `issue-prescription`, `cancel-prescription`, `cancel-item`, `correct-patient`.
   public static let topic = "https://quartet.example/CodeSystem/topic"
   public static let needCode = "https://quartet.example/CodeSystem/need"
 

@@ -110,6 +110,29 @@ struct Disclosure: Sendable {
 }
 
 extension Call {
+  /// Returns warnings as the caller may see them. To be told a substance is a read of that allergy.
+  func disclosing(_ warnings: [EncounterWarning]) async -> [EncounterWarning] {
+    let subjects = warnings.map { $0.owner.value.map { Access.Subject.patient($0, near: .england) } }
+    let named = Set(subjects.compactMap(\.self))
+    guard let oversight, !named.isEmpty else { return warnings }
+    let restrictions = oversight.guardsRestricted ? await cluster.restrictions(of: named, timeout: Oversight.patience) : [:]
+    var warnings = warnings
+    var accesses: [Access] = []
+    for case (let place, let subject?) in subjects.enumerated() {
+      guard restrictions[subject] != true || breakGlass != nil,
+        var access = try? access(to: subject, shown: warnings[place].about.first ?? "")
+      else {
+        warnings[place].substance = EncounterWarning.withheldSubstance
+        continue
+      }
+      if restrictions[subject] == true { access.breakGlass = breakGlass }
+      access.isUnchecked = oversight.guardsRestricted && restrictions[subject] == nil
+      accesses.append(access)
+    }
+    await oversight.record(accesses)
+    return warnings
+  }
+
   /// Returns a resource that a write has found and not made. To be shown it is a read.
   func disclosing(_ version: StoredVersion) async -> JSONValue {
     let whole = try? await Disclosure(shown: [version]).apply(to: version.served, of: self, in: cluster)

@@ -14,9 +14,8 @@ struct CallDetails: Sendable {
   private static let mergesMax: Int = 8
   private static let restricted: JSONValue = ["missing": "restricted"]
   private static let unchecked: JSONValue = ["missing": "unchecked"]
-  private static let rival: String =
-    "Another record has this number, with another name, gender or date of birth. Its allergies and alerts are not "
-    + "shown. Check the details with the caller."
+  private static let possibleRecord: String =
+    "Another record may be this patient's. Its alerts are not shown. Check the details with the caller."
 
   init(_ call: Call) { self.call = call }
 
@@ -34,8 +33,12 @@ struct CallDetails: Sendable {
     do {
       guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
-      json = await person(in: encounter)
+      json = await person(in: encounter, hasMoved: task.movedTo != nil)
       json.setMember("complaint", to: ["text": .string(encounter.json.complaint)])
+      // A crew must know of a danger, whoever the patient is.
+      if let scene = R4.Encounter(json: encounter.json)?.scene {
+        json.setMember("scene", to: ["is_safe": .bool(scene.isSafe), "text": .string(scene.words)])
+      }
     } catch {
       for member in ["complaint", "patient", "allergies"] { json.setMember(member, to: Self.missing(error)) }
     }
@@ -114,9 +117,9 @@ struct CallDetails: Sendable {
 
   // MARK: The patient
 
-  private func person(in encounter: StoredVersion) async -> JSONValue {
+  private func person(in encounter: StoredVersion, hasMoved: Bool) async -> JSONValue {
     let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
-    async let search = store.allergies(in: encounter.name.id, withFlags: true, timeout: Self.patience)
+    async let search = store.allergies(in: encounter.name.id, with: "Flag", timeout: Self.patience)
     let records: [R4.Patient]
     do { records = try await read { try await self.records(of: encounter, in: $0) } } catch {
       // Without the record nobody knows whether it is restricted.
@@ -136,18 +139,39 @@ struct CallDetails: Sendable {
       }
       guard call.breakGlass != nil else { return json }
     }
+    let amended = R4.Encounter(json: encounter.json)
+    let notes = (amended?.notes ?? []).map {
+      JSONValue.object(present: ["text": .string($0.text), "author": .text($0.author), "at": $0.at.map { .integer($0.milliseconds) }])
+    }
+    json.setMember("notes", to: .array(notes))
     var caller: JSONValue?
     if let id = found.caller { caller = await part { try await stored(R4.Patient.type, id, near: nil, in: $0).json } }
-    json.setMember("patient", to: Self.describe(records, caller: caller))
-    json.setMember("flags", to: .array(found.flags.map { .string($0["code"]?.conceptText ?? "A flag has no text.") }))
-    let doubts = found.warnings.filter { $0.code == .unchecked }.map(\.message) + (found.hasRival ? [Self.rival] : [])
+    json.setMember("patient", to: Self.describe(records, caller: caller, telephone: amended?.telephone))
+    let flags = found.certainOthers.filter { $0["status"] == "active" }
+    json.setMember("flags", to: .array(flags.compactMap { .text(Self.text(ofFlag: $0, in: encounter, hasMoved: hasMoved)) }))
+    var doubts = found.warnings.filter { $0.code == .unchecked }.map(\.message)
+    if !found.unreadable.isEmpty { doubts.append("Your role may not read the patient's flags.") }
+    if !found.possibleRecords.isEmpty { doubts.append(Self.possibleRecord) }
+    doubts += await call.disclosing(found.possible).map { "Possibly allergic, by that record: \($0.substance ?? "it is restricted")" }
     json.setMember(
       "allergies",
       to: [
-        "active": .array(found.active.map { .string($0.json.allergyText) }),
+        "active": .array(found.active.map { .string($0.allergyText) }),
         "unchecked": .array(doubts.map { .string($0) }),
       ])
     return json
+  }
+
+  /// An imported flag of a scene describes one place of one call.
+  private static func text(ofFlag flag: JSONValue, in encounter: StoredVersion, hasMoved: Bool) -> String? {
+    guard let code = flag["code"], code.elements("coding").contains(where: { $0["system"]?.string == SceneSafety.system }) else {
+      return flag["code"]?.conceptText ?? "A flag has no text."
+    }
+    let scene = SceneSafety(code)
+    guard flag["encounter"]?["reference"]?.string == encounter.name.reference, !hasMoved else {
+      return scene?.isSafe == false ? "An earlier scene of this patient was unsafe\(scene?.text.map { ": \($0)" } ?? "")" : nil
+    }
+    return scene?.isSafe == true && R4.Encounter(json: encounter.json)?.scene != nil ? nil : scene?.words ?? code.conceptText
   }
 
   /// Returns the encounter's patient, and then the records into which that one was merged.
@@ -167,7 +191,7 @@ struct CallDetails: Sendable {
   /// The last record stands for the person. The caller's number may be on an earlier one.
   ///
   /// - Parameter caller: the record that was made with the call, if a link has replaced it.
-  private static func describe(_ records: [R4.Patient], caller: JSONValue?) -> JSONValue {
+  private static func describe(_ records: [R4.Patient], caller: JSONValue?, telephone: String?) -> JSONValue {
     let patient = records.last?.json ?? [:]
     let names = patient.elements("name").filter { !["old", "maiden"].contains($0["use"]?.string) }
     let earlier = [caller].compactMap(\.self) + records.dropLast().map(\.json)
@@ -180,6 +204,9 @@ struct CallDetails: Sendable {
       }
     }
     phones += patient.phones.map { ["number": .string($0), "whose": "patient"] }
+    if let telephone {
+      phones = [["number": .string(telephone), "whose": "for this call"]] + phones.filter { $0["number"]?.string != telephone }
+    }
     return .object(present: [
       "name": .text(names.lazy.compactMap(\.nameText).first), "born": .text(patient["birthDate"]?.string),
       "gender": .text(patient["gender"]?.string), "number": .text(records.last?.numbers.first?.number.digits),

@@ -26,6 +26,8 @@ struct CallTexts: Sendable {
   private var places: [ResourceID: Place] = [:]
   /// The text is empty if the call has no complaint. A task is missing while its call could not be read.
   private var complaints: [ResourceID: (text: String, keyspace: String)] = [:]
+  /// The waiting tasks as they were when their complaints were read.
+  private var itemsRead: [ResourceID: QueueItem] = [:]
   /// A viewer must have the right to these reads to see the texts that came from their keyspaces.
   private var placeReads: [String: [Read]] = [:]
   private var complaintReads: [String: [Read]] = [:]
@@ -75,7 +77,7 @@ struct CallTexts: Sendable {
     placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }
   }
 
-  /// No operation changes a complaint, so each is read once. One that cannot be read holds nothing up for long.
+  /// A waiting task changes with its complaint, so that is read only then. One that cannot be read holds nothing up.
   mutating func readComplaints(
     of items: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation,
     from cluster: EncounterStore<some KeyValueStore>
@@ -85,17 +87,20 @@ struct CallTexts: Sendable {
     let ledger = Ledger(nil, pins: [:])
     let store = ledger.guarding(cluster.erased)
     var calls = items.map { (task: $0.task, encounter: $0.encounter) }
-    let tasks = Set(units.map(\.task)).filter { complaints[$0] == nil }.prefix(Self.complaintsPerReadMax)
+    let waiting = Dictionary(items.map { ($0.task, $0) }) { first, _ in first }
+    itemsRead = itemsRead.filter { waiting[$0.key]?.hasChanged(since: $0.value) == false }
+    let tasks = Set(units.map(\.task)).prefix(Self.complaintsPerReadMax)
     let read = try? await store.current(tasks.map { (R4.Task.type, $0) }, timeout: Self.patience)
     calls += (read ?? []).map { ($0.name.id, R4.Task(json: $0.json)?.encounter) }
     for call in calls where call.encounter == nil { complaints[call.task] = ("", "") }
-    let unread = calls.filter { complaints[$0.task] == nil }
+    let unread = calls.filter { $0.encounter != nil && itemsRead[$0.task] == nil }
     var keyspacesRead: Set<String> = []
     for (home, calls) in Dictionary(grouping: unread, by: { $0.encounter?.home ?? nation }) {
       let calls = calls.prefix(Self.complaintsPerReadMax)
       let ids = Set(calls.compactMap { $0.encounter.flatMap { ResourceID($0.text, at: home) } })
       let names = ids.map { (R4.Encounter.type, $0) }
       var found = try? await store.current(names, timeout: Self.patience)
+      let isCurrent = found != nil
       if found == nil, home != nation {
         let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
         found = try? await copies.current(names, timeout: Self.patience)
@@ -103,9 +108,9 @@ struct CallTexts: Sendable {
       if found?.isEmpty == false { keyspacesRead.insert("\(home)") }
       let texts = Dictionary((found ?? []).map { ($0.name.id.text, $0.json.complaint) }) { first, _ in first }
       for call in calls {
-        complaints[call.task] = texts[call.encounter?.text ?? ""].map {
-          ($0.cut(to: Self.complaintLengthMax), "\(home)")
-        }
+        guard let text = texts[call.encounter?.text ?? ""] else { continue }
+        complaints[call.task] = (text.cut(to: Self.complaintLengthMax), "\(home)")
+        if isCurrent { itemsRead[call.task] = waiting[call.task] }
       }
     }
     // A read of tasks alone says nothing about the right to read encounters.

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 

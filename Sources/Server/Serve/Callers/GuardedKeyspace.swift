@@ -21,6 +21,8 @@ final class Ledger: Sendable {
     var clusterTime: WallTime?
     /// The resources that a search by patient has left out, although they may be the patient's.
     var doubtful: [String] = []
+    /// They become an outcome entry.
+    var warnings: [EncounterWarning] = []
     /// Whether a search by patient has named nobody. Its empty answer must not read as "no allergies".
     var isPatientUnknown = false
     var disclosure = Disclosure()

@@ -43,6 +43,14 @@ enum OperationExamples {
       "newPatient": ["resourceType": "Patient", "gender": "female"],
       "encounter": ["resourceType": "Encounter", "class": emergency, "reasonCode": [["text": "chest pain"]]],
     ],
+    "takeCall": ["details": patient, "encounter": ["resourceType": "Encounter", "class": emergency]],
+    "amendEncounter": [
+      "complaint": "now short of breath",
+      "scene": [
+        "resourceType": "Flag", "status": "active", "subject": ["display": "the scene"],
+        "code": ["coding": [["system": .string(SceneSafety.system), "code": "U"]], "text": "a loose dog"],
+      ],
+    ],
     "moveEncounter": ["step": "attend"],
     "closeEncounter": ["outcome": disposition, "sendTo": "A83008"],
     "registerPatient": ["patient": patient],

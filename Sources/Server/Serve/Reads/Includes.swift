@@ -20,6 +20,7 @@ struct Includes: Sendable {
     if names.contains("encounter") || names.contains("subject") {
       for name in ["patient", "subject"] { targets["\(type):\(name)"] = .patient }
     }
+    if type == R4.Appointment.type { targets["Appointment:patient"] = .patient }
     if type == R4.Task.type {
       targets["Task:focus"] = .request
       targets["Task:location"] = .place
@@ -62,7 +63,7 @@ struct Includes: Sendable {
     }
     if targets.contains(.patient) {
       included += try await read(R4.Patient.type, namedBy: matches, reader) {
-        $0["subject"] ?? $0["patient"] ?? $0["for"]
+        $0["subject"] ?? $0["patient"] ?? $0["for"] ?? PatientReference(in: $0)?.json
       }
     }
     if targets.contains(.encounter) {

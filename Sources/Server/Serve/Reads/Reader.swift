@@ -23,6 +23,9 @@ struct Reader: Sendable {
 
   typealias Name = (type: String, id: ResourceID)
 
+  let call: Call
+  /// For checks whose failure must not fail the answer. It has the server's own rights.
+  let unpinned: GuardedStore
   let store: GuardedStore
   let ledger: Ledger
   let base: String
@@ -35,7 +38,9 @@ struct Reader: Sendable {
     guard !found.isHidden else {
       throw Problem(.gone, "entered-in-error", "it was entered in error; its '_history' stays")
     }
-    return Answer(json: show(found), headers: found.headers)
+    var answer = Answer(json: show(found), headers: found.headers)
+    for warning in await linkWarnings(of: [found]) { answer.json.tag(warning.code.name, "\(warning)") }
+    return answer
   }
 
   func read(_ type: String, _ id: ResourceID, version: UInt64) async throws -> Answer {
@@ -83,6 +88,7 @@ struct Reader: Sendable {
   func everything(ofPatient id: ResourceID, _ page: Page) async throws -> Answer {
     try await require(R4.Patient.type, id)
     let record = try await store.record(of: id, timeout: timeout)
+    await warn(of: record)
     var answer = try await bundle(of: names(record.resources), page)
     answer.tag(doubtful: record.doubtful)
     return answer
@@ -99,13 +105,31 @@ struct Reader: Sendable {
       JSONValue.warning(
         "not-supported", code: "ignored", "the parameter \(Problem.naming($0)) is not served, and was ignored")
     }
+    let relinked = await linkWarnings(of: found)
+    ledger.facts.withLock { $0.warnings += relinked }
     let entries = found.map { entry($0) } + included + outcomeEntries(with: ignored)
     return page.bundle("searchset", entries, found: names.count, isWhole: isWhole, by: self)
+  }
+
+  private func linkWarnings(of versions: [StoredVersion]) async -> [EncounterWarning] {
+    await Ledger(call.pass, pins: nil).guarding(unpinned).linkWarnings(of: versions, timeout: timeout / 2)
+  }
+
+  func warn(of record: PatientRecord) async {
+    let warnings = await call.disclosing(record.warnings)
+    ledger.facts.withLock { facts in
+      facts.warnings += warnings
+      // The warning says that the caller may not search for other records.
+      if warnings.contains(where: { $0.code == .unchecked }) { facts.refusal = nil }
+    }
   }
 
   /// Returns an entry that names what the answer lacks, such as damaged rows and silent nations. Or no entry.
   func outcomeEntries(with others: [JSONValue] = []) -> [JSONValue] {
     var issues = others + ledger.damage.rows.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
+    issues += ledger.facts.withLock { $0.warnings }.map {
+      JSONValue.warning("business-rule", code: $0.code.name, "\($0)").naming(substanceOf: $0)
+    }
     for nation in silent {
       var issue = JSONValue.warning(
         "incomplete", code: "silent", "'\(nation)' does not answer, so what it keeps is missing")

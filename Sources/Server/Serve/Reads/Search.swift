@@ -63,10 +63,8 @@ struct Search: Sendable {
       do {
         let patient = try await reference(to: R4.Patient.type)
         _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
-        let record =
-          type == R4.AllergyIntolerance.type
-          ? try await store.allergyRecord(of: patient, timeout: timeout)
-          : try await store.record(of: patient, only: type, timeout: timeout)
+        let record = try await store.record(of: patient, only: type, timeout: timeout)
+        await reader.warn(of: record)
         reader.ledger.facts.withLock { $0.doubtful = record.doubtful }
         return record.resources.filter { !$0.json.isEnteredInError }
       } catch let error as EncounterError where error.code == .notFound {
@@ -96,7 +94,7 @@ struct Search: Sendable {
 
   /// These parameters ask for a service's list, which is about many people.
   private static let listParameters: Set<String> = [
-    "open-at", "dispatch-queue", "callback-queue", "unit", "pharmacy", "outbox",
+    "open-at", "dispatch-queue", "callback-queue", "unit", "pharmacy", "outbox", "service",
   ]
 
   init(_ type: String, _ parameters: Parameter..., find: @escaping @Sendable (Question) async throws -> [ResourceID]) {
@@ -161,7 +159,7 @@ struct Search: Sendable {
       return page.bundle("searchset", Array(entries), found: all.count, isWhole: all.count < limit, by: reader)
     }
     // A list that is narrowed may be about one person.
-    if refinement.isEmpty, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
+    if refinement.isEmpty, type != R4.Slot.type, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
       let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england
       reader.ledger.facts.withLock { $0.disclosure.list = ("\(type)?\(item.name)=\(item.value)", nation) }
     }

@@ -123,24 +123,38 @@ extension Search {
     },
   ]
 
+  /// Returns a healthcare service and the times that a parameter allows, or nil if it allows none.
+  private static func period(_ question: Question, _ name: String) throws -> (Nation, String, Instant, Instant)? {
+      let (nation, service) = try question.value {
+        halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
+      }
+      let dates = try question.all(name) { SearchDate($0) }
+      guard let from = dates.compactMap(\.from).max() ?? Instant(milliseconds: 0),
+        let before = dates.compactMap(\.before).min() ?? Instant("9999-12-31T00:00:00Z"), from < before
+      else { return nil }
+    return (nation, service, from, before)
+  }
+
   private static let bookings: [Search] = [
     Search(
       "Slot", text("service", "NATION/DOS-ID"),
       Parameter(name: "start", kind: "date", form: "DATE, also behind ge, gt, le or lt", times: 0...2),
       Parameter(name: "status", kind: "token", form: "STATUS", times: 0...1)
     ) { question in
-      let (nation, service) = try question.value {
-        halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
-      }
-      let dates = try question.all("start") { SearchDate($0) }
-      guard let from = dates.compactMap(\.from).max() ?? Instant(milliseconds: 0),
-        let before = dates.compactMap(\.before).min() ?? Instant("9999-12-31T00:00:00Z"), from < before
-      else { return [] }
+      guard let (nation, service, from, before) = try period(question, "start") else { return [] }
       return try await question.store.slots(
         ofService: service, at: nation, from: from, before: before,
         status: try question.optional("status") { SlotStatus(rawValue: $0) }, limit: question.limit,
         timeout: question.timeout
       ).map(\.slot)
+    },
+    Search(
+      "Appointment", text("service", "NATION/DOS-ID"),
+      Parameter(name: "date", kind: "date", form: "DATE, also behind ge, gt, le or lt", times: 0...2)
+    ) { question in
+      guard let (nation, service, from, before) = try period(question, "date") else { return [] }
+      return try await question.store.appointments(
+        ofService: service, at: nation, from: from, before: before, limit: question.limit, timeout: question.timeout)
     },
     Search("Appointment", reference("holds-slot", to: "Slot")) {
       try await $0.store.holder(ofSlot: try await $0.reference(to: "Slot"), timeout: $0.timeout).map { [$0] } ?? []

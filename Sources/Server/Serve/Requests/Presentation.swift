@@ -1,3 +1,4 @@
+import QuartetEncounters
 import QuartetFHIR
 import QuartetHTTP
 import QuartetJSON

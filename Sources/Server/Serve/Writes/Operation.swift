@@ -37,7 +37,7 @@ struct Operation: Sendable {
 
   let name: String
   let type: String
-  /// False for the three that make a resource from nothing.
+  /// False for those that make a resource from nothing.
   let takesID: Bool
   let summary: String
   let inputs: [Parameter]
@@ -61,7 +61,9 @@ struct Operation: Sendable {
     outputs = Output.outputs + [Self.warning]
     perform = { order in
       let performed = try await run(order)
-      let warnings = performed.warnings.map { JSONValue.coding("warning", $0.code.name, display: "\($0)") }
+      let warnings = await order.writer.call.disclosing(performed.warnings).map {
+        JSONValue.coding("warning", $0.code.name, display: "\($0)").naming(substanceOf: $0)
+      }
       let parameters = zip(Output.outputs + [Self.warning], performed.result.values + [warnings]).flatMap {
         output, values in
         values.map { JSONValue.object([JSONMember("name", .string(output.name)), JSONMember(output.member, $0)]) }

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetFHIR
 import QuartetIdentifiers
 import QuartetJSON
 
@@ -37,6 +38,28 @@ extension Operation {
       var opening = try OpenEncounter(at: $0.given.service("service"), for: subject, $0.given.resource("encounter"))
       if $0.given.has("status") { opening.status = try $0.given.choice("status") }
       return opening
+    },
+    Operation(
+      on: "Encounter", takesID: false, "Opens an encounter from what the caller says, and is never refused for those details.",
+      [.service("service"), Parameter("details", "Patient").optional, Parameter("encounter", "Encounter")]
+    ) {
+      let details = try $0.given.all("details") { R4.Patient(json: $0.unserved) }.first ?? R4.Patient(unknown: nil)
+      var taking = try TakeCall(at: $0.given.service("service"), about: details, $0.given.resource("encounter"))
+      taking.isValid = { (try? Call.validated($0, .partial)) != nil }
+      return taking
+    },
+    Operation(
+      on: "Encounter", "Corrects a live call, which keeps its place in the queue.",
+      [
+        Parameter("complaint").optional, Parameter("location", "Location").optional, Parameter("telephone").optional,
+        Parameter("note").optional,
+        Parameter("scene", "Flag", "It is active, and its code is S (safe) or U (unsafe) of \(SceneSafety.system). The code's text names the danger.").optional,
+      ]
+    ) {
+      let scene = try $0.given.all("scene") { $0["status"] ?? "active" == "active" ? SceneSafety($0["code"]) : nil }.first
+      return try AmendEncounter(
+        $0.id, complaint: $0.given.optionalText("complaint"), location: $0.given.optionalResource("location"),
+        telephone: $0.given.optionalText("telephone"), note: $0.given.optionalText("note"), scene: scene)
     },
     Operation(
       on: "Encounter", "Saves the answers of the triage so far.",
@@ -82,11 +105,12 @@ extension Operation {
       try ReopenEncounter($0.id, status: $0.given.choice("status", or: .arrived))
     },
     Operation(
-      on: "Encounter", "Names the patient of a call that was opened for somebody unknown.",
-      [.reference("patient", to: "Patient")]
+      on: "Encounter", "Names the patient of a call. A reason is needed if it has an identified one, or has ended.",
+      [.reference("patient", to: "Patient"), reason.optional]
     ) {
-      try await LinkPatient($0.reference("patient", to: "Patient"), to: $0.id)
+      try await LinkPatient($0.reference("patient", to: "Patient"), to: $0.id, reason: $0.given.optionalText("reason"))
     },
+    Operation(on: "Encounter", "Gives the resources of a linked call its patient.", []) { try FinishLink(of: $0.id) },
   ]
 
   private static let patients: [Operation] = [
@@ -171,7 +195,7 @@ extension Operation {
       try DowngradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
     Operation(
-      on: "Task", "Returns a task to the queue, because its unit cannot go.", [reason, unit.optional, lease.optional]
+      on: "Task", "Frees the leading unit. Another takes the lead, or the task returns to the queue.", [reason, unit.optional, lease.optional]
     ) {
       try RejectTask(
         $0.id, reason: $0.given.reason, unit: $0.given.has("unit") ? $0.given.unit : nil, lease: $0.given.optionalLease)

@@ -152,7 +152,7 @@ struct Resolver: Sendable {
   private func record(of patient: ResourceID, _ type: String) async throws -> [Found] {
     let store = writer.store
     guard type == R4.Encounter.type else {
-      return try await store.record(of: patient, only: type, timeout: timeout).resources.map {
+      return try await store.record(of: patient, only: type, withRelated: false, timeout: timeout).resources.map {
         (ResourceID($0.id.text, at: $0.nation) ?? $0.id, $0.json)
       }
     }

@@ -11,7 +11,7 @@ struct Writer: Sendable {
   let store: GuardedStore
   var request: Request
 
-  static let updatedTypes: [String] = [R4.Patient.type] + SaveResources.findingTypes
+  static let updatedTypes: [String] = [R4.Patient.type, R4.Encounter.type] + SaveResources.findingTypes
 
   /// An imported id may stand in several nations. All must answer, or a repeat could reach another nation's resource.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
@@ -25,6 +25,7 @@ struct Writer: Sendable {
     let json = try Call.validatedWithDoubts(given).resource
     let located = try await locate(type, id)
     let writer = try await expecting(type, located, stating: given)
+    if type == R4.Encounter.type { return try await writer.amendComplaint(of: located, to: json, given) }
     let performed = try await Self.refusingMissingReferences(besides: "\(type)/\(id)") {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
       var revision = ReviseFinding(located, to: json)
@@ -94,6 +95,21 @@ struct Writer: Sendable {
       throw Problem(.conflict, "anothers-record", "this may be another person: \(obstacle)")
     }
     return try await store.perform(AmendPatient(id, to: patient), as: request)
+  }
+
+  /// Everything else in an encounter has rules of its own, and so an operation.
+  private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue) async throws -> HTTPResponse {
+    let request = try versioned(by: given)
+    guard var before = try await store.version(request.expectedVersion ?? 0, R4.Encounter.type, id, timeout: call.timeout)?.json
+    else { throw Problem.wrongVersion("the resource has no such version: read it again") }
+    if let reasons = json["reasonCode"] { before.setMember("reasonCode", to: reasons) }
+    guard before.unserved.withSortedMembers == json.withSortedMembers else {
+      throw Problem.invalid("Encounter", "PUT can only replace 'reasonCode': use $amendEncounter, $linkPatient or another operation")
+    }
+    var amendment = AmendEncounter(id)
+    amendment.reasons = json["reasonCode"]?.array
+    let performed = try await store.perform(amendment, as: request)
+    return await answer(.ok, performed.result.encounter, of: performed)
   }
 
   private func versioned(by resource: JSONValue) throws(Problem) -> Request {

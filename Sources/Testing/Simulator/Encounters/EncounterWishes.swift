@@ -190,8 +190,10 @@ package final class EncounterWishes {
     guard let encounter = any(pools.encounters), let one = any(pools.patients), let other = any(pools.patients) else {
       return wish(RegisterPatient(at: Nation.allCases[random.below(4)], patient())) { $0.patients.add($1.id) }
     }
-    switch random.below(4) {
+    switch random.below(6) {
     case 0: return wish(LinkPatient(one, to: encounter))
+    case 4: return wish(LinkPatient(one, to: encounter, reason: "another patient"))
+    case 5: return wish(AmendEncounter(encounter, location: R4.Location("house \(random.below(3))"), note: "rang again"))
     case 1: return one == other ? nil : merge(one, into: other)
     case 2: return wish(AmendPatient(one, to: patient()))
     default: return wish(RegisterPatient(at: Nation.allCases[random.below(4)], patient())) { $0.patients.add($1.id) }

@@ -11,6 +11,7 @@ import Testing
 extension Ward {
   static let triage = Coding(system: Vocabulary.pathwaysDisposition, code: "Dx011")
   static let item = R4.MedicationRequest(Coding(system: "https://dmd.nhs.uk", code: "322236009"), dosage: "one a day")
+    .with(["requester": ["display": "the duty doctor"], "dispenseRequest": ["quantity": ["value": 7]]])
   static let welsh = service(.wales, "RT4")
 
   @discardableResult

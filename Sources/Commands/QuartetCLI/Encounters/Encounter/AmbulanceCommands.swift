@@ -16,7 +16,7 @@ extension EncounterCommands {
     options: [
       OptionSpec("--service", "NATION/ODS", "The ambulance service.", .service),
       DeskWords.priority,
-      OptionSpec("--to", "TEXT", "The patient's location."),
+      OptionSpec("--to", "TEXT", "The patient's location. Default: where the call has the patient."),
       OptionSpec("--postcode", "POSTCODE", "The location's postcode.", .postcode),
       OptionSpec("--need", "NEED", "The need. Each has at most one open task. Default ambulance."),
     ] + DeskWords.writing,
@@ -56,7 +56,7 @@ extension EncounterDesk {
     let encounter = try await resource(R4.Encounter.type, invocation.required(0), called: "ENCOUNTER")
     let service = try neededService("--service", "whose queue it joins")
     let priority = try neededPriority(service.nation, or: encounter.home)
-    let location = R4.Location(try need("--to", "where the patient is"), postcode: invocation.text("--postcode"))
+    let location = try location() ?? R4.Location.unstated
     let asked = try await perform(
       RequestAmbulance(
         for: encounter, from: service, priority, at: location, need: invocation.text("--need") ?? "ambulance"))

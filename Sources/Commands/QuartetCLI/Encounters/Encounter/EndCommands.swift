@@ -27,7 +27,8 @@ extension EncounterCommands {
   static let cancel = DeskCommand(
     "cancel", "Cancel an abandoned or duplicate encounter",
     discussion: """
-      For a duplicate, --duplicate-of names the encounter to keep, and the call counts once. It is refused while work \
+      For a duplicate, --duplicate-of names the encounter to keep, which is raised to this one's priority. Orders stand, \
+      and a warning names them. It is refused while work \
       is outstanding. The same as 'quartet encounter close --cancel'.
       """,
     arguments: [DeskWords.encounter],

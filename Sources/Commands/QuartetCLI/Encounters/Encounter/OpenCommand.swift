@@ -7,7 +7,8 @@ extension EncounterCommands {
     "open", "Open an encounter, and check for a repeat caller",
     discussion: """
       Identify the patient with --patient (an existing record), --number (looked up in all four nations, or registered \
-      with --new) or --patient-file (a new record). Give none for an unknown patient.
+      with --new) or --patient-file (a new record). Give none for an unknown patient. To go by what a caller says, \
+      use 'quartet encounter take'.
 
       The same transaction checks for repeat calls within 96 hours: no, yes (two or more earlier calls) or partial \
       (ask the caller). The output names unreachable nations.
@@ -35,7 +36,7 @@ extension EncounterCommands {
     "reopen", "Continue an encounter that has ended",
     discussion: """
       The old encounter stays ended. A new one is opened as part of it, for the same patient and in the same keyspace, \
-      and counts as a call.
+      and the two count as one call.
       """,
     arguments: [DeskWords.encounter],
     options: [

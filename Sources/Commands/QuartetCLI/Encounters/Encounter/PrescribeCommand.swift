@@ -11,13 +11,17 @@ extension EncounterCommands {
       electronic prescription's number is derived from the request id, so a retry gets the same one. Electronic \
       numbers must be unique across all nations, and paper serial numbers within their nation.
 
-      It warns of the patient's active allergies, but still issues the prescription. Quartet knows no drug classes.
+      It warns of the patient's active allergies, of the same medicine in another item, and of a missing quantity or \
+      prescriber, but still issues the prescription. Quartet knows no drug classes.
       """,
     arguments: [DeskWords.encounter],
     options: [
       OptionSpec("--medicine", "CODE", "Its dm+d code.", .medicine),
       OptionSpec("--display", "TEXT", "With --medicine: its name."),
       OptionSpec("--dosage", "TEXT", "With --medicine: instructions for the patient."),
+      OptionSpec("--quantity", "AMOUNT", "With --medicine: how much, as 21 or '100 ml'."),
+      OptionSpec("--prescriber", "NAME", "Who prescribes, unless an item says so."),
+      OptionSpec("--valid-until", "TIME", "With --medicine: when it expires. Default after six months.", .moment),
       OptionSpec("--items", "FILE", "A MedicationRequest or a list of them instead; '-' for standard input."),
       OptionSpec("--pharmacy", "ODS", "The dispensing pharmacy. Required if electronic.", .organisation),
       OptionSpec("--number", "NUMBER", "An electronic prescription's number.", .prescription),
@@ -34,7 +38,10 @@ extension EncounterCommands {
 extension EncounterDesk {
   fileprivate func prescribe() async throws -> ExitCode {
     let encounter = try await resource(R4.Encounter.type, invocation.required(0), called: "ENCOUNTER")
-    let items = try items()
+    var items = try items()
+    if let prescriber = invocation.text("--prescriber")?.unlessBlank {
+      for place in items.indices where items[place].json["requester"] == nil { items[place].setPrescriber(prescriber) }
+    }
     let paper = invocation.text("--paper")
     guard paper == nil || invocation.text("--number") == nil else {
       throw CommandFailure.usage("a paper form has the number that --paper gives: leave --number out")
@@ -53,7 +60,9 @@ extension EncounterDesk {
 
   private func items() throws -> [R4.MedicationRequest] {
     if let items = try documents("--items", as: R4.MedicationRequest.self) {
-      guard invocation.text("--medicine") == nil else { throw CommandFailure.usage("give --items or --medicine") }
+      for option in ["--medicine", "--quantity", "--valid-until"] where invocation.has(option) {
+        throw CommandFailure.usage("give --items or \(option)")
+      }
       return items
     }
     let code = try need("--medicine", "its dm+d code; or --items FILE")
@@ -63,7 +72,17 @@ extension EncounterDesk {
       throw CommandFailure.usage("--medicine takes a dm+d code; this one \(error)")
     }
     let medicine = Coding(system: "https://dmd.nhs.uk", code: code, display: invocation.text("--display"))
-    return [R4.MedicationRequest(medicine, dosage: try need("--dosage", "as the patient is to read it"))]
+    var item = R4.MedicationRequest(medicine, dosage: try need("--dosage", "as the patient is to read it"))
+    if let text = invocation.text("--quantity")?.trimmed {
+      let digits = String(text.prefix { $0.isNumber || $0 == "." || $0 == "," })
+      let unit = String(text.dropFirst(digits.count)).trimmed
+      guard let number = JSONNumber(digits), Double(digits) ?? 0 > 0, !unit.contains(where: \.isNumber) else {
+        throw CommandFailure.usage("--quantity takes one number above zero and its unit, as '21 capsules' or '2.5 ml'")
+      }
+      item.setQuantity(number, unit: unit.unlessBlank)
+    }
+    if let end = try moment("--valid-until") { item.setValidity(until: end) }
+    return [item]
   }
 
   /// A number that follows from the request, so that a repeat has the same.

@@ -10,6 +10,7 @@ extension EncounterCommands {
       """,
     arguments: [DeskWords.encounter],
     options: [
+      OptionSpec("--details", nil, "Add the complaint, address, telephone, danger at the scene and notes."),
       OptionSpec("--history", nil, "Its versions, newest first, with the requests that made them."),
       OptionSpec("--version", "N", "The resource as it was in this version.", .wholeNumber),
     ] + DeskWords.asking,
@@ -105,10 +106,10 @@ extension EncounterDesk {
     ])
   }
 
-  /// No word about the patient: the resources themselves are for --json.
+  /// No word about the patient without --details: the resources themselves are for --json.
   private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON], _ alerts: [PatientAlert]) {
     let encounter = found.resource
-    let rows: [(String, String?)] = [
+    var rows: [(String, String?)] = [
       (
         "encounter",
         "\(found.id), version \(found.version) of \(found.at.shown)\(found.isHidden ? ", entered in error" : "")"
@@ -120,9 +121,23 @@ extension EncounterDesk {
       ("repeat caller", encounter.repeatCaller?.rawValue), ("patient", encounter.patient?.text),
       ("alerts", alerts.text), ("part of", encounter.partOf?.text),
     ]
+    if invocation.has("--details") {
+      let requests = parts.filter { $0.type == R4.ServiceRequest.type }.map(\.json)
+      let latest = requests.max { $0["authoredOn"]?.string ?? "" < $1["authoredOn"]?.string ?? "" }
+      let id = encounter.place ?? latest?.patientPlaces.first
+      rows += [
+        ("complaint", encounter.json.complaint.unlessBlank),
+        ("address", parts.filter { $0.id == id }.compactMap { R4.Location(json: $0.json)?.text }.first),
+        ("telephone", encounter.telephone), ("scene", encounter.scene?.words),
+      ]
+      rows += encounter.notes.map { ("note", "\($0.at?.shown ?? "") \($0.author ?? ""): \($0.text)") }
+    } else if encounter.scene?.isSafe == false {
+      rows.append(("scene", "unsafe: see --details"))
+    }
+    let limit = invocation.has("--details") ? 2 * AmendEncounter.textBytesMax : TextLimit.name
     for (name, value) in rows {
       guard let value else { continue }
-      console.line(name + String(repeating: " ", count: 15 - name.utf8.count) + value.shortened(to: TextLimit.name))
+      console.line(name + String(repeating: " ", count: 15 - name.utf8.count) + value.shortened(to: limit))
     }
     guard parts.count > 1 else { return }
     var table = TextTable(["TYPE", "ID", "STATUS"])

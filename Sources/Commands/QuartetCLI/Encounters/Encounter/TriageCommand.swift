@@ -60,6 +60,7 @@ extension EncounterDesk {
     var set = try await perform(setting, step: answers == nil ? nil : "disposition")
     set.warnings = (saved?.warnings ?? []) + set.warnings
     let result = set.result
+    let kind = set.warnings.contains { $0.code == .noAmbulance } ? "callback" : "task"
     report(
       set,
       [
@@ -68,7 +69,7 @@ extension EncounterDesk {
         JSONMember("raised_tasks", .array(result.raisedTasks.map(\.json))),
       ] + responseMembers,
       ["rank \(result.rank)" + (result.wasRaised ? ", raised to a clinician's callback: a repeat caller" : "")]
-        + result.raisedTasks.map { "task \($0.id) is raised too" })
+        + result.raisedTasks.map { "\(kind) \($0.id) is raised too" })
     return .ok
   }
 

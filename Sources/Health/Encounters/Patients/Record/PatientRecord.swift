@@ -12,6 +12,21 @@ public struct PatientRecord: Hashable, Sendable {
   /// Resources that may be the person's, as `Type/id`. They give a number that is old or shared, or facts that
   /// contradict the record. A person must decide.
   public var doubtful: [String]
+  /// Show these. They name the active allergies of records that may be the person's, which ``resources`` leaves out.
+  public var warnings: [EncounterWarning] = []
+  /// Those of possible records are among them.
+  var entries: [RecordEntry] = []
+}
+
+/// A resource of a record that is the patient's, or may be.
+struct RecordEntry: Hashable, Sendable {
+  var resource: StoredJSON
+  var owner: ResourceID
+  var isCertain: Bool = true
+  /// Whether its record is restricted, and may be somebody else's.
+  var isHidden: Bool = false
+
+  var reference: String { "\(resource.type)/\(resource.id)" }
 }
 
 extension EncounterStore {
@@ -29,26 +44,27 @@ extension EncounterStore {
 
   /// The same with the resources of one type alone, such as `AllergyIntolerance`, `MedicationRequest`, `Condition`,
   /// `Observation` or `Appointment`. It needs no right to read the other types.
+  ///
+  /// It covers unmerged records that are certainly the person's. The resources of possible ones are `doubtful`.
   public func record(of patient: ResourceID, only type: String, timeout: Interval = .seconds(5))
     async throws(EncounterError) -> PatientRecord
   {
     guard keyPart(type) != nil, ![R4.Patient.type, R4.Encounter.type, R4.Location.type].contains(type) else {
       throw .invalid("type", "it is a type of resource that names its patient or its encounter")
     }
-    return try await record(of: patient, only: type, lookalikes: nil, timeout: timeout)
+    var found = try await record(of: patient, only: type, withRelated: true, timeout: timeout)
+    let possible = found.entries.filter { !$0.isCertain && !$0.resource.json.isEnteredInError }
+    found.doubtful += possible.map(\.reference)
+    found.warnings += possible.compactMap(\.possibleAllergyWarning)
+    return found
   }
 
-  /// Returns the allergies that a prescriber's check looks at. Unmerged records with the person's number count too.
-  package func allergyRecord(of patient: ResourceID, timeout: Interval) async throws(EncounterError) -> PatientRecord {
-    try await record(of: patient, only: R4.AllergyIntolerance.type, lookalikes: [], timeout: timeout)
-  }
-
-  private func record(of patient: ResourceID, only type: String, lookalikes: [ResourceID]?, timeout: Interval)
+  package func record(of patient: ResourceID, only type: String, withRelated: Bool, timeout: Interval)
     async throws(EncounterError) -> PatientRecord
   {
     let scanning = try await nationsToRebuild(timeout: timeout)
     return try await unlessDamageIsUntold { (store) async throws(EncounterError) in
-      var search = try await RecordSearch(store, patient, only: type, lookalikes: lookalikes, scanning: scanning) {
+      var search = try await RecordSearch(store, patient, only: type, withRelated: withRelated, scanning: scanning) {
         timeout
       }
       return try await search.record()
@@ -60,7 +76,15 @@ extension EncounterStore {
     of patient: ResourceID, scanning: [Nation], timeout: Interval
   ) async throws(EncounterError) -> PatientRecord {
     var search = try await RecordSearch(self, patient, scanning: scanning) { timeout }
-    return try await search.record()
+    var found = try await search.record()
+    // A whole record is what leaves in an export, so it has merged records only.
+    var wider = try await RecordSearch(
+      self, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: scanning
+    ) { timeout }
+    let others = try await wider.record()
+    let own = Set(found.resources)
+    found.warnings = others.warnings + others.entries.filter { !own.contains($0.resource) }.compactMap(\.possibleAllergyWarning)
+    return found
   }
 
   /// The encounters of a person, latest first, wherever they took place. Those without a start come last.

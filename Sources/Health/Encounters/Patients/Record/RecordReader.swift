@@ -30,6 +30,9 @@ struct RecordReader<Store: KeyValueStore> {
   private var bodies: [RowAddress: JSONValue?] = [:]
   private var ends: [Person: Record] = [:]
   private var holders: [PatientNumber: [Record]] = [:]
+  private var links: FetchedLinkRows = FetchedLinkRows()
+  /// The rows of the ranges that were read.
+  var rowsRead: [Nation: [KeyRange: [KeyValue]]] = [:]
 
   init(_ store: EncounterStore<Store>, timeout: @escaping () -> Interval) {
     self.store = store
@@ -50,9 +53,10 @@ struct RecordReader<Store: KeyValueStore> {
       guard let reference, reference.record != nil || reference != PatientReference(in: encounter.json) else {
         return call
       }
-      do {
-        if try await wasLinked(encounter, awayFrom: reference) { return call }
-      } catch  where error.code == .damaged || error.code == .notFound {
+      switch try await standing(of: reference, in: encounter) {
+      case .asNamed: break
+      case .linkedAway: return call
+      case .unknown:
         // Without the encounter's history nobody can tell whose the resource is.
         store.reportDamage(Keys.head(encounter.type, encounter.id), of: encounter.nation)
         return nil
@@ -71,25 +75,15 @@ struct RecordReader<Store: KeyValueStore> {
     return fitting.count == 1 ? fitting[0] : fitting.first { $0 == call }
   }
 
-  /// Whether a link has given the encounter to another patient. What was ordered before it names the earlier one.
-  private func wasLinked(_ encounter: StoredJSON, awayFrom reference: PatientReference) async throws(EncounterError)
-    -> Bool
+  private mutating func standing(of reference: PatientReference, in encounter: StoredJSON)
+    async throws(EncounterError) -> LinkStanding
   {
-    let isSameRecord = reference.record != nil && reference.record == PatientReference(in: encounter.json)?.record
-    guard !isSameRecord, reference.json != encounter.json["subject"] else { return false }
-    var before: JSONValue?
-    for note in try await store.history(encounter.type, encounter.id, timeout: timeout()).reversed() {
-      let version = try await store.read(R4.Encounter.self, encounter.id, version: note.version, timeout: timeout())
-      defer { before = version.resource.json["subject"] }
-      guard let before, before != version.resource.json["subject"],
-        before == reference.json || reference.record != nil && before.referenced(R4.Patient.type) == reference.record,
-        let row = try await rows([Keys.request(note.request)], of: encounter.nation)[0]?.value
-      else { continue }
-      if RequestRecord(row.bytes, request: note.request, home: encounter.nation)?.operation == LinkPatient.name {
-        return true
-      }
+    guard !reference.json.namesSamePatient(as: encounter.json["subject"]) else { return .asNamed }
+    while true {
+      let standing = links.standing(of: reference.json, in: encounter.id, near: encounter.nation)
+      if links.isComplete { return standing }
+      for (nation, keys) in links.takeLacking() { links.learn(try await rows(keys, of: nation), keys, of: nation) }
     }
-    return false
   }
 
   // MARK: People
@@ -206,7 +200,7 @@ struct RecordReader<Store: KeyValueStore> {
     }
   }
 
-  private func rows(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [KeyValue?] {
+  func rows(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [KeyValue?] {
     guard !keys.isEmpty else { return [] }
     let read = { (keyspace: EncryptedKeyspace<Store>) async throws(QuartetError) in
       // An old state serves here, so even a patient caller gains nothing by waiting.

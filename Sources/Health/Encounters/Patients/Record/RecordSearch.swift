@@ -9,28 +9,24 @@ struct RecordSearch<Store: KeyValueStore> {
   private let person: RecordReader<Store>.Person
   private let scanning: [Nation]
   /// The only type that is looked for, if there is one.
-  private let type: String?
-  /// The rows of the ranges that were read.
-  private var rowsRead: [Nation: [KeyRange: [KeyValue]]] = [:]
+  private var type: String?
   /// The ids of the person's records.
   private(set) var ids: [ResourceID] = []
   private var records: [RecordReader<Store>.Record] = []
-  /// Records that seem to be the person's too, but were never merged. Their resources count as the person's.
-  private(set) var lookalikes: [RecordReader<Store>.Record] = []
-  /// Whether a record has the person's number but contradicts the person's facts. Its resources do not count.
-  private(set) var hasRival: Bool = false
-  /// Records with the person's number that were too many to be looked at.
+  /// The records that may be the person's too, but were never merged.
+  private(set) var related: [RecordReader<Store>.Related] = []
+  /// Candidates for ``related`` that were too many to be looked at.
   private var overlooked: [ResourceID] = []
-
-  private static var lookalikesMax: Int { 64 }
+  private var warnings: [EncounterWarning] = []
+  /// The records that were merged into each record, as a scan has found them.
+  private var scannedMerges: [ResourceID: [ResourceID]] = [:]
 
   private var store: EncounterStore<Store> { reader.store }
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
-  /// - Parameter lookalikes: unless it is nil, the search also covers these records, and those that have the person's
-  ///   number and do not contradict the person's facts.
+  /// - Parameter withRelated: whether the search also covers ``related``.
   init(
-    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, lookalikes: [ResourceID]? = nil,
+    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, withRelated: Bool = false,
     scanning: [Nation], timeout: @escaping () -> Interval
   ) async throws(EncounterError) {
     var located = patient
@@ -43,36 +39,62 @@ struct RecordSearch<Store: KeyValueStore> {
     self.scanning = scanning
     self.type = type
     person = try await reader.person(located, near: nil)
-    try await findRecords(andLookalikes: lookalikes)
+    try await findRecords(withRelated: withRelated)
   }
 
-  /// Walks from the record that stayed back through all merges. Either side of a merge may be the only one to say so.
-  private mutating func findRecords(andLookalikes known: [ResourceID]?) async throws(EncounterError) {
+  private mutating func findRecords(withRelated: Bool) async throws(EncounterError) {
     var merged: [ResourceID: [ResourceID]] = [:]
     for nation in scanning {
       try await scan("r/\(R4.Patient.type)/", of: nation) { name, json in
         if let successor = R4.Patient(json: json)?.replacedBy { merged[successor, default: []].append(name.id) }
       }
     }
+    scannedMerges = merged
     guard let first = try await reader.patient(person.id, near: person.home) else { return ids = [person.id] }
     records = [first]
-    if let known {
-      try await findLookalikes(of: first, besides: known)
-      records += lookalikes
+    guard withRelated else { return try await addMerged(from: 0) }
+    do throws(EncounterError) {
+      try await readAhead(for: [first], and: reader.ranges(relating: first.resource))
+      try await addMerged(from: 0)
+      try await addRelated()
+    } catch  where error.code == .unauthorised {
+      warnings.append(EncounterWarning(.unchecked, "your roles may not search for other records of the patient"))
+      try await addMerged(from: 0)
     }
+  }
+
+  private mutating func addRelated() async throws(EncounterError) {
+    let calls = Dictionary(grouping: try await listedEncounters(), by: \.home).values
+    let callers = try await reader.callers(of: calls.flatMap { $0.prefix(RecordReader<Store>.relatedMax / 2) })
+    (related, overlooked) = try await reader.related(
+      to: records[0].resource, merged: Array(records.dropFirst()), besides: Set(records.map(\.key)), callers: callers)
+    let count = records.count
+    records += related.map(\.record)
+    try await addMerged(from: count)
+  }
+
+  /// Those of each record and nation come latest first.
+  private mutating func listedEncounters() async throws(EncounterError) -> [ResourceID] {
+    try await reader.rows(ids.map { Keys.ofPatient($0) }).compactMap { nation, row in
+      row.key.lastPart.flatMap { ResourceID($0, at: nation) }
+    }
+  }
+
+  /// Walks from records that stayed back through all merges. Either side of a merge may be the only one to say so.
+  private mutating func addMerged(from start: Int) async throws(EncounterError) {
     var seen = Set(records.map(\.key))
-    var place = 0
+    var place = start
     while place < records.count {
       let record = records[place]
       place += 1
-      var candidates = merged[record.id] ?? []
+      var candidates = scannedMerges[record.id] ?? []
       if type != nil { try await readAhead(for: records[(place - 1)...]) }
       candidates += try await filed(under: [Self.mergesPrefix(record.id)]).map(\.id)
       for id in record.resource.replaced { candidates += Nation.allCases.compactMap { ResourceID(id.text, at: $0) } }
       try await reader.preload(candidates.map { ResourceName(type: R4.Patient.type, id: $0) })
       for id in candidates {
         guard let other = try await reader.patient(id), !seen.contains(other.key),
-          counts(try await reader.person(of: other).key)
+          isCovered(try await reader.person(of: other).key)
         else { continue }
         seen.insert(other.key)
         records.append(other)
@@ -81,32 +103,8 @@ struct RecordSearch<Store: KeyValueStore> {
     ids = Set(records.map(\.id)).sorted()
   }
 
-  private func counts(_ owner: RecordReader<Store>.Person?) -> Bool {
-    owner == person || lookalikes.contains { $0.key == owner }
-  }
-
-  private mutating func findLookalikes(of own: RecordReader<Store>.Record, besides known: [ResourceID])
-    async throws(EncounterError)
-  {
-    let ranges = own.identity.numbers.map { Keys.patients(ofNumber: store.secrets.code(of: $0)) }
-    try await readAhead(for: [own], and: ranges)
-    var holders = try await rows(ranges).compactMap { nation, row in
-      row.key.lastPart.flatMap { ResourceID($0, at: nation) }
-    }
-    holders.removeAll { $0 == own.id && $0.home == own.nation }
-    overlooked = Array(holders.dropFirst(Self.lookalikesMax))
-    let candidates = known + holders.prefix(Self.lookalikesMax)
-    try await reader.preload(candidates.map { ResourceName(type: R4.Patient.type, id: $0) })
-    for id in candidates {
-      guard let record = try await reader.patient(id) else { continue }
-      let hasNumber = record.identity.agreesInNumber(with: own.identity) == true
-      guard known.contains(id) || hasNumber && record.identity.contradictions(with: own.identity).isEmpty else {
-        if hasNumber, !counts(try await reader.person(of: record).key) { hasRival = true }
-        continue
-      }
-      let survivor = try await reader.person(of: record)
-      if !counts(survivor.key) { lookalikes.append(survivor) }
-    }
+  private func isCovered(_ owner: RecordReader<Store>.Person?) -> Bool {
+    owner == person || related.contains { $0.record.key == owner }
   }
 
   private static func mergesPrefix(_ id: ResourceID) -> String { Keys.filing(id) + "\(R4.Patient.type)/" }
@@ -117,7 +115,7 @@ struct RecordSearch<Store: KeyValueStore> {
   {
     let ids = records.map(\.id)
     let filings = ids.map(Self.mergesPrefix) + narrowed(ids.map { Keys.filing($0) } + numberPrefixes(of: records))
-    _ = try await rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) } + others)
+    _ = try await reader.rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) } + others)
   }
 
   /// The filing prefixes of the person's records and of all numbers that these have or had.
@@ -141,7 +139,14 @@ struct RecordSearch<Store: KeyValueStore> {
 
   // MARK: Answers
 
-  mutating func record() async throws(EncounterError) -> PatientRecord {
+  /// Searches the same records for another type.
+  mutating func record(only type: String) async throws(EncounterError) -> PatientRecord {
+    self.type = type
+    return try await record()
+  }
+
+  /// Returns what the index has for the person's records. It needs no right to the resources themselves.
+  mutating func candidates() async throws(EncounterError) -> [ResourceName] {
     var names = records.map { ResourceName(type: R4.Patient.type, id: $0.id) }
     let (wanted, index) = (Set(prefixes), index)
     for nation in scanning {
@@ -152,18 +157,19 @@ struct RecordSearch<Store: KeyValueStore> {
       }
     }
     names += try await filed(under: narrowed(prefixes))
-    names += try await rows(ids.map { Keys.ofPatient($0) }).compactMap { nation, row in
-      row.key.lastPart.flatMap { ResourceID($0, at: nation) }.map { ResourceName(type: R4.Encounter.type, id: $0) }
-    }
-    var found = PatientRecord(patient: person.id, resources: [], doubtful: [])
+    names += try await listedEncounters().map { ResourceName(type: R4.Encounter.type, id: $0) }
+    guard let type else { return names }
+    let calls = names.filter { $0.type == R4.Encounter.type }.map(\.id)
+    return try await names.filter { $0.type == type } + parts(type, of: calls)
+  }
+
+  mutating func record() async throws(EncounterError) -> PatientRecord {
+    var found = PatientRecord(patient: person.id, resources: [], doubtful: [], warnings: warnings)
     var seen: Set<RowAddress> = []
-    if let type {
-      let calls = names.filter { $0.type == R4.Encounter.type }.map(\.id)
-      try await judge(names.filter { $0.type == type } + parts(type, of: calls), &found, &seen)
-    } else {
-      try await judge(names, &found, &seen)
+    try await judge(candidates(), &found, &seen)
+    if type == nil {
       let calls = found.resources.filter { $0.type == R4.Encounter.type }.map { Keys.ofEncounter($0.id) }
-      try await judge(self.names(in: try await rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
+      try await judge(self.names(in: try await reader.rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
       try await addPlaces(to: &found)
     }
     found.resources.sort { ($0.nation.rawValue, $0.type, $0.id) < ($1.nation.rawValue, $1.type, $1.id) }
@@ -181,13 +187,13 @@ struct RecordSearch<Store: KeyValueStore> {
         ranges[nation, default: []].append(KeyRange(prefix: Keys.ofEncounter(encounter, type)))
       }
     }
-    return names(in: try await rows(ranges))
+    return names(in: try await reader.rows(ranges))
   }
 
   /// A place names nobody. It belongs to the patient whose request for help names it.
   private mutating func addPlaces(to found: inout PatientRecord) async throws(EncounterError) {
     let named = found.resources.flatMap { resource in
-      (R4.ServiceRequest(json: resource.json)?.places ?? []).map { (id: $0, near: resource.nation) }
+      resource.json.patientPlaces.map { (id: $0, near: resource.nation) }
     }
     try await reader.preload(named.map { ResourceName(type: R4.Location.type, id: $0.id) })
     var known = Set(found.resources.filter { $0.type == R4.Location.type })
@@ -217,8 +223,13 @@ struct RecordSearch<Store: KeyValueStore> {
     try await reader.preload(encounters.map { ResourceName(type: R4.Encounter.type, id: $0) })
     for resource in resources {
       let owner = try await reader.owner(of: resource)
-      if counts(owner) {
-        found.resources.append(resource)
+      if let owner, isCovered(owner) {
+        let other = related.first { $0.record.key == owner }
+        let isCertain = other?.isCertain ?? true
+        let isRestricted = other?.record.resource.alerts.contains(.restricted) == true
+        found.entries.append(
+          RecordEntry(resource: resource, owner: owner.id, isCertain: isCertain, isHidden: isRestricted && !isCertain))
+        if isCertain { found.resources.append(resource) }
       } else if owner?.home == nil {
         found.doubtful.append("\(resource.type)/\(resource.id)")
       }
@@ -255,7 +266,7 @@ struct RecordSearch<Store: KeyValueStore> {
   // MARK: Rows
 
   private mutating func filed(under prefixes: [String]) async throws(EncounterError) -> [ResourceName] {
-    names(in: try await rows(prefixes.map { KeyRange(prefix: Key($0)) }))
+    names(in: try await reader.rows(prefixes.map { KeyRange(prefix: Key($0)) }))
   }
 
   /// The keys end with a type and an id.
@@ -265,43 +276,6 @@ struct RecordSearch<Store: KeyValueStore> {
       if name == nil { store.reportDamage(row.key, of: nation) }
       return name
     }
-  }
-
-  /// Reads the ranges in all four nations at once.
-  private mutating func rows(_ ranges: [KeyRange]) async throws(EncounterError) -> [(nation: Nation, row: KeyValue)] {
-    try await rows(Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, ranges) }))
-  }
-
-  private mutating func rows(_ ranges: [Nation: [KeyRange]]) async throws(EncounterError)
-    -> [(nation: Nation, row: KeyValue)]
-  {
-    let rangesAtOnce = 64
-    let missing = Dictionary(
-      uniqueKeysWithValues: ranges.map { nation, ranges in (nation, ranges.filter { rowsRead[nation]?[$0] == nil }) })
-    for start in stride(from: 0, to: missing.values.map(\.count).max() ?? 0, by: rangesAtOnce) {
-      let (store, options) = (store, ReadOptions(timeout: reader.timeout()))
-      let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
-        let some = (missing[nation] ?? []).dropFirst(start).prefix(rangesAtOnce)
-        return try await Self.read(some, from: store.store(of: nation), options)
-      }
-      for (nation, rows) in try answers.all() { rowsRead[nation, default: [:]].merge(rows) { first, _ in first } }
-    }
-    return Nation.allCases.flatMap { nation in
-      (ranges[nation] ?? []).flatMap { rowsRead[nation]?[$0] ?? [] }.map { (nation, $0) }
-    }
-  }
-
-  private static func read(
-    _ ranges: ArraySlice<KeyRange>, from keyspace: EncryptedKeyspace<Store>, _ options: ReadOptions
-  )
-    async throws(QuartetError) -> [KeyRange: [KeyValue]]
-  {
-    let results = await withTaskGroup(of: RangeRows.self) { group in
-      for range in ranges { group.addTask { await RangeRows(range, of: keyspace, options) } }
-      return await group.reduce(into: []) { $0.append($1) }
-    }
-    if let error = results.lazy.compactMap(\.error).first { throw error }
-    return Dictionary(results.map { ($0.range, $0.rows) }) { first, _ in first }
   }
 
   private func scan(
@@ -314,23 +288,6 @@ struct RecordSearch<Store: KeyValueStore> {
       for row in page.value.items {
         if let name = row.key.resource(at: nation), let json = row.json { body(name, json) }
       }
-    }
-  }
-}
-
-/// All rows of one range, or why they could not be read.
-private struct RangeRows: Sendable {
-  let range: KeyRange
-  private(set) var rows: [KeyValue] = []
-  private(set) var error: QuartetError?
-
-  init(_ range: KeyRange, of keyspace: some KeyValueStore, _ options: ReadOptions) async {
-    self.range = range
-    var pages = keyspace.pages(RangeQuery(range: range), options: options).makeAsyncIterator()
-    do throws(QuartetError) {
-      while let page = try await pages.next() { rows += page.value.items }
-    } catch {
-      self.error = error
     }
   }
 }

@@ -109,9 +109,9 @@ function phoneLines({ phones, caller_missing: missing }) {
   return lines.length > 0 ? lines : [line("No number is recorded.")];
 }
 
-// Records are found by the patient's number. Without one, an empty answer says nothing about the person.
+// Without a number, an empty answer says little about the person.
 function emptyLines(what) {
-  return [opened.details.patient.number ? line(`No ${what} is on record.`) : doubt("Not known: the patient has no number, so no other record was searched.")];
+  return [opened.details.patient.number ? line(`No ${what} is on record.`) : doubt("Not known: the patient has no number, so other records may have been missed.")];
 }
 
 function alertLines({ alerts, other_alerts: others, flags = [], allergies }) {
@@ -134,7 +134,7 @@ function changes(old, now) {
     now.moved_to !== old.moved_to && "The address changed",
     now.service !== old.service && `Moved to the queue of ${now.service}`,
     now.holder && now.holder !== old.holder && `Claimed by ${now.holder}`,
-    now.lead && now.lead !== old.lead && `${now.lead} was sent`,
+    now.lead && now.lead !== old.lead && (old.lead ? `${old.lead} left, and ${now.lead} leads` : `${now.lead} was sent`),
     old.lead && !now.lead && `${old.lead} was taken off`,
     old.holder && !now.holder && now.status === "requested" && "Put back in the queue",
     now.unit_status && now.unit_status !== old.unit_status && `${now.lead} is ${words(now.unit_status)}`,
@@ -167,6 +167,8 @@ function facts(call, details = {}) {
     ["Now", [line(standing(call, details.task))]],
     ["Place", isPlaceListed ? listed(call.place) : part(details.place, places)],
     ["Complaint", isComplaintListed ? listed(complaintOf(opened.task)) : part(details.complaint, ({ text }) => [line(text || "No complaint is recorded.", "large")])],
+    ...(details.scene ? [["Scene", [details.scene.is_safe ? line(details.scene.text) : line(`⚠ ${details.scene.text}`, "bad")]]] : []),
+    ...(details.notes?.length ? [["Notes", details.notes.map(({ at, text }) => line(`${at ? timeOfDay(at) : ""} ${text}`))]] : []),
     ["Patient", [...part(details.patient, patientLines), ...glassLines()]],
     ["Alerts", details.alerts ? alertLines(details) : part(details.patient)],
     ["Allergies", part(details.allergies, allergyLines)],
@@ -190,6 +192,6 @@ export function drawCall() {
   const rows = facts(call, details);
   if (problem) rows.unshift(["Not live", [line(`⚠ ${problem}.${details ? ` These details are ${span(performance.now() - opened.readAt)} old.` : ""}`, "bad")]]);
   const list = byID("call-facts").firstChild ?? byID("call-facts").appendChild(element("dl"));
-  if (list.children.length !== 2 * rows.length) list.replaceChildren(...rows.flatMap(([name]) => [element("dt", {}, name), element("dd")]));
+  if (rows.map(([name]) => name).join() !== [...list.querySelectorAll("dt")].map((term) => term.textContent).join()) list.replaceChildren(...rows.flatMap(([name]) => [element("dt", {}, name), element("dd")]));
   rows.forEach(([, lines], place) => setChildren(list.children[2 * place + 1], lines));
 }

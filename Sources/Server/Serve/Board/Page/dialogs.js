@@ -79,7 +79,7 @@ export function askToSend(task) {
 
 export function askForStatus(task, callsign, status) {
   const done = `${callsign} is ${words(status)}`;
-  const effect = status === "clear" && leadOf(task) === callsign ? "This ends the task for good, and frees all its units." : "A unit's status cannot be set back.";
+  const effect = status === "clear" && state.calls.get(task)?.units.length === 1 ? "This ends the task for good." : "A unit's status cannot be set back.";
   question({
     task, title: `${done}?`, effect, confirm: `Yes, ${words(status)}`,
     applies: (call) => call.units.some((one) => one.callsign === callsign && one.status !== status),
@@ -110,12 +110,12 @@ export function askToUpgrade(task) {
 
 export function askToReject(task) {
   const lead = leadOf(task);
-  const units = state.calls.get(task).units.map(({ callsign, status }) => `${callsign} (${words(status ?? "allocated")})`);
+  const isAlone = state.calls.get(task).units.length === 1;
   question({
-    task, title: `${lead} cannot go`, effect: `The call returns to its place in the queue. This takes off: ${units.join(", ")}.`,
+    task, title: `${lead} cannot go`, effect: isAlone ? "The call returns to its place in the queue." : "The other units stay, and one takes the lead.",
     fields: [reasonField()], confirm: "Reject", applies: () => leadOf(task) === lead,
     run: ({ reason }) => act(task, "rejectTask", { reason: text(reason), unit: unit(lead) },
-      { what: `take ${lead} off ${describe(task)}`, done: `${lead} is free, and this waits again: ${describe(task)}.` }),
+      { what: `take ${lead} off ${describe(task)}`, done: `${lead} is free, and this ${isAlone ? "waits again" : "goes on"}: ${describe(task)}.` }),
   });
 }
 

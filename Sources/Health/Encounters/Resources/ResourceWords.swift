@@ -1,38 +1,38 @@
-import QuartetJSON
+package import QuartetJSON
 
 /// These read parts of resources as words for people.
 extension JSONValue {
-  static func text(_ text: String?) -> JSONValue? { text.map { .string($0) } }
+  package static func text(_ text: String?) -> JSONValue? { text.map { .string($0) } }
 
   /// The elements of a member that is a list.
-  func elements(_ member: String) -> [JSONValue] { self[member]?.array ?? [] }
+  package func elements(_ member: String) -> [JSONValue] { self[member]?.array ?? [] }
 
   /// A CodeableConcept in words, or else its code.
-  var conceptText: String? {
+  package var conceptText: String? {
     let codings = elements("coding")
     return ([self["text"]] + codings.map { $0["display"] } + codings.map { $0["code"] }).compactMap { $0?.string }.first
   }
 
   /// Why an Encounter was opened. It is empty if nothing is recorded.
-  var complaint: String {
+  package var complaint: String {
     let reasons = elements("reasonCode").map(\.conceptText) + elements("reasonReference").map { $0["display"]?.string }
     return reasons.compactMap(\.self).joined(separator: "; ")
   }
 
   /// A HumanName in the order in which it is spoken.
-  var nameText: String? {
+  package var nameText: String? {
     let parts = (elements("given") + [self["family"] ?? .null]).compactMap(\.string)
     return self["text"]?.string ?? (parts.isEmpty ? nil : parts.joined(separator: " "))
   }
 
   /// The telephone numbers in `telecom` that are still in use.
-  var phones: [String] {
+  package var phones: [String] {
     elements("telecom").filter { ["phone", "sms", nil].contains($0["system"]?.string) && $0["use"] != "old" }
       .compactMap { $0["value"]?.string }
   }
 
   /// An AllergyIntolerance with its reactions.
-  var allergyText: String {
+  package var allergyText: String {
     let reactions = elements("reaction")
     let substances = ([self["code"]] + reactions.map { $0["substance"] }).compactMap { $0?.conceptText }
     let risk = self["criticality"] == "high" ? ["high risk"] : []

@@ -1,25 +1,39 @@
-/// Makes an identified patient the subject of an encounter that was opened for somebody unknown; the placeholder made
-/// with it is replaced by the patient. Where it was opened for another patient on record, without a verified number,
-/// that record stays as it is; so does a placeholder where the patient is at home in another nation, has no verified
-/// number, and could be linked to the placeholder at the same moment. Calls are counted for the patient from then on.
+/// Makes another patient the subject of an encounter. The call keeps its place in every queue, and counts for that
+/// patient from then on.
+///
+/// The record that was made with the call is merged into the patient's, and taken back from any that an earlier link
+/// merged it into. Other records stay as they are. Then the call's resources follow, as by ``FinishLink``.
 public struct LinkPatient: EncounterOperation {
   public static let name = "linkPatient"
   public var encounter: ResourceID
   /// At home wherever it is.
   public var patient: ResourceID
+  /// It is needed if the call has ended, or its patient has a verified number or is at home in another nation.
+  public var reason: String?
+
+  static let reasonURL: String = Vocabulary.extensionBase + "link-reason"
 
   public init(_ patient: ResourceID, to encounter: ResourceID) {
     self.encounter = encounter
     self.patient = patient
   }
 
+  public init(_ patient: ResourceID, to encounter: ResourceID, reason: String?) {
+    self.init(patient, to: encounter)
+    self.reason = reason
+  }
+
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
-    let (loaded, _) = try view.encounter(encounter, .arrange)
+    let loaded = try call(&view)
+    let takenBack = try view.takeBackCaller(of: loaded)
+    let earlier = takenBack.flatMap { $0 == patient ? nil : $0 } ?? loaded.resource.patient
     var identified = try view.activePatient(patient)
-    var placeholder = try placeholder(&view, of: loaded, for: identified)
-    if let alerting = placeholder?.resource, !alerting.alerts(missingIn: identified).isEmpty {
+    let since = try view.forgetCall(encounter)
+    var placeholder = try placeholder(earlier, &view, of: loaded, for: identified)
+    // The patient gets a version even if it has the alert, so that taking another link back cannot remove it.
+    if let alerting = placeholder?.resource, !alerting.alerts.isEmpty {
       if try view.home(of: R4.Patient.type, patient) == view.home {
         view.warn(ofGained: identified.takeAlerts(from: alerting), patient)
         try view.update(try view.require(R4.Patient.self, patient), identified)
@@ -29,28 +43,15 @@ public struct LinkPatient: EncounterOperation {
       }
     }
     view.warn(ofAlertsIn: identified, patient)
-    if let before = loaded.resource.patient, let earlier = try view.load(R4.Patient.self, before) {
-      view.warn(ifTwoPeople: earlier.resource, identified, about: [before, patient])
-      if placeholder == nil, earlier.resource.isActive, try opening(&view, with: before) == encounter {
-        view.warnings.append(
-          EncounterWarning(
-            .notMerged,
-            "the record that was made with the call stays: merge it into the patient's, or later calls will not see its allergies",
-            about: [earlier.reference]))
-      }
-      for alert in earlier.resource.alerts(missingIn: identified) {
-        view.warnings.append(
-          EncounterWarning(
-            .alertChanged,
-            "the earlier record says '\(alert)', and this one does not: merge them if they are one person's",
-            about: [earlier.reference]))
-      }
+    if let earlier, let record = try view.load(R4.Patient.self, earlier) {
+      try warn(of: record, isMerged: placeholder != nil, beside: identified, &view)
     }
-    let since = try view.forgetCall(encounter) ?? loaded.resource.start ?? view.at
-    let verdict = try view.recordCall(of: identified, patient, by: encounter, since: since)
-
+    let verdict = try view.recordCall(of: identified, patient, by: encounter, since: since ?? loaded.resource.start ?? view.at)
+    // A duplicate does not count, and a call that was reopened counts as its continuation.
+    if since == nil, loaded.resource.status?.isTerminal == true { _ = try view.forgetCall(encounter) }
     var changed = loaded.resource
     changed.setPatient(patient)
+    changed.json.setExtension(Self.reasonURL, "valueString", .text(reason?.unlessBlank))
     changed.setRepeatCaller(verdict.answer)
     if verdict.answer == .yes { changed.raiseToCallback() }
     let version = try view.update(loaded, changed)
@@ -78,7 +79,46 @@ public struct LinkPatient: EncounterOperation {
       }
     }
     view.note(encounter: encounter, patient: patient)
+    view.warnings.append(.unfinished(encounter))
     return Opened(encounter: version, patient: patient, repeatCaller: verdict)
+  }
+
+  private func call(_ view: inout DecisionView) throws(DecisionStop) -> Loaded<R4.Encounter> {
+    let loaded = try view.subject(R4.Encounter.self, encounter)
+    let hasEnded = loaded.resource.status == .finished || loaded.resource.status == .cancelled
+    if !hasEnded { _ = try view.encounter(encounter, .arrange) }
+    func refusal(_ code: EncounterError.Code, _ state: String) -> DecisionStop {
+      .refused(EncounterError(code, "the encounter \(state): give a reason to link it all the same", about: [loaded.reference]))
+    }
+    if hasEnded, reason?.unlessBlank == nil { throw refusal(.invalidTransition, "has ended") }
+    guard let before = loaded.resource.patient else { return loaded }
+    try view.require(before != patient, "patient", "the encounter is about this patient already")
+    guard reason?.unlessBlank == nil else { return loaded }
+    guard (before.home ?? view.home) == view.home,
+      try !view.require(R4.Patient.self, before).resource.numbers.contains(where: \.isVerified)
+    else { throw refusal(.conflict, "is about an identified patient") }
+    return loaded
+  }
+
+  /// With a reason, the caller has said that an earlier record of its own standing is another person's.
+  private func warn(of earlier: Loaded<R4.Patient>, isMerged: Bool, beside identified: R4.Patient, _ view: inout DecisionView)
+    throws(DecisionStop)
+  {
+    let isCaller = try opening(&view, with: earlier.id) == encounter || isMerged
+    guard isCaller || reason == nil else { return }
+    view.warn(ifTwoPeople: earlier.resource, identified, about: [earlier.id, patient])
+    if isCaller, !isMerged, earlier.resource.isActive {
+      view.warnings.append(
+        EncounterWarning(
+          .notMerged, "the record that was made with the call stays: merge it into the patient's if it is the same person's",
+          about: [earlier.reference]))
+    }
+    for alert in earlier.resource.alerts(missingIn: identified) {
+      view.warnings.append(
+        EncounterWarning(
+          .alertChanged, "the earlier record says '\(alert)', and this one does not: merge them if they are one person's",
+          about: [earlier.reference]))
+    }
   }
 
   /// Whether an encounter before this one, or another call of the last 96 h, is filed under the placeholder.
@@ -92,19 +132,23 @@ public struct LinkPatient: EncounterOperation {
   /// Returns the record of an unknown person that was made with the encounter, or nil if there is none to replace.
   /// A patient for whom the encounter was opened by mistake keeps their record.
   private func placeholder(
-    _ view: inout DecisionView, of encounter: Loaded<R4.Encounter>, for identified: R4.Patient
+    _ before: ResourceID?, _ view: inout DecisionView, of encounter: Loaded<R4.Encounter>, for identified: R4.Patient
   ) throws(DecisionStop) -> Loaded<R4.Patient>? {
-    guard let before = encounter.resource.patient else { return nil }
-    try view.require(before != patient, "patient", "the encounter is about this patient already")
-    guard (before.home ?? view.home) == view.home else { return try refuseIdentified(encounter) }
-    let loaded = try view.require(R4.Patient.self, before)
-    guard !loaded.resource.numbers.contains(where: \.isVerified) else { return try refuseIdentified(encounter) }
+    guard let before, (before.home ?? view.home) == view.home, let loaded = try view.load(R4.Patient.self, before),
+      !loaded.resource.numbers.contains(where: \.isVerified)
+    else { return nil }
     // A record that others were merged into is no placeholder.
     guard loaded.resource.isActive, loaded.resource.replaced.isEmpty, let opened = try opening(&view, with: before)
     else {
       return nil
     }
     guard opened == encounter.id || opened == encounter.resource.partOf else { return nil }
+    // A named record that another call has used may be a real person's, whom this call was not about.
+    if reason != nil, PersonIdentity(patient: loaded.resource.json).isKnown,
+      try view.row(Keys.calls(ofPatient: CallerMarks.name(before, at: view.home))) != nil
+    {
+      return nil
+    }
     guard try view.home(of: R4.Patient.type, patient) != view.home else { return loaded }
     // Over a border the patient's record does not hear of it, and would not lead to an earlier encounter: that takes a
     // merge.
@@ -121,7 +165,9 @@ public struct LinkPatient: EncounterOperation {
     guard patient < placeholder.id || identified.numbers.contains(where: \.isVerified), placeholder.version <= 16 else {
       return false
     }
-    let earlier = (1..<placeholder.version).map { Keys.oldBody(R4.Patient.type, placeholder.id, $0) }
+    // The version before a staged one is not in the history yet.
+    let stored = try view.stored(R4.Patient.type, placeholder.id)?.head.version ?? 1
+    let earlier = (1..<stored).map { Keys.oldBody(R4.Patient.type, placeholder.id, $0) }
     try view.need(earlier)
     for key in earlier {
       let body = try view.row(key).flatMap { try? JSONValue(parsing: $0) }
@@ -138,12 +184,5 @@ public struct LinkPatient: EncounterOperation {
     var first: ResourceHead? = head
     if head.version > 1 { first = try view.row(Keys.oldHead(R4.Patient.type, patient, 1)).flatMap { ResourceHead($0) } }
     return first.map { ResourceID(home: view.home, request: $0.request, role: "encounter") }
-  }
-
-  private func refuseIdentified(_ encounter: Loaded<R4.Encounter>) throws(DecisionStop) -> Loaded<R4.Patient>? {
-    throw .refused(
-      EncounterError(
-        .conflict, "the encounter is about an identified patient: mark it as entered in error and open another",
-        about: [encounter.reference]))
   }
 }

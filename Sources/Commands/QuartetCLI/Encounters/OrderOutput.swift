@@ -1,0 +1,93 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// What a list shows of a patient, so that staff can confirm who it is. A restricted record shows nothing.
+struct PatientLabel {
+  private(set) var name: String?
+  private(set) var born: String?
+
+  init(_ patient: R4.Patient?) {
+    guard let patient, !patient.alerts.contains(.restricted) else { return }
+    name = patient.names.lazy.compactMap(\.nameText).first?.shortened(to: TextLimit.name)
+    born = patient.json["birthDate"]?.string?.shortened(to: TextLimit.code)
+  }
+}
+
+/// The columns of a pharmacy's or clinic's list, by their names in JSON.
+typealias OrderColumns = [(name: String, text: String?)]
+
+extension ListedOrder {
+  var patientID: ResourceID? { PatientReference(in: json)?.record }
+
+  var patientColumns: OrderColumns {
+    let label = PatientLabel(patient)
+    return [("name", label.name), ("birth_date", label.born), ("alerts", patient.map(\.alerts.text) ?? "unchecked")]
+  }
+
+  var itemColumns: OrderColumns {
+    let amount = json["dispenseRequest"]?["quantity"]
+    let quantity = amount?["value"]?.number.map { [$0.text, amount?["unit"]?.string].compactMap(\.self).joined(separator: " ") }
+    func words(_ reference: JSONValue?) -> String? {
+      (reference?["display"] ?? reference?["identifier"]?["value"] ?? reference?["reference"])?.string
+    }
+    let dosages = json.elements("dosageInstruction").compactMap { $0["text"]?.string }
+    return [("number", json["groupIdentifier"]?["value"]?.string)] + patientColumns + [
+      ("medicine", R4.MedicationRequest(json: json)?.medicine?.conceptText ?? words(json["medicationReference"])),
+      ("quantity", quantity), ("dosage", dosages.joined(separator: "; ").unlessBlank), ("prescriber", words(json["requester"])),
+    ]
+  }
+}
+
+extension OrderColumns {
+  var cells: [String] { map { $0.text?.shortened(to: TextLimit.name) ?? "-" } }
+
+  /// Returns a row of JSON with these columns, and the order's patient and warning.
+  func added(to row: JSONValue, of order: ListedOrder?) -> JSONValue {
+    var row = row
+    row.setMember("patient", to: .text(order?.patientID.map { "Patient/\($0)" }) ?? .null)
+    for (name, text) in self { row.setMember(name, to: .text(text) ?? .null) }
+    row.setMember("warning", to: order?.warning?.json)
+    return row
+  }
+}
+
+extension EncounterDesk {
+  /// Reads the orders of a list, and notes that their patients are shown.
+  func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
+    let orders = try await store.orders(type, ids, timeout: try invocation.timeout())
+    try noteList()
+    for patient in Set(orders.compactMap(\.patientID)) { try noteAccess(to: patient) }
+    return orders
+  }
+
+  func listAppointments() async throws -> ExitCode {
+    let (nation, timeout) = (try neededNation("where the service is"), try invocation.timeout())
+    let now = try await clusterTime(nation)
+    let within = try invocation.interval("--within") ?? .seconds(86_400)
+    let ids = try await store.appointments(
+      ofService: try await healthcareService(invocation.required(0), timeout), at: nation,
+      from: invocation.has("--at") ? now : now.adding(seconds: -6 * 3_600), before: now.adding(seconds: within.milliseconds / 1_000),
+      limit: try limit() + 1, timeout: timeout)
+    let orders = try await orders(R4.Appointment.type, Array(ids.prefix(try limit())))
+    let hasMore = ids.count > (try limit())
+    var table = TextTable(["APPOINTMENT", "START", "STATUS", "NAME", "BORN", "ALERTS", "ENCOUNTER"])
+    var rows: [JSONValue] = []
+    for order in orders {
+      let start = order.json["start"]?.string.flatMap { Instant($0) }
+      let encounter = R4.Appointment(json: order.json)?.encounter.map { "Encounter/\($0)" }
+      let columns: OrderColumns = [("status", order.json["status"]?.string)] + order.patientColumns + [("encounter", encounter)]
+      table.add([order.id.text, start?.shown ?? Self.unknown] + columns.cells)
+      let row: JSONValue = ["appointment": .string("Appointment/\(order.id)"), "start": .text(start?.description) ?? .null]
+      rows.append(columns.added(to: row, of: order))
+    }
+    if invocation.isJSON {
+      console.json(["appointments": .array(rows), "more": .bool(hasMore)])
+      return .ok
+    }
+    console.write(table.text)
+    show(orders.compactMap(\.warning))
+    if hasMore { console.say("warning: there are more: raise --limit") }
+    return .ok
+  }
+}

@@ -1,0 +1,146 @@
+import QuartetBase
+import QuartetJSON
+
+/// Something new about a call, which all its open tasks must learn.
+struct CallChange {
+  /// It only ever raises a task.
+  var priority: Priority?
+  /// Where the patient is now.
+  var place: (id: ResourceID, location: R4.Location)?
+  /// Whether every task gets a new version, so that feeds report it.
+  var isAmendment: Bool = false
+  var concernsCallbacks: Bool = true
+  /// The task that the operation changes itself, and the need that this serves.
+  var own: (task: ResourceID, need: String?)?
+
+  static let reason: String = "the call has become more urgent"
+}
+
+extension DecisionView {
+  /// Changes the call's open tasks in this nation. Each other task gets the warning `not-updated`, which
+  /// ``EncounterStore/spread(_:place:_:_:warnings:)`` takes back once it has reached the task.
+  @discardableResult
+  mutating func spread(_ change: CallChange, in encounter: ResourceID) throws(DecisionStop) -> [VersionedID] {
+    var ids: [ResourceID] = []
+    for entry in try work(of: encounter, in: home) where change.concerns(entry) {
+      guard let id = ResourceID(entry.id, at: home) else { continue }
+      let successor = HandedOver(entry.value)?.successor
+      // Dispatchers may not write the queue of callbacks.
+      let isForbidden = request.isMinimal && entry.value.string == R4.Task.Kind.callback.rawValue
+      if successor != nil || isForbidden { warnings.append(.notUpdated(successor ?? id)) }
+      if !isForbidden { ids.append(id) }
+    }
+    if let origin = encounter.home, origin != home {
+      for entry in try work(of: encounter, in: origin) where change.concerns(entry) {
+        if let id = HandedOver(entry.value)?.successor ?? ResourceID(entry.id) { warnings.append(.notUpdated(id)) }
+      }
+    }
+    try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })
+    var changed: [VersionedID] = []
+    for id in ids {
+      guard let task = try loadUnlessDamaged(R4.Task.self, id), let version = try apply(change, to: task) else { continue }
+      changed.append(version)
+    }
+    if !change.isAmendment, !changed.isEmpty {
+      let text = "another task of the call has the higher priority or the new address too"
+      warnings.append(EncounterWarning(.alsoChanged, text, about: changed.map(\.reference)))
+    }
+    return changed
+  }
+
+  private mutating func work(of encounter: ResourceID, in nation: Nation) throws(DecisionStop) -> [SharedRow.Entry] {
+    if nation == home || !request.isMinimal,
+      case .row(let bytes) = try elsewhere(nation, Keys.openWork(encounter), mustAnswer: false),
+      let row = bytes == nil ? SharedRow() : bytes.flatMap({ SharedRow($0) })
+    {
+      return row.entries
+    }
+    warnings.append(EncounterWarning(.notUpdated, "the call's other tasks in '\(nation)' could not be read, and may lack this change"))
+    return []
+  }
+
+  private mutating func apply(_ change: CallChange, to stored: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID? {
+    var task = stored
+    let isOpen = task.resource.status?.isOpen == true
+    // Only the other nation knows where a task that was handed over is going.
+    if task.resource.kind == .dispatch, let place = change.place, try !isAt(place.location, task.resource) || !isOpen {
+      try record(place.id, inRequestOf: task.resource)
+      task.resource.setMovedTo(place.id, at: at)
+    }
+    guard isOpen else { return nil }
+    let isNews = change.isAmendment || task.resource != stored.resource
+    if isNews {
+      warnOfCrew(on: task)
+      task.resource.json.setMember("lastModified", to: .instant(at))
+    }
+    guard let priority = change.priority, priority.rank < task.resource.rank ?? .max else {
+      return isNews ? try update(task, task.resource) : nil
+    }
+    guard task.resource.kind == .callback else { return try reprioritise(task, to: priority, reason: CallChange.reason) }
+    return try raiseCallback(task, to: priority, rank: priority.rank, deadline: priority.targetSeconds.map { at.adding(seconds: $0) })
+  }
+
+  /// A task with a unit is in no queue, so no feed reports its changes.
+  mutating func warnOfCrew(on task: Loaded<R4.Task>) {
+    guard task.resource.lead != nil else { return }
+    warnings.append(EncounterWarning(.tellCrew, "a unit has been sent already: have its crew told", about: [task.reference]))
+  }
+
+  /// A place that is damaged, or at home in another nation, counts as another place.
+  mutating func isAt(_ location: R4.Location, _ task: R4.Task) throws(DecisionStop) -> Bool {
+    // The request of a task that was handed over has the later places.
+    let moved = task.successor == nil ? task.movedTo : nil
+    guard let latest = try moved == nil ? serviceRequest(of: task)?.resource.places.first : moved else { return false }
+    return try loadUnlessDamaged(R4.Location.self, latest)?.resource.isSamePlace(as: location) == true
+  }
+
+  /// A request names all places, the latest first.
+  mutating func record(_ place: ResourceID, inRequestOf task: R4.Task) throws(DecisionStop) {
+    guard let request = try serviceRequest(of: task), request.resource.places.first != place else { return }
+    var changed = request.resource
+    changed.json.setMember("locationReference", to: .array([.reference(R4.Location.type, place)] + changed.json.elements("locationReference")))
+    try update(request, changed)
+  }
+
+  private mutating func serviceRequest(of task: R4.Task) throws(DecisionStop) -> Loaded<R4.ServiceRequest>? {
+    guard let focus = task.focus, (focus.home ?? home) == home else { return nil }
+    return try loadUnlessDamaged(R4.ServiceRequest.self, focus)
+  }
+
+  /// Returns a stated time that orders a queue. If it is implausible, it warns and returns nil.
+  ///
+  /// - Parameter ahead: how many seconds after the request it may be. It may be a day before.
+  mutating func plausible(_ time: Instant?, ahead: Int64, called name: String) -> Instant? {
+    guard let time, !(-86_400...ahead).contains(time.seconds(since: at)) else { return time }
+    let text = "'\(name)' is implausibly \(time < at ? "early" : "late"), and was not used: check its date and zone"
+    warnings.append(EncounterWarning(.replaced, text))
+    return nil
+  }
+}
+
+extension CallChange {
+  fileprivate func concerns(_ entry: SharedRow.Entry) -> Bool {
+    if entry.value.string == R4.Task.Kind.callback.rawValue { return concernsCallbacks }
+    if let own, entry.id == own.task.text || HandedOver(entry.value).map({ $0.need == own.need }) == true { return false }
+    return priority?.isAmbulance ?? true
+  }
+}
+
+extension R4.Location {
+  var isEmpty: Bool { text == nil && json["partOf"] == nil }
+
+  func isSamePlace(as other: R4.Location) -> Bool {
+    let both = [json, other.json].map { json in
+      JSONValue.object((json.members ?? []).filter { !["id", "meta", "status"].contains($0.name) }).withSortedMembers
+    }
+    return both[0] == both[1]
+  }
+}
+
+extension EncounterWarning {
+  fileprivate static func notUpdated(_ task: ResourceID) -> EncounterWarning {
+    EncounterWarning(
+      .notUpdated, "a task of the call may lack this change, as it is beyond your roles or in another nation: ring its service",
+      about: ["\(R4.Task.type)/\(task)"])
+  }
+}

@@ -1,0 +1,72 @@
+public import QuartetJSON
+
+/// Whether a crew can go to the place of a call safely.
+public struct SceneSafety: Hashable, Sendable, Encodable {
+  public var isSafe: Bool
+  /// What the danger is.
+  public var text: String?
+
+  public static let safe: SceneSafety = SceneSafety(isSafe: true)
+  public static func danger(_ text: String) -> SceneSafety { SceneSafety(isSafe: false, text: text) }
+
+  /// The system of the Booking and Referral Standard (BaRS).
+  package static let system: String = "https://fhir.nhs.uk/CodeSystem/scene-safety-codes-bars"
+
+  package var words: String { (isSafe ? "The scene is safe" : "The scene is unsafe") + (text.map { ": \($0)" } ?? "") }
+
+  var concept: JSONValue {
+    var concept = JSONValue.concept(Self.system, isSafe ? "S" : "U", isSafe ? "The Scene is safe" : "The Scene is unsafe")
+    concept.setMember("text", to: .text(text?.unlessBlank))
+    return concept
+  }
+}
+
+extension SceneSafety {
+  /// Returns nil unless the CodeableConcept has the code `S` or `U` of BaRS.
+  public init?(_ concept: JSONValue?) {
+    guard let code = concept?.code(in: Self.system), code == "S" || code == "U" else { return nil }
+    self.init(isSafe: code == "S", text: concept?["text"]?.string)
+  }
+}
+
+/// Something that was learnt during a call.
+public struct CallNote: Hashable, Sendable {
+  public var text: String
+  public var author: String?
+  public var at: Instant?
+}
+
+// They stand in the encounter itself, which every role that handles a call may write.
+extension R4.Encounter {
+  private static let placeURL: String = Vocabulary.extensionBase + "incident-location"
+  private static let telephoneURL: String = Vocabulary.extensionBase + "telephone"
+  private static let sceneURL: String = Vocabulary.extensionBase + "scene-safety"
+  private static let noteURL: String = Vocabulary.extensionBase + "note"
+
+  /// The Location where the patient is now, once an amendment has given one.
+  public var place: ResourceID? { json.extension(Self.placeURL)?["valueReference"]?.referenced(R4.Location.type) }
+  /// The number to ring about this call.
+  public var telephone: String? { json.extension(Self.telephoneURL)?["valueString"]?.string }
+  public var scene: SceneSafety? { SceneSafety(json.extension(Self.sceneURL)?["valueCodeableConcept"]) }
+
+  /// Oldest first.
+  public var notes: [CallNote] {
+    json.elements("extension").filter { $0["url"]?.string == Self.noteURL }.compactMap { $0["valueAnnotation"] }.map {
+      CallNote(text: $0["text"]?.string ?? "", author: $0["authorString"]?.string, at: $0["time"]?.instant)
+    }
+  }
+
+  mutating func setPlace(_ id: ResourceID) { json.setExtension(Self.placeURL, "valueReference", .reference(R4.Location.type, id)) }
+  mutating func setTelephone(_ number: String) { json.setExtension(Self.telephoneURL, "valueString", .string(number)) }
+  mutating func setScene(_ scene: SceneSafety?) { json.setExtension(Self.sceneURL, "valueCodeableConcept", scene?.concept) }
+
+  mutating func addNote(_ text: String, by author: String, at time: Instant) {
+    let note = JSONValue.object(present: ["authorString": .text(author.unlessBlank), "time": .instant(time), "text": .string(text)])
+    json.setMember("extension", to: .array(json.elements("extension") + [["url": .string(Self.noteURL), "valueAnnotation": note]]))
+  }
+}
+
+extension JSONValue {
+  /// The places of the patient that a call or a request for help names.
+  package var patientPlaces: [ResourceID] { R4.ServiceRequest(json: self)?.places ?? [R4.Encounter(json: self)?.place].compactMap(\.self) }
+}

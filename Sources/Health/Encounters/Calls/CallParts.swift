@@ -1,0 +1,74 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+/// The resources of a call in all nations, as far as the caller can read them now.
+struct CallParts {
+  var read: [StoredJSON] = []
+  /// Every desk may read the index, so it knows of resources that its roles may not read.
+  var unread: [ResourceName] = []
+  var silent: [Nation] = []
+
+  static let orderTypes: [String] = [R4.MedicationRequest.type, R4.Appointment.type]
+
+  func has(_ type: String) -> Bool { read.contains { $0.type == type } || unread.contains { $0.type == type } }
+
+  func warnings(ofSilence code: EncounterWarning.Code, _ consequence: String) -> [EncounterWarning] {
+    silent.map { EncounterWarning(code, "'\($0)' does not answer, or your roles may not look there, so \(consequence)") }
+  }
+}
+
+extension StoredJSON {
+  var reference: String { "\(type)/\(id)" }
+
+  var isOpenOrder: Bool {
+    CallParts.orderTypes.contains(type) && ["active", "on-hold", "booked", "arrived", "checked-in"].contains(json["status"]?.string)
+  }
+}
+
+extension EncounterStore {
+  /// - Parameter types: nil for all.
+  func callParts(of encounter: ResourceID, types: [String]? = nil, _ clock: Deadline) async -> CallParts {
+    let options = ReadOptions(timeout: clock.rest / 4)
+    let answers = try? await everywhereInReach { (store) async throws(QuartetError) -> [Key] in
+      // An imported id may mean another encounter in another nation.
+      if !encounter.isMadeHere, store.nation != encounter.home,
+        try await store.get(Keys.head(R4.Encounter.type, encounter), options: options).value != nil
+      {
+        return []
+      }
+      var keys: [Key] = []
+      var pages = store.pages(RangeQuery(range: Keys.ofEncounter(encounter)), options: options).makeAsyncIterator()
+      while let page = try await pages.next() { keys += page.value.items.map(\.key) }
+      return keys
+    }
+    var parts = CallParts(silent: answers?.silent.map(\.nation) ?? Nation.allCases)
+    for (nation, keys) in answers?.heard ?? [] {
+      let names = keys.compactMap { $0.resource(at: nation) }.filter { types?.contains($0.type) ?? true }
+      // A role may lack the right to one type, so each is read by itself.
+      for (type, names) in Dictionary(grouping: names, by: \.type).sorted(by: { $0.key < $1.key }) {
+        let found = try? await bodies(type, names.map(\.id), near: nation, clock)
+        for name in names {
+          if let json = found?[name.id], json.resourceType == type {
+            parts.read.append(StoredJSON(type: type, id: name.id, nation: nation, json: json))
+          } else {
+            parts.unread.append(name)
+          }
+        }
+      }
+    }
+    return parts
+  }
+
+  /// Names the orders of a call that a change of the call leaves as they are.
+  func warnings(ofOrdersIn encounter: ResourceID, types: [String], although cause: String, _ clock: Deadline) async
+    -> [EncounterWarning]
+  {
+    let parts = await callParts(of: encounter, types: types, clock)
+    let groups = [(parts.read.filter(\.isOpenOrder).map(\.reference), "still stands"), (parts.unread.map(\.description), "may still stand")]
+    return groups.filter { !$0.0.isEmpty }.map { about, state in
+      EncounterWarning(.orderStands, "\(cause), and an order of it \(state): have it cancelled unless it is still meant", about: about)
+    } + parts.warnings(ofSilence: .orderStands, "an order may still stand there")
+  }
+}

@@ -1,0 +1,88 @@
+import QuartetIdentifiers
+import QuartetJSON
+
+/// What a caller said about a patient, reduced to what can be stored.
+struct CallerDetails {
+  private(set) var patient: R4.Patient = R4.Patient(unknown: nil)
+  private(set) var warnings: [EncounterWarning] = []
+
+  /// Each number and name costs index rows, which must fit into the call's transaction.
+  private static let elementsMax: Int = 4
+  private static let memberBytesMax: Int = 8 << 10
+  /// Only operations write the others.
+  private static let storedMembers: Set<String> = [
+    "meta", "language", "text", "extension", "identifier", "name", "telecom", "gender", "birthDate", "_birthDate",
+    "deceasedBoolean", "deceasedDateTime", "address", "maritalStatus", "multipleBirthBoolean", "multipleBirthInteger",
+    "contact", "communication", "generalPractitioner", "managingOrganization",
+  ]
+
+  init(_ stated: R4.Patient, isValid: (JSONValue) -> Bool) {
+    for member in stated.json.members ?? [] where patient.json[member.name] != member.value {
+      guard Self.storedMembers.contains(member.name) else {
+        warn("a member of 'Patient' that a new record cannot have, such as 'id' or 'link', was left out")
+        continue
+      }
+      let given = member.value.array ?? [member.value]
+      let limit = ["identifier", "name", "address"].contains(member.name) ? Self.elementsMax : 4 * Self.elementsMax
+      let kept = given.prefix(limit).compactMap { normalised($0, of: member.name) }.filter { value in
+        var alone = JSONValue.resource(R4.Patient.type)
+        alone.setMember(member.name, to: member.value.array == nil ? value : [value])
+        return Self.isStorable(value) && isValid(alone)
+      }
+      if kept.count < given.count { warn("'Patient.\(member.name)' is malformed or too long, and was not stored whole: ask the caller again") }
+      if let first = kept.first { patient.json.setMember(member.name, to: member.value.array == nil ? first : .array(kept)) }
+    }
+  }
+
+  var phones: [String] { patient.json.elements("contact").flatMap(\.phones) + patient.json.phones }
+
+  private static func isStorable(_ value: JSONValue) -> Bool {
+    value.serialized().count <= memberBytesMax && !value.localReferences.contains(where: \.mustExist)
+      && value["url"]?.string?.hasPrefix(Vocabulary.extensionBase) != true
+  }
+
+  private mutating func normalised(_ value: JSONValue, of member: String) -> JSONValue? {
+    switch member {
+    case "birthDate": return .text(value.string.flatMap(BirthDateText.iso))
+    case "gender":
+      let word = value.string.map { codeText($0).lowercased() }
+      return .text(["male", "female", "other", "unknown"].first { $0 == word || String($0.prefix(1)) == word })
+    case "identifier" where value["system"]?.string.flatMap { PatientNumber.Scheme(system: $0) } != nil:
+      // A caller does not know the scheme, and the number's range tells it.
+      guard let number = try? PatientNumber(value["value"]?.string ?? "") else {
+        warn("the patient's number is not valid, and is kept as text only: ask the caller again")
+        return value["value"].map { ["type": ["text": "invalid number, as it was given"], "value": $0] }
+      }
+      var identifier = value
+      identifier.setMember("system", to: .string(number.scheme.system))
+      identifier.setMember("value", to: .string(number.digits))
+      return identifier
+    default: return value
+    }
+  }
+
+  /// Only one record can have a number as a verified one.
+  mutating func dropVerification() {
+    guard patient.allNumbers.contains(where: \.isVerified) else { return }
+    var identifiers = patient.json.elements("identifier")
+    for place in identifiers.indices { identifiers[place].setExtension(Vocabulary.numberVerification, "valueCodeableConcept", nil) }
+    patient.json.setMember("identifier", to: .array(identifiers))
+    warn("the patient's number is stored as not verified, because another record may have it")
+  }
+
+  /// Names the details that the record in use lacks, or has otherwise.
+  func warnings(beside record: R4.Patient, _ id: ResourceID) -> [EncounterWarning] {
+    let labels = ["given name", "family name", "date of birth", "gender", "postcode"]
+    let new = zip(labels, zip(patient.spelled.fields, record.spelled.fields)).filter { _, fields in
+      fields.0.map { Set($0.texts).isDisjoint(with: fields.1?.texts ?? []) } ?? false
+    }.map(\.0) + patient.alerts(missingIn: record).map { "'\($0)'" }
+    guard !new.isEmpty else { return [] }
+    let text = "the patient is on record, and these details were not stored: \(new.joined(separator: ", ")). Amend the record if they are right"
+    return [EncounterWarning(.factsLeftOut, text, about: ["\(R4.Patient.type)/\(id)"])]
+  }
+
+  private mutating func warn(_ message: String) {
+    let warning = EncounterWarning(.replaced, message)
+    if !warnings.contains(warning) { warnings.append(warning) }
+  }
+}

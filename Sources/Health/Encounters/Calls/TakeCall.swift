@@ -1,0 +1,105 @@
+public import QuartetBase
+import QuartetClient
+package import QuartetJSON
+
+/// Opens an encounter for whomever the caller describes, and is never refused for those details.
+///
+/// It uses the record that is certainly the patient's. Otherwise it makes a new one, and warnings name the possible
+/// records and the details that it could not store.
+public struct TakeCall: EncounterOperation {
+  public static let name = "takeCall"
+  public var service: Service
+  /// What the caller said.
+  public var patient: R4.Patient
+  /// It begins with the status that it states, or else as `in-progress`.
+  public var encounter: R4.Encounter
+  /// Says whether a patient is valid R4, where the caller can tell.
+  package var isValid: @Sendable (JSONValue) -> Bool = { _ in true }
+  private var found: Found = Found()
+
+  private enum CodingKeys: CodingKey { case service, patient, encounter }
+
+  private struct Found: Sendable {
+    var certain: ResourceID?
+    var others: [ResourceID] = []
+    var alerts: [EncounterWarning] = []
+    var isNumberTaken: Bool = false
+    var isWhole: Bool = false
+  }
+
+  public init(at service: Service, about patient: R4.Patient, _ encounter: R4.Encounter) {
+    self.service = service
+    self.patient = patient
+    self.encounter = encounter
+  }
+
+  public var home: Nation? { service.nation }
+
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
+    try view.requireNew(encounter, R4.Encounter.type)
+    var details = CallerDetails(patient, isValid: isValid)
+    var call = encounter
+    // The record in use may have another number, and a link may replace a new one.
+    if !details.phones.isEmpty { call.setTelephone(details.phones.joined(separator: ", ")) }
+    let certain = view.request.isMinimal ? nil : found.certain
+    if let certain {
+      view.warnings += details.warnings(beside: try view.activePatient(certain), certain)
+    } else {
+      if view.request.isMinimal || found.isNumberTaken || !found.isWhole { details.dropVerification() }
+      if PersonIdentity(patient: patient.json).isKnown || !details.warnings.isEmpty {
+        let cause = found.isWhole && found.certain == nil ? "no record is certainly the patient's" : "not all records could be searched"
+        view.warnings.append(EncounterWarning(.newRecord, "\(cause), so a new one was made: link the call if you find the patient"))
+      }
+    }
+    let others = ([found.certain].compactMap(\.self) + found.others).filter { $0 != certain }
+    if !others.isEmpty {
+      let text = "these records may be the patient's: check the details, and \(certain == nil ? "link the call" : "merge them") if so"
+      view.warnings.append(EncounterWarning(.possibleRecord, text, about: others.map { "\(R4.Patient.type)/\($0)" }))
+    }
+    view.warnings += details.warnings + found.alerts
+    let subject: OpenEncounter.Subject = certain.map { .patient($0) } ?? .new(details.patient)
+    let status: EncounterStatus = call.status == .planned ? .planned : call.status == .arrived ? .arrived : .inProgress
+    return try OpenEncounter(at: service, for: subject, call, status: status).open(&view)
+  }
+}
+
+extension TakeCall: Prepared, Reducible {
+  /// The record may have been merged, or its number registered, since the search.
+  func isReduced(after error: EncounterError) -> Bool { error.code != .deadline && error.code != .requestReused }
+
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> TakeCall {
+    var prepared = self
+    let described = CallerDetails(patient, isValid: isValid).patient
+    prepared.found.isWhole = RecordReader(store) { .zero }.ranges(relating: described).isEmpty
+    guard !prepared.found.isWhole else { return prepared }
+    let clock = Deadline(clock.rest / 3)
+    // The search does not wait to hear that all nations answer, as they nearly always do.
+    let everywhere = Swift.Task { await Self.search(for: described, in: store, clock) }
+    let nations = try? await store.indexGaps(timeout: clock.rest / 2)
+    guard let nations, !nations.silent.isEmpty else {
+      prepared.found = await everywhere.value
+      return prepared
+    }
+    everywhere.cancel()
+    let reachable = store.without(nations.silent.map(\.nation), lastKnown: nations.stale.map(\.nation))
+    prepared.found = await Self.search(for: described, in: reachable, clock)
+    prepared.found.isWhole = false
+    return prepared
+  }
+
+  private static func search<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline) async -> Found {
+    var reader = RecordReader(store) { clock.rest }
+    // A wrongly traced number must not hide the records that the other details lead to.
+    var untraced = CallerDetails(patient) { _ in true }
+    untraced.dropVerification()
+    guard let related = try? await reader.related(to: untraced.patient).records else { return Found() }
+    let usable = related.filter { $0.isCertain && $0.record.identity.isActive }.map(\.record)
+    let chosen = usable.first { !$0.identity.verified.isEmpty } ?? usable.first
+    let others = related.filter { $0.record.key != chosen?.key }
+    let identity = PersonIdentity(patient: patient.json)
+    return Found(
+      certain: chosen?.id, others: others.map(\.record.id),
+      alerts: others.flatMap { EncounterWarning.of($0.record.resource.alerts, inLookalike: $0.record.id) },
+      isNumberTaken: related.contains { !identity.verified.isDisjoint(with: $0.record.identity.verified) }, isWhole: true)
+  }
+}

@@ -1,0 +1,33 @@
+import QuartetBase
+import QuartetJSON
+
+extension RowCheck {
+  /// Links by earlier releases, and by roles that may not change orders, leave such resources. So it is a note.
+  mutating func checkLink(_ name: ResourceName, _ facts: Facts) {
+    guard let (encounter, named) = facts.partOfCall, rows.standing(of: named, in: encounter, near: nation).isMisleading
+    else { return }
+    report(
+      18, "it names a patient from whom its call was linked away: run 'quartet encounters finish-links'", name,
+      ["\(R4.Encounter.type)/\(encounter)"], isNote: true)
+  }
+}
+
+extension CheckedRows: LinkRows {
+  mutating func subject(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> JSONValue? {
+    let name = ResourceName(type: R4.Encounter.type, id: encounter)
+    guard let version else { return body(name, of: nation)?.facts.subject }
+    return oldFacts(name, version, of: nation)?.subject
+  }
+
+  mutating func head(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> ResourceHead? {
+    let name = ResourceName(type: R4.Encounter.type, id: encounter)
+    guard let version else { return head(name, of: nation)?.head }
+    return oldHead(name, version, of: nation)?.head
+  }
+
+  mutating func operation(of request: Identifier, in nation: Nation) -> String? { record(request, of: nation)?.operation }
+
+  mutating func successor(of patient: ResourceID, in nation: Nation) -> ResourceID? {
+    body(ResourceName(type: R4.Patient.type, id: patient), of: nation)?.facts.successor
+  }
+}

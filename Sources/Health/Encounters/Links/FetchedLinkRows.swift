@@ -1,0 +1,111 @@
+package import QuartetBase
+import QuartetClient
+package import QuartetJSON
+package import QuartetModel
+
+/// ``LinkRows`` that their owner reads in rounds.
+package struct FetchedLinkRows: LinkRows, Sendable {
+  private var rows: [RowAddress: [UInt8]?] = [:]
+  private var lacking: Set<RowAddress> = []
+  /// Nothing more is asked of these nations.
+  package private(set) var silent: Set<Nation>
+  private var hasMissedCall: Bool = false
+
+  package init(silent: Set<Nation> = []) { self.silent = silent }
+
+  var isComplete: Bool { lacking.isEmpty }
+
+  mutating func takeLacking() -> [(nation: Nation, keys: [Key])] {
+    defer { lacking = [] }
+    return Nation.allCases.map { nation in (nation, lacking.filter { $0.nation == nation }.map(\.key).sorted()) }
+      .filter { !$0.keys.isEmpty }
+  }
+
+  mutating func learn(_ found: [KeyValue?], _ keys: [Key], of nation: Nation) {
+    for (key, row) in zip(keys, found) { rows.updateValue(row?.value?.bytes, forKey: RowAddress(nation, key)) }
+  }
+
+  private mutating func bytes(_ key: Key, _ nation: Nation) -> [UInt8]? {
+    if let known = rows[RowAddress(nation, key)] { return known }
+    if !silent.contains(nation) { lacking.insert(RowAddress(nation, key)) }
+    return nil
+  }
+
+  private mutating func json(_ key: Key, _ nation: Nation) -> JSONValue? {
+    bytes(key, nation).flatMap { try? JSONValue(parsing: $0) }
+  }
+
+  mutating func subject(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> JSONValue? {
+    if silent.contains(nation) { hasMissedCall = true }
+    let key = version.map { Keys.oldBody(R4.Encounter.type, encounter, $0) } ?? Keys.body(R4.Encounter.type, encounter)
+    return json(key, nation).map { $0["subject"] ?? .null }
+  }
+
+  mutating func head(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> ResourceHead? {
+    let key = version.map { Keys.oldHead(R4.Encounter.type, encounter, $0) } ?? Keys.head(R4.Encounter.type, encounter)
+    return bytes(key, nation).flatMap { ResourceHead($0) }
+  }
+
+  mutating func operation(of request: Identifier, in nation: Nation) -> String? {
+    json(Keys.request(request), nation)?["operation"]?.string
+  }
+
+  mutating func successor(of patient: ResourceID, in nation: Nation) -> ResourceID? {
+    json(Keys.body(R4.Patient.type, patient), nation).flatMap { R4.Patient(json: $0) }?.replacedBy
+  }
+
+  private mutating func standingUnlessSilent(of resource: JSONValue, in nation: Nation) -> LinkStanding {
+    hasMissedCall = false
+    let standing = standing(of: resource, in: nation)
+    return hasMissedCall ? .unknown : standing
+  }
+
+  /// Returns nil if the nation does not answer.
+  package typealias Read = (Nation, [Key]) async -> [KeyValue?]?
+
+  /// Asks a question until all its rows are there.
+  mutating func answer<Answer>(_ question: (inout Self) -> Answer, reading read: Read) async -> Answer {
+    while true {
+      let answer = question(&self)
+      if isComplete { return answer }
+      for (nation, keys) in takeLacking() {
+        if let found = await read(nation, keys) { learn(found, keys, of: nation) } else { silent.insert(nation) }
+      }
+    }
+  }
+
+  package mutating func standings(of resources: [(json: JSONValue, nation: Nation)], reading read: Read) async -> [LinkStanding] {
+    await answer({ rows in resources.map { rows.standingUnlessSilent(of: $0.json, in: $0.nation) } }, reading: read)
+  }
+
+  /// The same in a decision, which no other nation may hold up.
+  static func standing(of resource: JSONValue, in view: inout DecisionView) throws(DecisionStop) -> LinkStanding {
+    var links = FetchedLinkRows()
+    while true {
+      let standing = links.standingUnlessSilent(of: resource, in: view.home)
+      if links.isComplete { return standing }
+      let addresses = links.takeLacking().flatMap { nation, keys in keys.map { RowAddress(nation, $0) } }
+      try view.needEvidence(addresses, mustAnswer: false)
+      for address in addresses {
+        guard case .row(let bytes) = try view.elsewhere(address.nation, address.key, mustAnswer: false) else { continue }
+        links.rows.updateValue(bytes, forKey: address)
+      }
+      links.silent.formUnion(view.unheardNations)
+    }
+  }
+}
+
+extension EncounterStore {
+  /// An old copy may lack a link, so a nation that is away counts as silent.
+  func linkRows(_ keys: [Key], of nation: Nation, _ clock: Deadline) async -> [KeyValue?]? {
+    let answer = try? await unlessAway(nation) { (store) async throws(QuartetError) in
+      try await store.get(keys, options: ReadOptions(timeout: clock.rest / 2)).value
+    }
+    return answer?.isAway == false ? answer?.value : nil
+  }
+
+  func standings(of resources: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [LinkStanding] {
+    var rows = FetchedLinkRows()
+    return await rows.standings(of: resources) { await linkRows($1, of: $0, clock) }
+  }
+}

@@ -1,0 +1,131 @@
+public import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+/// Gives each resource of a linked call a version that names the call's patient, and tells pharmacies and clinics.
+///
+/// ``LinkPatient`` does this as far as its caller's roles allow. The warning `not-moved` names what is left.
+public struct FinishLink: EncounterOperation {
+  public static let name = "finishLink"
+  public var encounter: ResourceID
+
+  public init(of encounter: ResourceID) { self.encounter = encounter }
+
+  public var home: Nation? { encounter.home }
+
+  /// The step after the transaction adds what it has written to the result.
+  public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    view.note(encounter: encounter, patient: try view.subject(R4.Encounter.self, encounter).resource.patient)
+    return Written([])
+  }
+}
+
+extension FinishLink: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
+  ) async {
+    var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
+    await steps.run()
+    await steps.recheckPrescriptions()
+    performed.result.resources = steps.written
+    performed.warnings += steps.warnings
+  }
+}
+
+extension LinkPatient: FollowedUp {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Opened>
+  ) async {
+    guard performed.takeUnfinished() else { return }
+    var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
+    await steps.run()
+    await steps.recheckPrescriptions()
+    await steps.nameWhatStays()
+    performed.warnings += steps.warnings
+  }
+}
+
+/// An operation that carries an order out. Whoever linked the order's call may have lacked the right to change it.
+protocol FinishesLink: FollowedUp, Reducible {}
+
+extension RecordDispense: FinishesLink {}
+extension MarkAttendance: FinishesLink {}
+
+extension FinishesLink {
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
+  ) async {
+    let names = performed.warnings.filter { $0.code == .relinked }.flatMap(\.about).compactMap { LocalReference($0) }
+    guard let id = names.first(where: { $0.type == R4.Encounter.type })?.id,
+      let encounter = try? await store.locate(R4.Encounter.type, id, near: performed.nation, timeout: clock.rest)
+    else { return }
+    // What this desk may not change is no news to it, and readers derive its owner.
+    var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
+    await steps.run()
+  }
+}
+
+extension DecisionView {
+  /// Gives an order the patient of its call, if a link has changed that.
+  mutating func followLink<Order>(_ order: inout Loaded<Order>) throws(DecisionStop) {
+    let json = order.resource.json
+    let standing = request.isMinimal ? .unknown : try FetchedLinkRows.standing(of: json, in: &self)
+    if let warning = standing.warning(of: order.reference, json) { warnings.append(warning) }
+    guard let subject = standing.subject else { return }
+    order.resource.json = json.naming(patient: subject)
+    note(encounter: encounter, patient: subject.referenced(R4.Patient.type))
+  }
+}
+
+extension LinkStanding {
+  func warning(of name: String, _ resource: JSONValue) -> EncounterWarning? {
+    switch self {
+    case .asNamed: return nil
+    case .unknown:
+      return EncounterWarning(.unchecked, "its call could not be read, and may have another patient now: check who it is for", about: [name])
+    case .linkedAway(let subject, _):
+      let others = [subject["reference"]?.string, resource.encounterReferred.map { "\(R4.Encounter.type)/\($0)" }]
+      return EncounterWarning(
+        .relinked, "it was made for another record, and its call has since been linked to this patient: check who it is for",
+        about: [name] + others.compactMap(\.self))
+    }
+  }
+}
+
+extension EncounterStore {
+  /// Returns the calls with a resource that names a patient from whom they were linked away, or that could not be
+  /// checked. ``FinishLink`` repairs each. It reads the records of all requests.
+  ///
+  /// - Parameter timeout: for each read.
+  public func unfinishedLinks(timeout: Interval = .seconds(10), progress: (Int) -> Void = { _ in })
+    async throws(EncounterError) -> [ResourceID]
+  {
+    var unfinished: [ResourceID] = []
+    var count = 0
+    for nation in Nation.allCases {
+      var range = Keys.requests
+      while true {
+        let page = try await reading { () async throws(QuartetError) in
+          try await store(of: nation).range(RangeQuery(range: range, limit: 500), options: ReadOptions(timeout: timeout)).value
+        }
+        for record in page.items.compactMap(\.json) where record["operation"]?.string == LinkPatient.name {
+          guard let call = record["encounter"]?.string.flatMap({ ResourceID($0, at: nation) }) else { continue }
+          if await isLinkUnfinished(of: call, Deadline(timeout)) { unfinished.append(call) }
+        }
+        count += page.items.count
+        progress(count)
+        guard page.more, let last = page.items.last else { break }
+        range.start = last.key.successor
+      }
+    }
+    var seen: Set<RecordReader<Store>.Person> = []
+    return unfinished.filter { seen.insert(.init(id: $0, home: $0.home)).inserted }
+  }
+
+  private func isLinkUnfinished(of encounter: ResourceID, _ clock: Deadline) async -> Bool {
+    let parts = await callParts(of: encounter, clock)
+    guard parts.unread.isEmpty, parts.silent.isEmpty else { return true }
+    return await standings(of: parts.read.map { ($0.json, $0.nation) }, clock).contains { $0.isMisleading || $0 == .unknown }
+  }
+}

@@ -1,0 +1,53 @@
+import QuartetBase
+import QuartetJSON
+
+/// Gives one resource the patient to whom its call was linked.
+struct MovePart: EncounterOperation {
+  static let name = "movePart"
+  var type: String
+  var id: ResourceID
+
+  var home: Nation? { id.home }
+
+  func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
+    let standing = try FetchedLinkRows.standing(of: before.body, in: &view)
+    guard standing != .unknown else { throw .refused(EncounterError(.unavailable, "its call cannot be read")) }
+    guard let subject = standing.subject else { return Written([]) }
+    if (before.body.encounterReferred?.home ?? view.home) != view.home { try view.requireMeaning(of: subject) }
+    view.note(encounter: before.body.encounterReferred, patient: subject.referenced(R4.Patient.type))
+    view.stage(
+      Staged(
+        type: type, id: id, before: before, body: before.body.naming(patient: subject), isHidden: before.head.isHidden,
+        isImported: before.head.isImported))
+    return Written([VersionedID(type: type, id: id, version: before.head.version + 1)])
+  }
+}
+
+/// Queues the message that tells a pharmacy or clinic whose an order is.
+struct TellOfLink: EncounterOperation {
+  static let name = "tellOfLink"
+  var encounter: ResourceID
+  var type: String
+  var order: ResourceID
+  /// It follows from the link and the order, so there is one message, whoever finishes the link.
+  var message: ResourceID
+  /// It is no argument, because a repeat with other roles may know more.
+  var recipient: JSONValue
+
+  private enum CodingKeys: CodingKey { case encounter, type, order, message }
+
+  var home: Nation? { encounter.home }
+
+  func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    let call = try view.require(R4.Encounter.self, encounter).resource
+    guard try view.fresh(Keys.head(R4.Communication.type, message)) == nil else { return Written([]) }
+    view.note(encounter: encounter, patient: call.patient)
+    var made = R4.Communication(
+      type == R4.Appointment.type ? .postEvent : .prescriptions, about: .reference(type, order), encounter: encounter,
+      patient: call.json["subject"], recipients: [], at: view.at)
+    made.json.setMember("recipient", to: [recipient])
+    made.setTopic(.correctPatient)
+    return Written([try view.create(made, id: message)])
+  }
+}

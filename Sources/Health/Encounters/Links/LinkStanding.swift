@@ -1,0 +1,125 @@
+import QuartetBase
+package import QuartetJSON
+
+/// Whether a resource of a call belongs to the patient whom it names.
+package enum LinkStanding: Hashable, Sendable {
+  case asNamed
+  /// It names a patient from whom the call was linked away, and belongs to the call's subject.
+  ///
+  /// - Parameter isMerged: whether the named record leads to that subject, so that nobody is misled.
+  case linkedAway(to: JSONValue, isMerged: Bool)
+  /// The call or its history could not be read.
+  case unknown
+
+  /// The Reference that the resource should have, if it has another.
+  package var subject: JSONValue? {
+    guard case .linkedAway(let subject, _) = self else { return .none }
+    return subject
+  }
+
+  /// Whether it names another person than its own.
+  package var isMisleading: Bool { if case .linkedAway(_, false) = self { true } else { false } }
+}
+
+/// One change of a call's patient.
+struct CallLink {
+  var formerSubject: JSONValue
+  var request: Identifier
+}
+
+/// The rows from which a call's links are derived, for readers, decisions, exports and the checker alike.
+///
+/// A row that has not been read counts as absent. The answer is then void, and is asked for again once the row is there.
+protocol LinkRows {
+  var isComplete: Bool { get }
+  /// - Parameter version: nil for the current one.
+  mutating func subject(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> JSONValue?
+  mutating func head(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> ResourceHead?
+  mutating func operation(of request: Identifier, in nation: Nation) -> String?
+  mutating func successor(of patient: ResourceID, in nation: Nation) -> ResourceID?
+}
+
+extension LinkRows {
+  /// A head that claims more is damaged.
+  private static var versionsMax: UInt64 { 4_096 }
+
+  /// Returns the links of a call, oldest first, or nil if its history is damaged.
+  mutating func links(of encounter: ResourceID, in nation: Nation) -> [CallLink]? {
+    guard let last = head(of: encounter, version: nil, in: nation)?.version, last <= Self.versionsMax else { return nil }
+    let versions = (1...last).map { $0 == last ? nil : $0 }
+    let subjects = versions.map { subject(of: encounter, version: $0, in: nation) }
+    let heads = versions.compactMap { head(of: encounter, version: $0, in: nation) }
+    guard heads.count == versions.count, subjects.allSatisfy({ $0 != nil }) else { return nil }
+    return versions.indices.dropFirst().compactMap { place in
+      guard let before = subjects[place - 1], before != subjects[place],
+        operation(of: heads[place].request, in: nation) == LinkPatient.name
+      else { return nil }
+      return CallLink(formerSubject: before, request: heads[place].request)
+    }
+  }
+
+  mutating func standing(of resource: JSONValue, in nation: Nation) -> LinkStanding {
+    guard let encounter = resource.encounterReferred, let named = PatientReference(in: resource) else { return .asNamed }
+    return standing(of: named.json, in: encounter, near: nation)
+  }
+
+  /// - Parameter named: the Reference by which a resource of `nation` names its patient.
+  mutating func standing(of named: JSONValue, in encounter: ResourceID, near nation: Nation) -> LinkStanding {
+    guard let (subject, home) = call(encounter, near: nation), !named.namesSamePatient(as: subject) else { return .asNamed }
+    guard let links = links(of: encounter, in: home) else { return .unknown }
+    guard !links.isEmpty else { return .asNamed }
+    let records = merges(from: named, near: nation)
+    let isMerged = !records.isDisjoint(with: merges(from: subject, near: home))
+    // The resource may name a record that was merged with the former patient's.
+    let wasLinked = links.contains { link in
+      named.namesSamePatient(as: link.formerSubject)
+        || !isMerged && !records.isDisjoint(with: merges(from: link.formerSubject, near: home))
+    }
+    return wasLinked ? .linkedAway(to: subject, isMerged: isMerged) : .asNamed
+  }
+
+  /// An imported id means the encounter of the nation that refers to it, or else the only one elsewhere.
+  private mutating func call(_ id: ResourceID, near nation: Nation) -> (subject: JSONValue, home: Nation)? {
+    if let subject = subject(of: id, version: nil, in: id.home ?? nation) { return (subject, id.home ?? nation) }
+    guard id.home == nil, isComplete else { return nil }
+    let found = Nation.allCases.compactMap { home in subject(of: id, version: nil, in: home).map { ($0, home) } }
+    return found.count == 1 ? found[0] : nil
+  }
+
+  /// Returns a record and those that took its place.
+  private mutating func merges(from reference: JSONValue, near nation: Nation) -> Set<ResourceID> {
+    var records: Set<ResourceID> = []
+    var next = reference.referenced(R4.Patient.type)
+    while let id = next, records.count < MergedRecords.countMax, records.insert(id).inserted {
+      next = successor(of: id, in: id.home ?? nation)
+    }
+    return records
+  }
+}
+
+extension JSONValue {
+  /// Compares two References.
+  func namesSamePatient(as other: JSONValue?) -> Bool {
+    self == other || referenced(R4.Patient.type).map { $0 == other?.referenced(R4.Patient.type) } == true
+  }
+
+  /// Returns this resource with another patient, and without what it has copied of the earlier one.
+  package func naming(patient subject: JSONValue) -> JSONValue {
+    guard let named = PatientReference(in: self)?.json else { return self }
+    var changed = replacing(named, by: subject)
+    if changed["text"]?["status"] == "generated" { changed.setMember("text", to: nil) }
+    let text = changed.text()
+    let contained = changed.elements("contained").filter {
+      $0.resourceType != R4.Patient.type || text.contains("\"#\($0["id"]?.string ?? "")\"")
+    }
+    changed.setMember("contained", to: contained.isEmpty ? .none : .array(contained))
+    return changed
+  }
+
+  private func replacing(_ named: JSONValue, by subject: JSONValue) -> JSONValue {
+    if let array { return .array(array.map { $0.replacing(named, by: subject) }) }
+    guard let members else { return self }
+    if namesSamePatient(as: named) { return subject }
+    return .object(members.map { JSONMember($0.name, $0.value.replacing(named, by: subject)) })
+  }
+}

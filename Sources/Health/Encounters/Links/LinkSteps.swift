@@ -1,0 +1,190 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+
+/// What follows a link. Each step is a transaction of its own, and is derived from the store, so anybody can resume.
+struct LinkSteps<Store: KeyValueStore> {
+  let store: EncounterStore<Store>
+  let encounter: ResourceID
+  let request: Request
+  let clock: Deadline
+  private(set) var written: [VersionedID] = []
+  private(set) var warnings: [EncounterWarning] = []
+  private var parts: CallParts = CallParts()
+  private var link: CallLink?
+
+  private static var stepsAtOnce: Int { 16 }
+
+  init(store: EncounterStore<Store>, encounter: ResourceID, request: Request, clock: Deadline) {
+    self.store = store
+    self.encounter = encounter
+    self.request = request
+    self.clock = clock
+  }
+
+  mutating func run() async {
+    guard let home = encounter.home else { return }
+    let (store, encounter, clock) = (store, encounter, clock)
+    let read: FetchedLinkRows.Read = { await store.linkRows($1, of: $0, clock) }
+    var rows = FetchedLinkRows()
+    guard let links = await rows.answer({ $0.links(of: encounter, in: home) }, reading: read), rows.silent.isEmpty else {
+      return warn("the call could not be read, so its orders and findings may name the earlier patient: repeat the request", ["\(R4.Encounter.type)/\(encounter)"])
+    }
+    guard let link = links.last else { return }
+    self.link = link
+    parts = await store.callParts(of: encounter, clock)
+    warnings += parts.warnings(ofSilence: .notMoved, "a booking or task there may name the earlier patient")
+    let standings = await rows.standings(of: parts.read.map { ($0.json, $0.nation) }, reading: read)
+    let outdated = zip(parts.read, standings).filter { $1 != .asNamed }.map(\.0)
+    // Messages come first, because a resource that has moved does not show that one is owed.
+    // An order that still names the patient may have had a message about the link before this one.
+    var held = await tellRecipients(of: link.request == request.id ? parts.read : outdated, link)
+    for (part, standing) in zip(parts.read, standings) where standing.isMisleading {
+      if await !recall(part, link) { held.append(part.reference) }
+    }
+    let moving = outdated.filter { !held.contains($0.reference) }
+    let failures = await perform(moving.map { ($0.reference, MovePart(type: $0.type, id: $0.id)) }, link)
+    let left = parts.unread.map(\.description) + failures.keys + outdated.map(\.reference).filter(held.contains)
+    warn(
+      "these may still name the earlier patient. Lists show the right one, and dispensing, attendance or "
+        + "'quartet encounters finish-links' with a role that may change them corrects it", left.sorted())
+  }
+
+  // MARK: Messages
+
+  /// - Returns: the orders whose message failed for a reason that may pass.
+  private mutating func tellRecipients(of candidates: [StoredJSON], _ link: CallLink) async -> [String] {
+    let live = candidates.filter { !["cancelled", "entered-in-error"].contains($0.json["status"]?.string) }
+    // Whoever finishes a link later cannot tell whether an order that it may not read came before that.
+    let names = live.map { ResourceName(type: $0.type, id: $0.id) } + (link.request == request.id ? parts.unread : [])
+    var steps: [(String, TellOfLink)] = []
+    for name in names where CallParts.orderTypes.contains(name.type) {
+      let id = ResourceID(home: encounter.home ?? .england, request: link.request, role: "message about \(name)")
+      guard !(parts.read.map(\.id) + parts.unread.map(\.id)).contains(id) else { continue }
+      let recipient = await recipient(of: name, live.first { $0.reference == "\(name)" })
+      steps.append(("\(name)", TellOfLink(encounter: encounter, type: name.type, order: name.id, message: id, recipient: recipient)))
+    }
+    let failures = await perform(steps, link)
+    warn("the pharmacy or clinic has no message about the new patient: ring it", failures.keys.sorted())
+    return failures.filter(\.value.mayPass).map(\.key)
+  }
+
+  /// If the caller's roles may not read who has the order, the message's sender must look that up.
+  private func recipient(of name: ResourceName, _ order: StoredJSON?) async -> JSONValue {
+    guard name.type == R4.Appointment.type else {
+      if let pharmacy = order.flatMap({ R4.MedicationRequest(json: $0.json) })?.pharmacy { return .organisation(pharmacy) }
+      let earlier = parts.read.filter { $0.json["about"]?[0]?.referenced(name.type) == name.id }
+      return earlier.compactMap { $0.json["recipient"]?[0] }.first ?? ["display": "the pharmacy that has the item"]
+    }
+    guard let order, let id = R4.Appointment(json: order.json)?.slot,
+      let slot = try? await store.bodies(R4.Slot.type, [id], near: order.nation, clock)[id],
+      let service = R4.Slot(json: slot)?.service
+    else { return ["display": "the clinic that has the appointment's slot"] }
+    return ["identifier": service]
+  }
+
+  /// Deals with what has left the store in another person's name, or is about to. Returns whether it may move.
+  private mutating func recall(_ part: StoredJSON, _ link: CallLink) async -> Bool {
+    if let item = R4.MedicationRequest(json: part.json) {
+      if item.status == .completed || item.isPartlyGiven {
+        warn("it was given out in the earlier patient's name: check who has it", [part.reference])
+      } else if item.form == .paper, part.isOpenOrder {
+        warn("its paper form bears the earlier patient's name: have it replaced", [part.reference])
+      }
+    }
+    guard let message = R4.Communication(json: part.json), message.channel == .postEvent, part.json["topic"] == nil else { return true }
+    var isStopped = false
+    if message.status?.isQueued == true {
+      let stopping = GiveUpMessage(part.id, reason: "its encounter was linked to another patient")
+      isStopped = await perform([(part.reference, stopping)], link).isEmpty
+    }
+    if isStopped && message.status == .preparation || message.status == .stopped {
+      warn("the message to the earlier patient's practice is stopped: tell the right patient's practice", [part.reference])
+    } else if message.status != .notDone {
+      warn("the earlier patient's practice may have been told of the call: tell both practices", [part.reference])
+    }
+    return isStopped || message.status?.isQueued != true
+  }
+
+  // MARK: Checks
+
+  mutating func recheckPrescriptions() async {
+    guard link != nil else { return }
+    let now = await store.now(orElse: request.at, of: encounter.home, within: clock) ?? request.at
+    let found = await store.recheckPrescriptions(in: encounter, at: now, Deadline(clock.rest * 2 / 3))
+    let isConcerned = parts.has(R4.MedicationRequest.type) || parts.has(R4.AllergyIntolerance.type)
+    // The record that was made with the call may bring an allergy that names no encounter.
+    warnings += found.filter { isConcerned || $0.code == .allergyToItem }
+  }
+
+  /// Names what was probably recorded about this call's patient, but stays with the earlier one.
+  mutating func nameWhatStays() async {
+    guard let former = link?.formerSubject.referenced(R4.Patient.type) else { return }
+    do {
+      try await nameWhatStays(with: former)
+    } catch {
+      warn("the earlier patient's record could not be read: check that it has no allergy from this call", ["\(R4.Patient.type)/\(former)"])
+    }
+  }
+
+  private mutating func nameWhatStays(with former: ResourceID) async throws(EncounterError) {
+    let (store, clock) = (store.without(parts.silent), clock)
+    var reader = RecordReader(store) { clock.rest }
+    guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil), let resource = R4.Encounter(json: call.json)
+    else { return }
+    let stranger = try await reader.person(former, near: call.nation)
+    guard try await stranger != reader.owner(of: call) else { return }
+    for id in parts.read.filter({ $0.type == R4.Encounter.type }).map(\.id) + [resource.partOf].compactMap(\.self) {
+      guard let other = try await reader.find(R4.Encounter.type, id, near: call.nation), try await reader.owner(of: other) == stranger
+      else { continue }
+      warn("another part of the same call is still the earlier patient's: link it too", [other.reference])
+    }
+    var recent: [String] = []
+    for type in SaveResources.findingTypes {
+      var search = try await RecordSearch(store, stranger.id, only: type, scanning: []) { clock.rest }
+      let loose = try await search.record().resources.filter { $0.json.encounterReferred == nil && !$0.json.isEnteredInError }
+      let versions = try await store.current(loose.map { ($0.type, $0.id) }, timeout: clock.rest)
+      recent += versions.filter { $0.storedAt >= resource.start ?? request.at }.map(\.name.reference)
+    }
+    warn(
+      "these were recorded for the earlier patient since the call began, and name no call. If they are this patient's, "
+        + "mark them as entered in error and record them again", recent)
+  }
+
+  // MARK: Steps
+
+  private mutating func warn(_ message: String, _ about: [String]) {
+    if !about.isEmpty { warnings.append(EncounterWarning(.notMoved, message, about: about)) }
+  }
+
+  /// Returns the failures by the name of their resource.
+  private mutating func perform<Step: EncounterOperation>(_ steps: [(String, Step)], _ link: CallLink) async
+    -> [String: EncounterError]
+  {
+    var failures: [String: EncounterError] = [:]
+    let (store, request, clock) = (store, request, clock)
+    for start in stride(from: 0, to: steps.count, by: Self.stepsAtOnce) {
+      let results = await withTaskGroup(of: (String, Result<Step.Result, EncounterError>).self) { group in
+        for (name, operation) in steps[start...].prefix(Self.stepsAtOnce) {
+          var step = request.step("\(Step.name) \(name) after \(link.request)").within(Deadline(clock.rest / 2))
+          step.isNew = false
+          group.addTask { [step] in
+            do throws(EncounterError) {
+              return (name, .success(try await store.perform(operation, as: step).result))
+            } catch {
+              return (name, .failure(error))
+            }
+          }
+        }
+        return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }
+      }
+      for (name, result) in results {
+        switch result {
+        case .success(let made): written += (made as? Written)?.resources ?? []
+        case .failure(let error): failures[name] = error
+        }
+      }
+    }
+    return failures
+  }
+}

@@ -1,0 +1,52 @@
+import QuartetBase
+import QuartetJSON
+
+extension DecisionView {
+  /// Undoes the merge by which an earlier link gave the record that was made with a call to the wrong patient.
+  ///
+  /// - Returns: that record, which is active again, or nil if no link has merged one.
+  mutating func takeBackCaller(of encounter: Loaded<R4.Encounter>) throws(DecisionStop) -> ResourceID? {
+    guard encounter.version > 1, let first = try row(Keys.oldBody(R4.Encounter.type, encounter.id, 1)),
+      let id = (try? JSONValue(parsing: first))?["subject"]?.referenced(R4.Patient.type), id.home == home,
+      let caller = try load(R4.Patient.self, id), let stranger = caller.resource.replacedBy,
+      let request = try stored(R4.Patient.type, id)?.head.request
+    else { return nil }
+    let record = try row(Keys.request(request)).flatMap { RequestRecord($0, request: request, home: home) }
+    guard let record, record.operation == LinkPatient.name, record.encounter == encounter.id else {
+      let opening = try row(Keys.oldHead(R4.Encounter.type, encounter.id, 1)).flatMap { ResourceHead($0) }
+      if opening?.caller(of: encounter.id) == id {
+        let text = "the record that was made with the call was merged by hand, and stays so: check its allergies and alerts"
+        warnings.append(EncounterWarning(.notMoved, text, about: [caller.reference, "\(R4.Patient.type)/\(stranger)"]))
+      }
+      return nil
+    }
+    var reinstated = caller.resource
+    reinstated.reinstate()
+    try update(caller, reinstated)
+    if let written = record.writes.first(where: { $0.type == R4.Patient.type && $0.id == stranger }) {
+      try undo(written, ofLinking: caller)
+    }
+    return id
+  }
+
+  /// Takes back what a link wrote into the stranger's record.
+  private mutating func undo(_ written: VersionedID, ofLinking caller: Loaded<R4.Patient>) throws(DecisionStop) {
+    let stranger = try require(R4.Patient.self, written.id)
+    let bytes = try row(Keys.oldBody(written.type, written.id, written.version - 1))
+    guard let before = (try? JSONValue(parsing: bytes ?? [])).flatMap({ R4.Patient(json: $0) }) else {
+      throw .refused(.damaged("a version is missing", [stranger.reference]))
+    }
+    // Whoever has changed the record since may have confirmed an alert.
+    let isUnchanged = stranger.version == written.version
+    var restored = isUnchanged ? before : stranger.resource
+    restored.setReplaces(caller.id, false)
+    if restored != stranger.resource { try update(stranger, restored) }
+    for alert in caller.resource.alerts(missingIn: before) where stranger.resource.alerts.contains(alert) {
+      let text = "the earlier link made this record say '\(alert)'"
+      warnings.append(
+        isUnchanged
+          ? EncounterWarning(.alertChanged, "\(text), and that is taken back", about: [stranger.reference])
+          : EncounterWarning(.notMoved, "\(text), and it has changed since: amend it if that is wrong", about: [stranger.reference]))
+    }
+  }
+}

@@ -1,0 +1,135 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+// The one rule for which unmerged records may be a patient's. Checks, lists, searches and the board all go by it.
+extension RecordReader {
+  struct Related {
+    /// The record that stayed after all merges.
+    var record: Record
+    /// Otherwise it is only possible, and its contents must never pass for the patient's.
+    var isCertain: Bool
+    /// Whether it was made with a call that is now the patient's.
+    var isCaller: Bool
+  }
+
+  static var relatedMax: Int { 64 }
+
+  /// These details must agree without a number. Any three would also fit relatives and namesakes.
+  private static var tellingDetails: [Set<Int>] {
+    let (given, family, born, postcode) = (0, 1, 2, 4)
+    return [[family, born], [given, born, postcode], [given, family, postcode]]
+  }
+
+  /// Returns the ranges that ``related(to:merged:besides:callers:)`` reads, so that they can be read ahead.
+  func ranges(relating patient: R4.Patient) -> [KeyRange] {
+    numberRanges(of: patient) + searches(for: patient).flatMap(\.ranges)
+  }
+
+  /// - Parameters:
+  ///   - merged: the records that were merged into the patient's.
+  ///   - own: all the person's records.
+  ///   - callers: the records that were made with the person's calls.
+  /// - Returns: also the candidates that were too many to be looked at.
+  mutating func related(
+    to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = []
+  ) async throws(EncounterError) -> (records: [Related], overlooked: [ResourceID]) {
+    var identity = PersonIdentity(patient: patient.json, at: store.clock())
+    for record in merged { identity.add(record.identity) }
+    let described = [patient] + merged.filter(\.identity.isKnown).prefix(4).map(\.resource)
+    _ = try await rows(described.flatMap(ranges(relating:)))
+    let holders = try await rows(described.flatMap(numberRanges)).compactMap { nation, row in
+      row.key.lastPart.flatMap { ResourceID($0, at: nation) }
+    }
+    let alike = described.flatMap(searches).flatMap(alike)
+    var seen = own
+    let candidates = (holders + callers + alike).filter { seen.insert(Person(id: $0, home: $0.home)).inserted }
+    let examined = candidates.prefix(Self.relatedMax)
+    try await preload(examined.map { ResourceName(type: R4.Patient.type, id: $0) })
+
+    var found: [Related] = []
+    for id in examined {
+      guard let record = try await self.patient(id) else { continue }
+      let survivor = try await person(of: record)
+      let hasNumber = ([identity] + merged.map(\.identity)).contains { $0.agreesInNumber(with: record.identity) == true }
+      let isCaller = callers.contains(id)
+      guard !own.contains(survivor.key), hasNumber || isCaller || alike.contains(id),
+        !identity.wasTracedApart(from: survivor.identity)
+      else { continue }
+      var theirs = survivor.identity
+      theirs.add(record.identity)
+      let isByNumber =
+        identity.sharesNumberBeyondDoubt(with: record.identity) && identity.contradictions(with: theirs).isEmpty
+        && identity.agreesInNumber(with: theirs) != false
+      let related = Related(record: survivor, isCertain: isByNumber || isCaller && !theirs.isKnown, isCaller: isCaller)
+      let place = found.firstIndex { $0.record.key == survivor.key }
+      if place == nil { found.append(related) }
+      if let place, related.isCertain { found[place] = related }
+    }
+    return (Self.doubtingContradictory(found), Array(candidates.dropFirst(Self.relatedMax)))
+  }
+
+  /// A bare number fits two people who have it by mistake equally well.
+  private static func doubtingContradictory(_ all: [Related]) -> [Related] {
+    all.map { one in
+      var one = one
+      let others = all.filter(\.isCertain).map(\.record.identity)
+      if others.contains(where: { !$0.contradictions(with: one.record.identity).isEmpty }) { one.isCertain = false }
+      return one
+    }
+  }
+
+  private func numberRanges(of patient: R4.Patient) -> [KeyRange] {
+    patient.numbers(at: store.clock()).map { Keys.patients(ofNumber: store.secrets.code(of: $0.number)) }
+  }
+
+  /// Day and month are often swapped. Dates of birth are indexed with the gender, so an unknown one is tried both ways.
+  private func searches(for patient: R4.Patient) -> [PatientSearch] {
+    let details = patient.demographics
+    guard details.given != nil || details.family != nil else { return [] }
+    var dates = [details.birthDate]
+    if let parts = details.birthDate?.split(separator: "-"), parts.count == 3, parts[1] != parts[2], parts[2] <= "12" {
+      dates.append("\(parts[0])-\(parts[2])-\(parts[1])")
+    }
+    let both: [String?] = ["female", "male"]
+    let genders = details.birthDate == nil || both.contains(details.gender) ? [details.gender] : both
+    return dates.flatMap { date in
+      genders.map { gender in
+        var variant = patient
+        variant.json.setMember("birthDate", to: .text(date))
+        variant.json.setMember("gender", to: .text(gender))
+        return PatientSearch(variant.spelled, store.secrets)
+      }
+    }.filter(\.isPossible)
+  }
+
+  private func alike(_ search: PatientSearch) -> [ResourceID] {
+    Nation.allCases.flatMap { nation in
+      search.agreements(in: rowsRead[nation] ?? [:])
+        .filter { Self.tellingDetails.contains(where: $0.value.isSuperset) }
+        .keys.sorted().compactMap { ResourceID($0, at: nation) }
+    }
+  }
+
+  /// Returns the records that were made with these calls. Between nations a link may leave such a record unmerged.
+  func callers(of encounters: [ResourceID]) async throws(EncounterError) -> [ResourceID] {
+    var callers: [ResourceID] = []
+    for nation in Nation.allCases {
+      let ids = encounters.filter { $0.isMadeHere && $0.home == nation }
+      let heads = try await rows(ids.map { Keys.oldHead(R4.Encounter.type, $0, 1) }, of: nation)
+      callers += zip(ids, heads).compactMap { id, row in ResourceHead(row?.value?.bytes ?? [])?.caller(of: id) }
+    }
+    return callers
+  }
+}
+
+extension ResourceHead {
+  /// Returns the record that was made with an encounter, given the head of its first version.
+  func caller(of encounter: ResourceID) -> ResourceID? {
+    guard let home = encounter.home, encounter == ResourceID(home: home, request: request, role: "encounter") else {
+      return nil
+    }
+    return ResourceID(home: home, request: request, role: "patient")
+  }
+}

@@ -1,0 +1,69 @@
+public import QuartetJSON
+
+extension R4.MedicationRequest {
+  /// An item that states no end is valid for six months.
+  private static let validSeconds: Int64 = 184 * 86_400
+  /// The patient may still be taking a dispensed item for so long after its issue.
+  private static let courseSeconds: Int64 = 7 * 86_400
+
+  /// Sets how much is to be given out, such as 21 of the unit `capsule`.
+  public mutating func setQuantity(_ value: JSONNumber, unit: String?) {
+    setDispenseRequest("quantity", to: .object(present: ["value": .number(value), "unit": .text(unit)]))
+  }
+
+  /// Names the prescriber in words. A reference or identifier may be put into `requester` instead.
+  public mutating func setPrescriber(_ name: String) { json.setMember("requester", to: ["display": .string(name)]) }
+
+  public mutating func setValidity(until end: Instant) { setDispenseRequest("validityPeriod", to: ["end": .instant(end)]) }
+
+  private mutating func setDispenseRequest(_ member: String, to value: JSONValue) {
+    var request = json["dispenseRequest"] ?? [:]
+    request.setMember(member, to: value)
+    json.setMember("dispenseRequest", to: request)
+  }
+
+  /// The medicine as a CodeableConcept, unless the item refers to a stored ``medication``.
+  package var medicine: JSONValue? {
+    let reference = json["medicationReference"]?["reference"]?.string
+    return json["medicationCodeableConcept"]
+      ?? json.elements("contained").first { "#\($0["id"]?.string ?? "")" == reference }?["code"]
+  }
+
+  var medication: ResourceID? { referenced("medicationReference", "Medication") }
+
+  /// Whether it can still be given out, or the patient may be taking it.
+  func isCurrent(at now: Instant) -> Bool {
+    if status == .active || status == .onHold { return true }
+    guard status == .completed || isPartlyGiven, let issued = toldIssue.latest else { return false }
+    return now.seconds(since: issued) < Self.courseSeconds
+  }
+
+  func validityWarning(at time: Instant, about name: String) -> EncounterWarning? {
+    let period = json["dispenseRequest"]?["validityPeriod"]
+    let start = PartialDateTime(period?["start"]?.string).earliest
+    let end = PartialDateTime(period?["end"]?.string).latest ?? (start ?? toldIssue.latest)?.adding(seconds: Self.validSeconds)
+    if let end, end < time {
+      return EncounterWarning(.notValid, "the item has expired: ask the prescriber before it is handed over", about: [name])
+    }
+    // A day begins an hour before UTC's in summer.
+    guard let start, start.seconds(since: time) > 3_600 else { return nil }
+    return EncounterWarning(.notValid, "the item is not valid yet: do not hand it over before its start", about: [name])
+  }
+
+  func completenessWarning(about name: String) -> EncounterWarning? {
+    let parts = [("quantity", json["dispenseRequest"]?["quantity"]?["value"]), ("prescriber", json["requester"])]
+    let missing = parts.filter { $0.1 == nil }.map(\.0)
+    guard !missing.isEmpty else { return nil }
+    return EncounterWarning(
+      .incomplete, "the item names no \(missing.joined(separator: " and no ")): tell the pharmacy, or cancel it and prescribe again",
+      about: [name])
+  }
+}
+
+extension PrescriptionForm {
+  /// Returns a paper form's serial number without the blanks, punctuation and letter case that typing adds.
+  static func normalised(serial: String) -> String {
+    let plain = serial.uppercased().filter { $0.isLetter || $0.isNumber }
+    return plain.isEmpty ? serial : plain
+  }
+}

@@ -1,0 +1,83 @@
+public import QuartetBase
+import QuartetClient
+public import QuartetJSON
+import QuartetModel
+
+/// An item or appointment with what a pharmacy or clinic needs to carry it out.
+public struct ListedOrder: Hashable, Sendable {
+  public var id: ResourceID
+  /// It names the right patient, even if a link has not rewritten the stored resource yet.
+  public var json: JSONValue
+  /// The record that stayed after all merges. It is nil if it could not be read.
+  public var patient: R4.Patient?
+  /// Show it: the order was made for another record, or that could not be checked.
+  public var warning: EncounterWarning?
+}
+
+extension EncounterStore {
+  /// Returns the appointments in a healthcare service's slots that begin in `from` up to, not including, `before`.
+  public func appointments(
+    ofService dosService: String, at nation: Nation, from: Instant, before: Instant, limit: Int = 500,
+    timeout: Interval = .seconds(5)
+  ) async throws(EncounterError) -> [ResourceID] {
+    let clock = Deadline(timeout)
+    let slots = try await slots(ofService: dosService, at: nation, from: from, before: before, status: nil, limit: .max, timeout: clock.rest)
+    // An import may leave a booked slot free, or a busy one without its appointment.
+    let rows = try await RecordReader(self) { clock.rest }.rows(slots.map { Keys.holder(ofSlot: $0.slot) }, of: nation)
+    let ids = rows.compactMap(\.self).compactMap { row in
+      let id = row.holder(R4.Appointment.type, at: nation)
+      if id == nil { reportDamage(row.key, of: nation) }
+      return id
+    }
+    return Array(ids.prefix(max(limit, 0)))
+  }
+
+  /// Reads the orders of a pharmacy's or clinic's list with their patients. Damaged ones are reported and left out.
+  ///
+  /// - Parameter type: `MedicationRequest` or `Appointment`.
+  public func orders(_ type: String, _ ids: [ResourceID], timeout: Interval = .seconds(5)) async throws(EncounterError)
+    -> [ListedOrder]
+  {
+    let clock = Deadline(timeout)
+    var reader = RecordReader(self) { clock.rest }
+    try await reader.preload(ids.map { ResourceName(type: type, id: $0) })
+    var stored: [StoredJSON] = []
+    for id in ids { stored += [try await reader.find(type, id, near: nil)].compactMap(\.self) }
+    let standings = await standings(of: stored.map { ($0.json, $0.nation) }, clock)
+    var orders = zip(stored, standings).map { order, standing in
+      ListedOrder(
+        id: order.id, json: standing.subject.map(order.json.naming) ?? order.json,
+        warning: standing.warning(of: order.reference, order.json))
+    }
+    let records = await records(orders.map { (PatientReference(in: $0.json)?.record, $0.id.home) }, clock)
+    for place in orders.indices { orders[place].patient = records[place] }
+    return orders
+  }
+
+  /// A patient's nation must not hold up the list.
+  private func records(_ named: [(id: ResourceID?, near: Nation?)], _ clock: Deadline) async -> [R4.Patient?] {
+    var reader = RecordReader(self) { clock.rest / 2 }
+    reader.takesLastKnown = true
+    var silent: Set<Nation?> = []
+    for nation in Nation.allCases {
+      let ids = Set(named.filter { $0.id?.home ?? $0.near == nation }.compactMap(\.id))
+      if (try? await reader.load(ids.map { ResourceName(type: R4.Patient.type, id: $0) }, of: nation)) == nil { silent.insert(nation) }
+    }
+    var records: [R4.Patient?] = []
+    for (id, near) in named {
+      guard let id, !silent.contains(id.home), let record = try? await reader.patient(id, near: near) else {
+        records.append(nil)
+        continue
+      }
+      records.append(try? await reader.person(of: record).resource)
+    }
+    return records
+  }
+
+  /// Returns a warning for each order that names another patient than its own, or could not be checked.
+  package func linkWarnings(of versions: [StoredVersion], timeout: Interval) async -> [EncounterWarning] {
+    let orders = versions.filter { CallParts.orderTypes.contains($0.name.type) }
+    let standings = await standings(of: orders.map { ($0.json, $0.name.id.home ?? .england) }, Deadline(timeout))
+    return zip(orders, standings).compactMap { $1.warning(of: $0.name.reference, $0.json) }
+  }
+}

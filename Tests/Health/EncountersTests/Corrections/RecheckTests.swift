@@ -1,0 +1,48 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+import QuartetTesting
+import Testing
+
+@testable import QuartetEncounters
+
+@Suite("Prescriptions are checked again")
+struct RecheckTests {
+  let ward = Ward()
+
+  @Test("A later allergy warns whoever records it, and the pharmacy")
+  func laterAllergy() async throws {
+    let patient = try await ward.register()
+    let item = try await ward.run(ward.prescribing(for: ward.call(of: patient))).resources[0]
+    let recording = RecordAllergy(Ward.allergy, of: patient)
+    #expect(try await ward.perform(recording, role: "prescribing").named(by: .allergyToItem) == [item.reference])
+    #expect(try await ward.perform(recording, role: "call-handling").named(by: .openPrescription) == [item.reference])
+    let posted = SaveResources(at: .england, [.init(Ward.allergy.with(["patient": .patient(patient)]).json)])
+    #expect(try await ward.perform(posted).codes == [.allergyToItem])
+    #expect(try await ward.perform(RecordDispense(item.id, by: "FA001")).named(by: .allergyToItem).count == 3)
+  }
+
+  @Test("The same medicine, an expiry and missing details are warned of")
+  func twice() async throws {
+    let patient = try await ward.register()
+    let first = try await ward.run(ward.prescribing(for: ward.call(of: patient))).resources[0]
+    var item = Ward.item
+    item.json.setMember("requester", to: nil)
+    item.setValidity(until: Ward.morning.hours(1))
+    let second = try await ward.perform(ward.prescribing(item, for: ward.call(of: patient)))
+    #expect(second.codes == [.incomplete, .sameMedicine] && second.named(by: .sameMedicine) == [first.reference])
+    let dispensing = RecordDispense(second.result.resources[0].id, by: "FA002")
+    #expect(try await ward.store.perform(dispensing, as: ward.request(at: Ward.morning.hours(2))).codes == [.notValid, .replaced, .sameMedicine])
+    #expect(try await ward.store.read(R4.MedicationRequest.self, dispensing.item).resource.pharmacy == "FA002")
+  }
+
+  @Test("A paper form is one form, however its serial is typed", arguments: ["AB1234", "ab 1234"], ["AB1234", "AB-12-34"])
+  func serial(first: String, second: String) async throws {
+    let call = try await ward.openCall().encounter.id
+    let item = try await ward.run(IssuePrescription(for: call, number: first, .paper, [Ward.item], to: nil)).resources[0]
+    #expect(try await ward.refusal(of: IssuePrescription(for: call, number: second, .paper, [Ward.item], to: nil)).rule == 3)
+    #expect(try await ward.store.prescription(second, .paper).map(\.id) == [item.id])
+    #expect(try await ward.store.check().faults.isEmpty)
+  }
+}
