@@ -47,12 +47,14 @@ struct Catalogue {
     var record: ResourceID?
     /// The record came from another source and is not changed by this resource.
     var isLinked = false
-    /// The patient of this import whose record it shares.
+    /// The patient or the EPS item of this import whose record it shares.
     @CompactPlace var holder: Int? = nil
     /// The record that its id means, if that was merged into ``record`` since.
     var mergedRecord: ResourceID?
     /// The store has all that it says, so nothing is written.
     var isSettled = false
+    /// Its id means another record than its item number does.
+    var isIDTaken = false
     /// The record exists already.
     var isThere = false
     /// The stored resource is the same except for references that an earlier import did not resolve.
@@ -132,6 +134,8 @@ struct Catalogue {
   private(set) var references: [Reference] = []
   private(set) var people: [PersonIdentity] = []
   var bundles: [Bundle] = []
+  /// By node, for those that name EPS items.
+  var mentions: [Int: ItemMention] = [:]
   /// Why resources are refused.
   private(set) var refusals: [ImportRefusal] = []
   /// Maps the name of each number that resources ask for to the patient on record with it.

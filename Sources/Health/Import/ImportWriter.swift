@@ -112,6 +112,20 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
   }
 
+  /// Records that a dispense has given an item out. Returns why not, if the store refuses.
+  func mark(_ item: ResourceID, dispensedBy dispense: ResourceID) async throws(EncounterError) -> ImportRefusal.Issue? {
+    guard let home = item.home else { preconditionFailure("a stored item has no home") }
+    var operation = StoreResources(at: home, [])
+    operation.dispensed = DispensedItem(item, by: dispense)
+    do throws(EncounterError) {
+      _ = try await encounters.perform(operation, as: Request(by: agent, at: clock(), deadline: options.timeout))
+      return nil
+    } catch {
+      if error.passes { throw error }
+      return ImportRefusal.Issue(code: error.code.name, path: "", reason: error.message + Self.about(error))
+    }
+  }
+
   /// The same for the same resources at the same place of the same source.
   private func requestID(_ range: Range<Int>, of batch: Batch) -> Identifier {
     var hasher = SHA256()

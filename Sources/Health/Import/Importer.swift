@@ -76,7 +76,7 @@ public struct Importer<Store: KeyValueStore> {
     catalogue = Catalogue()
     try await finder.find(in: order)
     links.catalogue = finder.end()
-    // Patients who share a new record come after the one who makes it.
+    // Resources that share a record come after the one that makes it.
     if links.catalogue.nodes.contains(where: { $0.holder != nil }) { _ = links.catalogue.setLevels() }
     tell(of: finder.homeless)
     for (node, other) in finder.sharing {
@@ -101,6 +101,7 @@ public struct Importer<Store: KeyValueStore> {
     }
     self = state
     if let failed { throw failed }
+    for note in try await finder.completeItems(writer) { warn(note.node, note.code, note.reason) }
     for (node, place, order) in survey.repeats { tell(ofRepeat: node, place, order) }
     onProgress(report)
   }
@@ -269,6 +270,7 @@ public struct Importer<Store: KeyValueStore> {
     if node.isPlaceholder, node.isLinked { return nil }
     // The id leads to the merged record, and that leads on.
     if node.mergedRecord != nil { return nil }
+    if node.isIDTaken { return nil }
     guard node.source != 0 || node.id != record.text else { return nil }
     return SourceLink(links.catalogue.sourceID(of: node), to: record)
   }

@@ -24,7 +24,7 @@ struct LinkWriter {
     let subject = PatientReference(in: resource)
     let described = References.described(in: resource)
     for (_, value, condition) in described {
-      guard let record = patient(with: condition, value == subject?.json ? subject : nil, context) else {
+      guard let record = patient(with: condition, value == subject?.json ? subject : nil, from: context.input) else {
         note("noPatient", "no single patient on record fits the one that it names: it is stored in nobody's record")
         continue
       }
@@ -51,11 +51,9 @@ struct LinkWriter {
   }
 
   /// Returns the one record that a condition finds and that does not contradict a contained patient.
-  private func patient(with condition: String, _ reference: PatientReference?, _ context: ReferenceContext)
-    -> ResourceID?
-  {
+  func patient(with condition: String, _ reference: PatientReference?, from input: Int) -> ResourceID? {
     guard let name = catalogue.knownName(R4.Patient.type, "?\(condition)", of: 0) else { return nil }
-    let target = catalogue.target(of: Catalogue.Reference(role: .described, name: name), from: context.input)
+    let target = catalogue.target(of: Catalogue.Reference(role: .described, name: name), from: input)
     guard let reference, reference.identity != nil else { return catalogue.record(of: target) }
     var people = catalogue.peopleOnRecord[name] ?? []
     if case .node(let node) = target, let record = catalogue.nodes[node].record,

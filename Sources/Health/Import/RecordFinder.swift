@@ -13,6 +13,8 @@ import QuartetJSON
 /// 3. An id without a source means the record with that id, unless the two differ too much.
 /// 4. Everything else is new.
 ///
+/// The number of an EPS item counts before its id.
+///
 /// A resource that could end up in another patient's record is refused, with all resources that refer to it.
 struct RecordFinder<Store: KeyValueStore> {
   let encounters: EncounterStore<Store>
@@ -25,6 +27,11 @@ struct RecordFinder<Store: KeyValueStore> {
   var contested: Set<String> = []
   /// Patients who are stored beside another record with their number.
   var sharing: [(node: Int, other: ResourceID)] = []
+  var itemOwners: [Matcher.Owner] = []
+  /// By node, the stored items of its patient that have its number.
+  var storedItems: [Int: [Matcher.Item]] = [:]
+  /// Messages that end an item which is not known.
+  var unmatched: [Int] = []
   /// Resources whose nation is unknown.
   private(set) var homeless: [Int] = []
   /// Keys are not encrypted, so the ids in an encrypted store must give away no patient's number.
@@ -59,6 +66,7 @@ struct RecordFinder<Store: KeyValueStore> {
     try await find(
       patients.filter { identity($0)?.isActive != false } + patients.filter { identity($0)?.isActive == false })
     settleMergesIntoThemselves(among: patients)
+    try await findItems(in: order)
     try await find(order.filter { catalogue.nodes[$0].type != R4.Patient.type })
     catalogue.spreadRefusals(in: order)
   }
@@ -268,6 +276,7 @@ struct RecordFinder<Store: KeyValueStore> {
     // An identical resource was checked when it was first imported.
     if !(same.map(isWordForWord) ?? false) { judgeReferences(of: node) }
     guard catalogue.nodes[node].refusal == nil else { return }
+    if takeItem(node, own: (same ?? (isMapped || !mayBeRenamed(node) ? known.first : nil))?.record) { return }
     // A source may correct the patient of its own resource.
     if let known = same ?? (isMapped ? known.first : nil) {
       catalogue.nodes[node].record = known.record
@@ -329,7 +338,7 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   /// The record that a reference of a resource means, stored or new.
-  private func record(of target: Catalogue.Target, for node: Int) -> ResourceID? {
+  func record(of target: Catalogue.Target, for node: Int) -> ResourceID? {
     guard case .name(let name) = target, case .namesakes(let homes) = catalogue.names[name].found else {
       return catalogue.record(of: target)
     }

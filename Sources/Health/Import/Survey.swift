@@ -327,9 +327,13 @@ struct Survey {
       content: References.mark(of: resource, isLinked: false), whole: References.mark(of: resource, isLinked: true))
     node.statedHome = homes.statedHome(of: resource)
     node.impliedHome = homes.impliedHome(of: resource)
+    let mention = isValid ? ItemMention(resource) : nil
     var references: [Catalogue.Reference] = []
     for (role, value) in References.all(in: resource) {
-      if let reference = catalogue.reference(value, role, context) { references.append(reference) }
+      guard var reference = catalogue.reference(value, role, context) else { continue }
+      // The copy of an item in a dispense keeps the URNs of its order, which a cancellation may use too.
+      if mention != nil, type == R4.MedicationDispense.type, role == .other { reference.urn = nil }
+      references.append(reference)
     }
     for (role, _, condition) in References.described(in: resource) {
       references.append(Catalogue.Reference(role: role, name: catalogue.name(R4.Patient.type, "?\(condition)", of: 0)))
@@ -337,6 +341,7 @@ struct Survey {
     let person = type == R4.Patient.type && isValid ? PersonIdentity(patient: resource, at: now) : nil
     let place = catalogue.add(node, person, references)
     if let bundle, let home = node.statedHome ?? node.impliedHome { catalogue.bundles[bundle].homes.insert(home) }
+    if let mention { catalogue.mentions[place] = mention }
     call(place, entry, bundle)
     return place
   }

@@ -8,22 +8,13 @@ import QuartetJSON
 /// what operations have written in this store, and every export imports whole.
 extension StoreResources {
   func requireRules(_ view: inout DecisionView) throws(DecisionStop) {
+    if let dispensed { try mark(dispensed.item, by: dispensed.dispense, &view) }
     for staged in view.staged {
       let about = "\(staged.type)/\(staged.id)"
       if let before = staged.before { try requireForward(before.body, staged.body, about) }
       if let dispense = R4.MedicationDispense(json: staged.body), dispense.json["status"]?.string == "completed" {
         for reference in dispense.json["authorizingPrescription"]?.array ?? [] {
-          if let item = reference.referenced(R4.MedicationRequest.type) {
-            view.put(Keys.importedDispense(of: item), Array(about.utf8))
-          }
-          guard
-            let item = try madeByOperation(
-              R4.MedicationRequest.self, reference.referenced(R4.MedicationRequest.type), &view)
-          else { continue }
-          throw .refused(
-            .broken(
-              rule: 16, "its item was issued here: record this with 'quartet prescription dispense'",
-              [about, item.reference]))
+          if let item = reference.referenced(R4.MedicationRequest.type) { try mark(item, by: staged.id, &view) }
         }
       }
       if let booking = R4.Appointment(json: staged.body), booking.status?.holdsSlot == true,
@@ -36,6 +27,16 @@ extension StoreResources {
       if let item = R4.MedicationRequest(json: staged.body) { try requireUnissued(item, about, &view) }
       if let patient = R4.Patient(json: staged.body) { try requireNoCircle(patient, staged.id, &view) }
     }
+  }
+
+  private func mark(_ id: ResourceID, by dispense: ResourceID, _ view: inout DecisionView) throws(DecisionStop) {
+    let about = "\(R4.MedicationDispense.type)/\(dispense)"
+    view.put(Keys.importedDispense(of: id), Array(about.utf8))
+    guard let item = try madeByOperation(R4.MedicationRequest.self, id, &view) else { return }
+    throw .refused(
+      .broken(
+        rule: 16, "its item was issued here: record this with 'quartet prescription dispense'",
+        [about, item.reference]))
   }
 
   private func requireNoCircle(_ patient: R4.Patient, _ id: ResourceID, _ view: inout DecisionView) throws(DecisionStop)

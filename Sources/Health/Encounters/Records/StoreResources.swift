@@ -14,6 +14,8 @@ public struct StoreResources: EncounterOperation {
   public var links: [SourceLink]?
   /// What other sources say of patients who are on record here. Nil: nothing.
   package var additions: [PatientAddition]?
+  /// An item of this nation that a stored dispense has given out.
+  package var dispensed: DispensedItem?
 
   public init(at nation: Nation, _ resources: [JSONValue], replaces: Bool = false, links: [SourceLink] = []) {
     self.nation = nation
@@ -26,7 +28,8 @@ public struct StoreResources: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let links = links ?? []
-    try view.require(!resources.isEmpty || !links.isEmpty || additions != nil, "resources", "there is none")
+    try view.require(
+      !resources.isEmpty || !links.isEmpty || additions != nil || dispensed != nil, "resources", "there is none")
     var items: [(type: String, id: ResourceID, json: JSONValue)] = []
     for (place, json) in resources.enumerated() {
       guard let type = json.resourceType, keyPart(type) != nil, let id = json["id"]?.string.flatMap({ ResourceID($0) })
@@ -39,7 +42,8 @@ public struct StoreResources: EncounterOperation {
       items.append((type, id, json))
     }
     let isOfStored =
-      additions != nil || links.contains { link in !items.contains { $0.type == link.id.type && $0.id == link.record } }
+      additions != nil || dispensed != nil
+      || links.contains { link in !items.contains { $0.type == link.id.type && $0.id == link.record } }
     if view.isFirstTry, !replaces, !isOfStored {
       view.expectNothing()
     } else {
@@ -212,6 +216,10 @@ public struct StoreResources: EncounterOperation {
     if let patient = R4.Patient(json: json), let earlier = R4.Patient(json: before.body) {
       json = view.next(patient, after: earlier, id).json
     }
+    guard let next = try nextItem(json, after: before.body, id, &view) else {
+      return VersionedID(type: type, id: id, version: before.head.version)
+    }
+    json = next
     if before.bytes == json.serialized() {
       relist(&view, type, id, json)
       return VersionedID(type: type, id: id, version: before.head.version)
@@ -224,8 +232,9 @@ public struct StoreResources: EncounterOperation {
         throw .refused(
           EncounterError(
             .duplicate,
-            replaces
-              ? "it was made or changed by an operation, and only operations change it" : "another is stored there",
+            (replaces
+              ? "it was made or changed by an operation, and only operations change it" : "another is stored there")
+              + adviceOnStopping(before.body, by: json),
             about: ["\(type)/\(id)"]))
       }
     }

@@ -1,0 +1,62 @@
+import QuartetBase
+import QuartetJSON
+
+/// A stored dispense that names a stored item by its ``ItemNumber``.
+package struct DispensedItem: Hashable, Sendable, Encodable {
+  let item: ResourceID
+  let dispense: ResourceID
+
+  package init(_ item: ResourceID, by dispense: ResourceID) {
+    self.item = item
+    self.dispense = dispense
+  }
+}
+
+extension StoreResources {
+  /// What an EPS message makes of a stored item; nil if the message is skipped. Other resources stay as they were sent.
+  func nextItem(
+    _ sent: JSONValue, after stored: JSONValue, _ id: ResourceID, _ view: inout DecisionView
+  ) throws(DecisionStop) -> JSONValue? {
+    guard let number = ItemNumber(ofItem: sent), let known = ItemNumber(ofItem: stored) else { return sent }
+    let about: [String] = ["\(R4.MedicationRequest.type)/\(id)"]
+    guard number.matches(known) else {
+      throw .refused(
+        EncounterError(.anothersRecord, "the item that is stored under this id has another number", about: about))
+    }
+    let new: ItemStage = ItemStage(of: sent)
+    let old: ItemStage = ItemStage(of: stored)
+    if stored.isResponse, !sent.isResponse { return new < old ? sent.withStatus(of: stored) : sent }
+    if new < old {
+      let reason: String = "it is skipped: the stored item is \(stored["status"]?.string ?? ""), and stays so"
+      view.warnings.append(EncounterWarning(.olderVersion, reason, about: about))
+      return nil
+    }
+    guard sent.isResponse else { return sent }
+    if new == .open {
+      view.warnings.append(
+        EncounterWarning(.factsLeftOut, "the item was not stopped: EPS has not confirmed a cancellation", about: about))
+    }
+    return new > old ? stored.withStatus(of: sent) : stored
+  }
+
+  /// What to add to a refusal that leaves an item open.
+  func adviceOnStopping(_ stored: JSONValue, by sent: JSONValue) -> String {
+    guard ItemStage(of: stored) == .open, ItemStage(of: sent) != .open else { return "" }
+    return ". The item was not stopped: " + (replaces ? "use 'quartet prescription cancel-item'" : "use --replace")
+  }
+}
+
+extension JSONValue {
+  /// The response to a cancellation has a status, but only SNOMED CT's "Medicinal product" in place of the medication.
+  fileprivate var isResponse: Bool {
+    self["medicationCodeableConcept"]?["coding"]?[0]?["code"]?.string == "763158003"
+  }
+
+  fileprivate func withStatus(of other: JSONValue) -> JSONValue {
+    var json: JSONValue = self
+    for name in ["status", "statusReason"] {
+      if let value = other[name] { json.setMember(name, to: value) }
+    }
+    return json
+  }
+}

@@ -1,0 +1,122 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetIdentifiers
+import QuartetJSON
+
+/// What an item or a dispense of the import says of EPS items.
+struct ItemMention: Sendable {
+  let numbers: [ItemNumber]
+  /// Nil for a dispense.
+  let stage: ItemStage?
+  /// The subject, if it has a patient's number and no record.
+  let subject: PatientReference?
+  let hasID: Bool
+
+  init?(_ resource: JSONValue) {
+    let own: ItemNumber? = ItemNumber(ofItem: resource)
+    numbers = own.map { [$0] } ?? ItemNumber.all(inDispense: resource)
+    guard !numbers.isEmpty else { return nil }
+    stage = own == nil ? nil : ItemStage(of: resource)
+    subject = PatientReference(in: resource).flatMap { $0.number == nil ? nil : $0 }
+    hasID = resource["id"] != nil
+  }
+}
+
+/// Matches EPS messages to items. It looks in the patient's own record only, so it cannot find another patient's item.
+struct ItemMatcher<Store: KeyValueStore>: Sendable {
+  /// A patient, with the resources of the import that mention the patient's items.
+  struct Owner: Sendable {
+    var record: ResourceID?
+    var numbers: [PatientNumber]
+    var mentions: [(node: Int, mention: ItemMention)] = []
+  }
+
+  struct Item: Sendable {
+    var record: ResourceID
+    var number: ItemNumber
+    var stage: ItemStage
+    /// As ``Catalogue/Node/content``.
+    var content: Int
+  }
+
+  struct Note: Sendable {
+    var node: Int
+    var code: String
+    var reason: String
+  }
+
+  private let store: EncounterStore<AnsweringKeyspace<Store>>
+  private let timeout: Interval
+
+  /// A nation without a majority answers with what one of its nodes knows, as it does for ids.
+  init(_ encounters: EncounterStore<Store>, _ options: ImportOptions) async throws(ImportError) {
+    let silent: [Nation]
+    do throws(EncounterError) {
+      silent = try await options.patiently { () async throws(EncounterError) in
+        try await encounters.silentNations(within: options.timeout)
+      }
+    } catch {
+      throw .encounters(error)
+    }
+    store = encounters.without(silent, lastKnown: silent)
+    timeout = options.timeout
+  }
+
+  func items(of owner: Owner) async throws(EncounterError) -> [Item] {
+    try await filed(R4.MedicationRequest.type, owner).compactMap { (one: StoredJSON) -> Item? in
+      guard let number = ItemNumber(ofItem: one.json), let record = ResourceID(one.id.text, at: one.nation) else {
+        return nil
+      }
+      let content: Int = References.mark(of: one.json, isLinked: false)
+      return Item(record: record, number: number, stage: ItemStage(of: one.json), content: content)
+    }
+  }
+
+  private func filed(_ type: String, _ owner: Owner) async throws(EncounterError) -> [StoredJSON] {
+    try await store.filed(type, of: owner.record, numbers: owner.numbers, timeout: timeout)
+  }
+
+  /// Marks the items that dispenses name, and returns what a person must know. It runs when all is stored, because
+  /// either of the two may have come first.
+  func complete(_ owner: Owner, _ writer: ImportWriter<Store>) async throws(EncounterError) -> [Note] {
+    let items: [Item] = try await items(of: owner)
+    var given: [(number: ItemNumber, dispense: ResourceID)] = []
+    for one in try await filed(R4.MedicationDispense.type, owner) where Self.givesOut(one.json) {
+      given += ItemNumber.all(inDispense: one.json).map { ($0, one.id) }
+    }
+    let notified: [ItemNumber] = owner.mentions.filter { $0.mention.stage == nil }.flatMap(\.mention.numbers)
+    var notes: [Note] = []
+    var seen: Set<ResourceID> = []
+    for (node, mention) in owner.mentions {
+      func note(_ code: String, _ reason: String) { notes.append(Note(node: node, code: code, reason: reason)) }
+      for number in mention.numbers {
+        let copies: [Item] = items.filter { $0.number.matches(number) }
+        if copies.isEmpty, mention.stage == nil { note("noItem", "its patient has no item with this number yet") }
+        for item in copies where item.stage == .open && seen.insert(item.record).inserted {
+          let about: String = "\(R4.MedicationRequest.type)/\(item.record)"
+          if copies.contains(where: { $0.stage != .open }) {
+            note("notStopped", "\(about) was not stopped, although another item with its number has ended")
+          }
+          guard let dispense = given.first(where: { $0.number.matches(item.number) })?.dispense else { continue }
+          if let issue = try await writer.mark(item.record, dispensedBy: dispense) {
+            note(issue.code, issue.reason)
+          } else if !notified.contains(where: number.matches) {
+            note("dispensed", "\(about) is open, but \(R4.MedicationDispense.type)/\(dispense) has given it out")
+          }
+        }
+      }
+    }
+    return notes
+  }
+
+  /// EPS tells by the type whether an item was given out in full (0001) or in part (0003), whatever the status is.
+  private static func givesOut(_ dispense: JSONValue) -> Bool {
+    let status: String? = dispense["status"]?.string
+    let type: JSONValue? = dispense["type"]?["coding"]?.array?.first {
+      $0["system"]?.string == "https://fhir.nhs.uk/CodeSystem/medicationdispense-type"
+    }
+    guard let code = type?["code"]?.string else { return status == "completed" }
+    return status != "entered-in-error" && ["0001", "0003"].contains(code)
+  }
+}

@@ -1,0 +1,103 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetIdentifiers
+import QuartetJSON
+
+/// Decides which record an EPS item of the import belongs to.
+extension RecordFinder {
+  typealias Matcher = ItemMatcher<Store>
+
+  /// Groups the mentions of items by patient. The patients must have their records.
+  private func owners(in order: [Int]) -> [Matcher.Owner] {
+    var owners: [Matcher.Owner] = []
+    var places: [String: Int] = [:]
+    for node in order where catalogue.nodes[node].refusal == nil {
+      guard let mention = catalogue.mentions[node] else { continue }
+      let owner: Matcher.Owner = owner(of: node, mention.subject)
+      let record: String? = owner.record.map { "\($0.home ?? Self.lastResort)/\($0)" }
+      let key: String = record ?? owner.numbers.first.map { Catalogue.condition($0) } ?? "\(node)"
+      let place: Int = places[key] ?? owners.count
+      if place == owners.count { owners.append(owner) }
+      places[key] = place
+      owners[place].mentions.append((node, mention))
+    }
+    return owners
+  }
+
+  private func owner(of node: Int, _ subject: PatientReference?) -> Matcher.Owner {
+    if let target = catalogue.patient(of: node) {
+      var owner: Matcher.Owner = Matcher.Owner(record: record(of: target, for: node), numbers: [])
+      if case .node(let patient) = target { owner.numbers = identity(patient)?.numbers ?? [] }
+      return owner
+    }
+    let record: ResourceID? = catalogue.condition(describingPatientOf: node).flatMap {
+      LinkWriter(catalogue).patient(with: $0, subject, from: catalogue.nodes[node].input)
+    }
+    let number: PatientNumber? = subject?.json["reference"] == nil ? subject?.number : nil
+    return Matcher.Owner(record: record, numbers: number.map { [$0] } ?? [])
+  }
+
+  /// Finds for each item the stored ones with its number, and the one before it in the import.
+  mutating func findItems(in order: [Int]) async throws(ImportError) {
+    guard !catalogue.mentions.isEmpty else { return }
+    itemOwners = owners(in: order)
+    let matcher: Matcher = try await Matcher(encounters, options)
+    let stored: [[Matcher.Item]] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
+      [try await matcher.items(of: part[0])]
+    }
+    let messages: Set<Int> = Set(catalogue.nodes.lazy.filter { $0.type == "MessageHeader" }.compactMap(\.bundle))
+    for (owner, items) in zip(itemOwners, stored) {
+      for (node, mention) in owner.mentions where mention.stage != nil {
+        let one: Catalogue.Node = catalogue.nodes[node]
+        // An export imports whole, even if it has an item twice.
+        if ResourceID(one.id)?.isMadeHere == true || mention.hasID && one.bundle == nil && one.source == 0 { continue }
+        let number: ItemNumber = mention.numbers[0]
+        let copies: [Matcher.Item] = items.filter { $0.number.matches(number) }
+        let versions: [Int] = owner.mentions.filter { $1.stage != nil && $1.numbers[0].matches(number) }.map(\.node)
+        if !copies.isEmpty { storedItems[node] = copies }
+        catalogue.nodes[node].holder = versions.prefix { $0 != node }.last
+        if copies.isEmpty, one.bundle.map(messages.contains) == true,
+          versions.allSatisfy({ catalogue.mentions[$0]?.stage != .open })
+        {
+          unmatched.append(node)
+        }
+      }
+    }
+  }
+
+  /// Gives an item the record that its number means. Returns false if that leaves the decision to its id.
+  ///
+  /// - Parameter own: the record that its id means, if there is one.
+  mutating func takeItem(_ node: Int, own: ResourceID?) -> Bool {
+    guard let stage = catalogue.mentions[node]?.stage else { return false }
+    let one: Catalogue.Node = catalogue.nodes[node]
+    var copies: [Matcher.Item] = storedItems[node] ?? []
+    // Earlier releases stored a cancellation beside its item. It is the open one that must be stopped.
+    if stage != .open, copies.contains(where: { $0.stage == .open }) { copies.removeAll { $0.stage != .open } }
+    let stored: Matcher.Item? =
+      copies.first { $0.record == own } ?? copies.first { $0.content == one.content } ?? copies.first
+    var earlier: Int? = one.holder
+    while let other = earlier, catalogue.nodes[other].record == nil { earlier = catalogue.nodes[other].holder }
+    guard let record = stored?.record ?? earlier.flatMap({ catalogue.nodes[$0].record }), record != own else {
+      return false
+    }
+    catalogue.nodes[node].record = record
+    catalogue.nodes[node].isThere = stored != nil
+    catalogue.nodes[node].isIDTaken = own != nil || one.first.map { catalogue.nodes[$0].record != record } == true
+    // A message that is sent again differs in its references alone.
+    catalogue.nodes[node].isSettled =
+      one.isPlaceholder && one.content == (earlier.map { catalogue.nodes[$0].content } ?? stored?.content)
+    return true
+  }
+
+  /// See ``ItemMatcher/complete(_:_:)``.
+  func completeItems(_ writer: ImportWriter<Store>) async throws(ImportError) -> [Matcher.Note] {
+    guard !itemOwners.isEmpty else { return [] }
+    let matcher: Matcher = try await Matcher(encounters, options)
+    let reason: String = "its patient has no item with this number: nothing was stopped, and it is stored as it is"
+    let notes: [Matcher.Note] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
+      try await matcher.complete(part[0], writer)
+    }
+    return unmatched.map { Matcher.Note(node: $0, code: "noItem", reason: reason) } + notes
+  }
+}
