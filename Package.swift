@@ -140,7 +140,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests(
       "EncountersTests",
       [
-        "Encounters", "Simulator", "QuartetTesting", "QuartetClient", "Rights", "Gateway", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
+        "Encounters", "Import", "Simulator", "QuartetTesting", "QuartetClient", "Rights", "Gateway", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
       ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",

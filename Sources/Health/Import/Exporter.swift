@@ -103,20 +103,26 @@ public struct Exporter<Store: KeyValueStore> {
   private typealias Selected = (reference: String, bytes: [UInt8], json: JSONValue)
 
   /// - Parameter silent: the nations that have failed to answer, which are not waited for again.
-  private func export(_ rows: [KeyValue], of store: Store, _ silent: inout Set<Nation>, counting exported: inout Exported) async throws {
+  private func export(
+    _ rows: [KeyValue], of store: Store, _ silent: inout Set<Nation>, counting exported: inout Exported
+  ) async throws {
     let selected = try rows.compactMap { try select($0, in: exported.keyspace) }
     let (home, revision) = (Nation(store.name) ?? .england, exported.revision)
     var links = FetchedLinkRows(silent: silent)
     let standings = await links.standings(of: selected.map { ($0.json, home) }) { nation, keys in
       let source = nation == home ? store : otherKeyspace(nation)
-      return try? await source?.get(keys, asOf: nation == home ? revision : .zero, options: ReadOptions(timeout: timeout)).value
+      return try? await source?.get(
+        keys, asOf: nation == home ? revision : .zero, options: ReadOptions(timeout: timeout)
+      ).value
     }
     silent = links.silent.subtracting([home])
     for (resource, standing) in zip(selected, standings) {
       if standing == .unknown { onUnchecked(resource.reference) }
       // Line ends within a row would pass for other resources when the file is imported.
       var line = resource.bytes.contains(0x0A) ? resource.json.serialized() : resource.bytes
-      if standing.isMisleading, let subject = standing.subject { line = resource.json.naming(patient: subject).serialized() }
+      if standing.isMisleading, let subject = standing.subject {
+        line = resource.json.naming(patient: subject).serialized()
+      }
       try write(line + [0x0A])
       exported.count += 1
     }

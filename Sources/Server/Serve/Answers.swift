@@ -58,7 +58,9 @@ extension JSONValue {
   func naming(substanceOf warning: EncounterWarning) -> JSONValue {
     guard let substance = warning.substance else { return self }
     var named = self
-    named.setMember("extension", to: [["url": "https://quartet.example/StructureDefinition/substance", "valueString": .string(substance)]])
+    named.setMember(
+      "extension",
+      to: [["url": "https://quartet.example/StructureDefinition/substance", "valueString": .string(substance)]])
     return named
   }
 

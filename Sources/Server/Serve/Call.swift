@@ -64,7 +64,8 @@ struct Call: Sendable {
     func answer(_ store: GuardedStore, within timeout: Interval) async throws -> Reader.Answer {
       let ledger = Ledger(pass, pins: pins)
       let guarded = ledger.guarding(silent.isEmpty ? store : store.without(silent).erased)
-      let reader = Reader(call: self, unpinned: store, store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
+      let reader = Reader(
+        call: self, unpinned: store, store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
       var answer = try await ledger.whole { try await read(reader) }
       let disclosure = ledger.facts.withLock { $0.disclosure }
       answer.json = try await disclosure.apply(to: answer.json, of: self, in: store)

@@ -183,6 +183,7 @@ private final class TableWalk {
     try await expect(day, finds: slots)
     try await expect(day + "&status=free", finds: [slots[1]])
     try await expect("Appointment?holds-slot=\(slots[0])", finds: [first])
+    try await expect("Appointment?service=england/2000099999&date=ge2099-01-10T00:00:00Z", finds: [first])
     try await expect("Appointment?for-encounter=\(call)", finds: [first])
     try await expect("Appointment?patient=\(patient(of: call))", finds: [first])
     let second = try await run("\(first)/$rebookAppointment", ["slot": .string(slots[1]), "reason": "later"]).reference(

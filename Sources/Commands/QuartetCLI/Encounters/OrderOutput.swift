@@ -27,14 +27,17 @@ extension ListedOrder {
 
   var itemColumns: OrderColumns {
     let amount = json["dispenseRequest"]?["quantity"]
-    let quantity = amount?["value"]?.number.map { [$0.text, amount?["unit"]?.string].compactMap(\.self).joined(separator: " ") }
+    let quantity = amount?["value"]?.number.map {
+      [$0.text, amount?["unit"]?.string].compactMap(\.self).joined(separator: " ")
+    }
     func words(_ reference: JSONValue?) -> String? {
       (reference?["display"] ?? reference?["identifier"]?["value"] ?? reference?["reference"])?.string
     }
     let dosages = json.elements("dosageInstruction").compactMap { $0["text"]?.string }
     return [("number", json["groupIdentifier"]?["value"]?.string)] + patientColumns + [
       ("medicine", R4.MedicationRequest(json: json)?.medicine?.conceptText ?? words(json["medicationReference"])),
-      ("quantity", quantity), ("dosage", dosages.joined(separator: "; ").unlessBlank), ("prescriber", words(json["requester"])),
+      ("quantity", quantity), ("dosage", dosages.joined(separator: "; ").unlessBlank),
+      ("prescriber", words(json["requester"])),
     ]
   }
 }
@@ -67,7 +70,8 @@ extension EncounterDesk {
     let within = try invocation.interval("--within") ?? .seconds(86_400)
     let ids = try await store.appointments(
       ofService: try await healthcareService(invocation.required(0), timeout), at: nation,
-      from: invocation.has("--at") ? now : now.adding(seconds: -6 * 3_600), before: now.adding(seconds: within.milliseconds / 1_000),
+      from: invocation.has("--at") ? now : now.adding(seconds: -6 * 3_600),
+      before: now.adding(seconds: within.milliseconds / 1_000),
       limit: try limit() + 1, timeout: timeout)
     let orders = try await orders(R4.Appointment.type, Array(ids.prefix(try limit())))
     let hasMore = ids.count > (try limit())
@@ -76,9 +80,12 @@ extension EncounterDesk {
     for order in orders {
       let start = order.json["start"]?.string.flatMap { Instant($0) }
       let encounter = R4.Appointment(json: order.json)?.encounter.map { "Encounter/\($0)" }
-      let columns: OrderColumns = [("status", order.json["status"]?.string)] + order.patientColumns + [("encounter", encounter)]
+      let columns: OrderColumns =
+        [("status", order.json["status"]?.string)] + order.patientColumns + [("encounter", encounter)]
       table.add([order.id.text, start?.shown ?? Self.unknown] + columns.cells)
-      let row: JSONValue = ["appointment": .string("Appointment/\(order.id)"), "start": .text(start?.description) ?? .null]
+      let row: JSONValue = [
+        "appointment": .string("Appointment/\(order.id)"), "start": .text(start?.description) ?? .null,
+      ]
       rows.append(columns.added(to: row, of: order))
     }
     if invocation.isJSON {

@@ -56,7 +56,9 @@ extension EncounterDesk {
     }
     console.write(table.text)
     show(warnings)
-    for name in found.value.doubtful where !warnings.contains(where: { $0.about.first == name }) { console.say("warning: \(name) may be this patient's too") }
+    for name in found.value.doubtful where !warnings.contains(where: { $0.about.first == name }) {
+      console.say("warning: \(name) may be this patient's too")
+    }
     return report(silent: found.silent)
   }
 

@@ -78,7 +78,9 @@ struct FHIRExport {
       var (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
       gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
       for nation in nations {
-        parts.append(try await write({ client.keyspace("\($0)") }, of: nation, keys, asOf: revision, selection, to: file, after: parts))
+        parts.append(
+          try await write(
+            { client.keyspace("\($0)") }, of: nation, keys, asOf: revision, selection, to: file, after: parts))
       }
       return (parts, gaps)
     }
@@ -95,7 +97,8 @@ struct FHIRExport {
       // These reads have no bound on their age, or a long export would fail halfway.
       let pinned = LastKnownKeyspace(client.keyspace("\(nation)"), maxAge: Bounds.intervalMax, node: state.node)
       let asOf = revision == .zero ? state.revision : revision
-      var part = try await write({ $0 == nation ? pinned : keyspace($0) }, of: nation, keys, asOf: asOf, selection, to: file, after: parts)
+      var part = try await write(
+        { $0 == nation ? pinned : keyspace($0) }, of: nation, keys, asOf: asOf, selection, to: file, after: parts)
       part.stale = state
       parts.append(part)
     }
@@ -148,7 +151,9 @@ struct FHIRExport {
       warn(DamagedRow(key, of: nation))
     }
     let exported = try await exporter.export(store.store(of: nation), asOf: revision)
-    return Part(keyspace: exported.keyspace, revision: exported.revision, count: exported.count, isWhole: isWhole, unchecked: unchecked)
+    return Part(
+      keyspace: exported.keyspace, revision: exported.revision, count: exported.count, isWhole: isWhole,
+      unchecked: unchecked)
   }
 
   private func selection<Store>(
@@ -170,7 +175,12 @@ struct FHIRExport {
       Set($0.map { "\($0.type)/\($0.id)" })
     }
     let all = subjects + [.patient(patient, near: .england)]
-    return (selection, Gaps(doubtful: found.value.doubtful + found.value.warnings.compactMap(\.about.first), silent: found.silent, subjects: all))
+    return (
+      selection,
+      Gaps(
+        doubtful: found.value.doubtful + found.value.warnings.compactMap(\.about.first), silent: found.silent,
+        subjects: all)
+    )
   }
 
   /// The record that an option names.
@@ -200,7 +210,9 @@ struct FHIRExport {
         invocation.console.say(
           "warning: \(one) is left out: it may be this patient's, but is on no record that was merged with this one")
       }
-      for one in unchecked { invocation.console.say("warning: \(one) may name the wrong patient, because its call could not be read") }
+      for one in unchecked {
+        invocation.console.say("warning: \(one) may name the wrong patient, because its call could not be read")
+      }
       for nation in gaps.silent { invocation.console.say("This may not be all: \(nation) did not answer") }
       if invocation.recordsReads, !gaps.isRecorded {
         invocation.console.say("warning: this export may not be in the record of reads")

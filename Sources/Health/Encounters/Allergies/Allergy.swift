@@ -36,7 +36,9 @@ extension R4 {
     }
 
     /// SNOMED CT's codes for no known allergy: at all, or to drugs, food, the environment or latex.
-    private static let absences: Set<String> = ["716186003", "409137002", "429625007", "428607008", "716184000", "160244002"]
+    private static let absences: Set<String> = [
+      "716186003", "409137002", "429625007", "428607008", "716184000", "160244002",
+    ]
 
     private var statesAbsence: Bool {
       let codes = json["code"]?.codes ?? []

@@ -2,20 +2,24 @@ import QuartetBase
 import QuartetJSON
 
 extension RecordEntry {
-  var activeAllergy: R4.AllergyIntolerance? { R4.AllergyIntolerance(json: resource.json).flatMap { $0.isActive ? $0 : nil } }
+  var activeAllergy: R4.AllergyIntolerance? {
+    R4.AllergyIntolerance(json: resource.json).flatMap { $0.isActive ? $0 : nil }
+  }
 
   /// It is nil unless the resource is an active allergy.
   var possibleAllergyWarning: EncounterWarning? {
     guard activeAllergy != nil else { return nil }
     return warning(
       .possibleAllergy,
-      "another record that may be this patient's has an active allergy: ask the patient, and link or merge if it is theirs")
+      "another record that may be this patient's has an active allergy: ask the patient, and link or merge if it is theirs"
+    )
   }
 
   /// Returns a warning of this allergy that names its substance.
   func warning(_ code: EncounterWarning.Code, _ message: String) -> EncounterWarning {
     let record = code == .possibleAllergy ? ["\(R4.Patient.type)/\(owner)"] : []
-    var warning = EncounterWarning(code, message + (isHidden ? ". That record is restricted" : ""), about: [reference] + record)
+    var warning = EncounterWarning(
+      code, message + (isHidden ? ". That record is restricted" : ""), about: [reference] + record)
     if !isHidden { warning.name(substanceOf: resource.json, on: owner) }
     return warning
   }

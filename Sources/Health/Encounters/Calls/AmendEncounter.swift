@@ -42,7 +42,8 @@ public struct AmendEncounter: EncounterOperation {
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let loaded = try view.subject(R4.Encounter.self, encounter)
     guard loaded.resource.status?.isTerminal == false else {
-      throw .refused(EncounterError(.invalidTransition, "the call has ended: reopen it, and amend that", about: [loaded.reference]))
+      throw .refused(
+        EncounterError(.invalidTransition, "the call has ended: reopen it, and amend that", about: [loaded.reference]))
     }
     view.note(encounter: encounter, patient: loaded.resource.patient)
     var arranged = Arranged(encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version))
@@ -93,7 +94,9 @@ extension DecisionView {
   }
 
   /// Returns the call with a new place. That the old place was safe says nothing about it, but a danger may move along.
-  mutating func moving(_ call: Loaded<R4.Encounter>, to id: ResourceID, _ location: R4.Location, isKnownMove: Bool = false)
+  mutating func moving(
+    _ call: Loaded<R4.Encounter>, to id: ResourceID, _ location: R4.Location, isKnownMove: Bool = false
+  )
     throws(DecisionStop) -> R4.Encounter
   {
     var moved = call.resource

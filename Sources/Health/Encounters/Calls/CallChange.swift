@@ -38,7 +38,9 @@ extension DecisionView {
     try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })
     var changed: [VersionedID] = []
     for id in ids {
-      guard let task = try loadUnlessDamaged(R4.Task.self, id), let version = try apply(change, to: task) else { continue }
+      guard let task = try loadUnlessDamaged(R4.Task.self, id), let version = try apply(change, to: task) else {
+        continue
+      }
       changed.append(version)
     }
     if !change.isAmendment, !changed.isEmpty {
@@ -55,7 +57,9 @@ extension DecisionView {
     {
       return row.entries
     }
-    warnings.append(EncounterWarning(.notUpdated, "the call's other tasks in '\(nation)' could not be read, and may lack this change"))
+    warnings.append(
+      EncounterWarning(.notUpdated, "the call's other tasks in '\(nation)' could not be read, and may lack this change")
+    )
     return []
   }
 
@@ -76,14 +80,18 @@ extension DecisionView {
     guard let priority = change.priority, priority.rank < task.resource.rank ?? .max else {
       return isNews ? try update(task, task.resource) : nil
     }
-    guard task.resource.kind == .callback else { return try reprioritise(task, to: priority, reason: CallChange.reason) }
-    return try raiseCallback(task, to: priority, rank: priority.rank, deadline: priority.targetSeconds.map { at.adding(seconds: $0) })
+    guard task.resource.kind == .callback else {
+      return try reprioritise(task, to: priority, reason: CallChange.reason)
+    }
+    return try raiseCallback(
+      task, to: priority, rank: priority.rank, deadline: priority.targetSeconds.map { at.adding(seconds: $0) })
   }
 
   /// A task with a unit is in no queue, so no feed reports its changes.
   mutating func warnOfCrew(on task: Loaded<R4.Task>) {
     guard task.resource.lead != nil else { return }
-    warnings.append(EncounterWarning(.tellCrew, "a unit has been sent already: have its crew told", about: [task.reference]))
+    warnings.append(
+      EncounterWarning(.tellCrew, "a unit has been sent already: have its crew told", about: [task.reference]))
   }
 
   /// A place that is damaged, or at home in another nation, counts as another place.
@@ -98,7 +106,9 @@ extension DecisionView {
   mutating func record(_ place: ResourceID, inRequestOf task: R4.Task) throws(DecisionStop) {
     guard let request = try serviceRequest(of: task), request.resource.places.first != place else { return }
     var changed = request.resource
-    changed.json.setMember("locationReference", to: .array([.reference(R4.Location.type, place)] + changed.json.elements("locationReference")))
+    changed.json.setMember(
+      "locationReference",
+      to: .array([.reference(R4.Location.type, place)] + changed.json.elements("locationReference")))
     try update(request, changed)
   }
 
@@ -121,7 +131,9 @@ extension DecisionView {
 extension CallChange {
   fileprivate func concerns(_ entry: SharedRow.Entry) -> Bool {
     if entry.value.string == R4.Task.Kind.callback.rawValue { return concernsCallbacks }
-    if let own, entry.id == own.task.text || HandedOver(entry.value).map({ $0.need == own.need }) == true { return false }
+    if let own, entry.id == own.task.text || HandedOver(entry.value).map({ $0.need == own.need }) == true {
+      return false
+    }
     return priority?.isAmbulance ?? true
   }
 }
@@ -140,7 +152,8 @@ extension R4.Location {
 extension EncounterWarning {
   fileprivate static func notUpdated(_ task: ResourceID) -> EncounterWarning {
     EncounterWarning(
-      .notUpdated, "a task of the call may lack this change, as it is beyond your roles or in another nation: ring its service",
+      .notUpdated,
+      "a task of the call may lack this change, as it is beyond your roles or in another nation: ring its service",
       about: ["\(R4.Task.type)/\(task)"])
   }
 }

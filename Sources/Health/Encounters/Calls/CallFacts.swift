@@ -15,7 +15,8 @@ public struct SceneSafety: Hashable, Sendable, Encodable {
   package var words: String { (isSafe ? "The scene is safe" : "The scene is unsafe") + (text.map { ": \($0)" } ?? "") }
 
   var concept: JSONValue {
-    var concept = JSONValue.concept(Self.system, isSafe ? "S" : "U", isSafe ? "The Scene is safe" : "The Scene is unsafe")
+    var concept = JSONValue.concept(
+      Self.system, isSafe ? "S" : "U", isSafe ? "The Scene is safe" : "The Scene is unsafe")
     concept.setMember("text", to: .text(text?.unlessBlank))
     return concept
   }
@@ -56,17 +57,26 @@ extension R4.Encounter {
     }
   }
 
-  mutating func setPlace(_ id: ResourceID) { json.setExtension(Self.placeURL, "valueReference", .reference(R4.Location.type, id)) }
+  mutating func setPlace(_ id: ResourceID) {
+    json.setExtension(Self.placeURL, "valueReference", .reference(R4.Location.type, id))
+  }
   mutating func setTelephone(_ number: String) { json.setExtension(Self.telephoneURL, "valueString", .string(number)) }
-  mutating func setScene(_ scene: SceneSafety?) { json.setExtension(Self.sceneURL, "valueCodeableConcept", scene?.concept) }
+  mutating func setScene(_ scene: SceneSafety?) {
+    json.setExtension(Self.sceneURL, "valueCodeableConcept", scene?.concept)
+  }
 
   mutating func addNote(_ text: String, by author: String, at time: Instant) {
-    let note = JSONValue.object(present: ["authorString": .text(author.unlessBlank), "time": .instant(time), "text": .string(text)])
-    json.setMember("extension", to: .array(json.elements("extension") + [["url": .string(Self.noteURL), "valueAnnotation": note]]))
+    let note = JSONValue.object(present: [
+      "authorString": .text(author.unlessBlank), "time": .instant(time), "text": .string(text),
+    ])
+    json.setMember(
+      "extension", to: .array(json.elements("extension") + [["url": .string(Self.noteURL), "valueAnnotation": note]]))
   }
 }
 
 extension JSONValue {
   /// The places of the patient that a call or a request for help names.
-  package var patientPlaces: [ResourceID] { R4.ServiceRequest(json: self)?.places ?? [R4.Encounter(json: self)?.place].compactMap(\.self) }
+  package var patientPlaces: [ResourceID] {
+    R4.ServiceRequest(json: self)?.places ?? [R4.Encounter(json: self)?.place].compactMap(\.self)
+  }
 }

@@ -15,7 +15,9 @@ struct CallParts {
   func has(_ type: String) -> Bool { read.contains { $0.type == type } || unread.contains { $0.type == type } }
 
   func warnings(ofSilence code: EncounterWarning.Code, _ consequence: String) -> [EncounterWarning] {
-    silent.map { EncounterWarning(code, "'\($0)' does not answer, or your roles may not look there, so \(consequence)") }
+    silent.map {
+      EncounterWarning(code, "'\($0)' does not answer, or your roles may not look there, so \(consequence)")
+    }
   }
 }
 
@@ -23,7 +25,8 @@ extension StoredJSON {
   var reference: String { "\(type)/\(id)" }
 
   var isOpenOrder: Bool {
-    CallParts.orderTypes.contains(type) && ["active", "on-hold", "booked", "arrived", "checked-in"].contains(json["status"]?.string)
+    CallParts.orderTypes.contains(type)
+      && ["active", "on-hold", "booked", "arrived", "checked-in"].contains(json["status"]?.string)
   }
 }
 
@@ -66,9 +69,13 @@ extension EncounterStore {
     -> [EncounterWarning]
   {
     let parts = await callParts(of: encounter, types: types, clock)
-    let groups = [(parts.read.filter(\.isOpenOrder).map(\.reference), "still stands"), (parts.unread.map(\.description), "may still stand")]
+    let groups = [
+      (parts.read.filter(\.isOpenOrder).map(\.reference), "still stands"),
+      (parts.unread.map(\.description), "may still stand"),
+    ]
     return groups.filter { !$0.0.isEmpty }.map { about, state in
-      EncounterWarning(.orderStands, "\(cause), and an order of it \(state): have it cancelled unless it is still meant", about: about)
+      EncounterWarning(
+        .orderStands, "\(cause), and an order of it \(state): have it cancelled unless it is still meant", about: about)
     } + parts.warnings(ofSilence: .orderStands, "an order may still stand there")
   }
 }

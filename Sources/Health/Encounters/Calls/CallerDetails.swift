@@ -29,8 +29,12 @@ struct CallerDetails {
         alone.setMember(member.name, to: member.value.array == nil ? value : [value])
         return Self.isStorable(value) && isValid(alone)
       }
-      if kept.count < given.count { warn("'Patient.\(member.name)' is malformed or too long, and was not stored whole: ask the caller again") }
-      if let first = kept.first { patient.json.setMember(member.name, to: member.value.array == nil ? first : .array(kept)) }
+      if kept.count < given.count {
+        warn("'Patient.\(member.name)' is malformed or too long, and was not stored whole: ask the caller again")
+      }
+      if let first = kept.first {
+        patient.json.setMember(member.name, to: member.value.array == nil ? first : .array(kept))
+      }
     }
   }
 
@@ -65,7 +69,9 @@ struct CallerDetails {
   mutating func dropVerification() {
     guard patient.allNumbers.contains(where: \.isVerified) else { return }
     var identifiers = patient.json.elements("identifier")
-    for place in identifiers.indices { identifiers[place].setExtension(Vocabulary.numberVerification, "valueCodeableConcept", nil) }
+    for place in identifiers.indices {
+      identifiers[place].setExtension(Vocabulary.numberVerification, "valueCodeableConcept", nil)
+    }
     patient.json.setMember("identifier", to: .array(identifiers))
     warn("the patient's number is stored as not verified, because another record may have it")
   }
@@ -73,11 +79,13 @@ struct CallerDetails {
   /// Names the details that the record in use lacks, or has otherwise.
   func warnings(beside record: R4.Patient, _ id: ResourceID) -> [EncounterWarning] {
     let labels = ["given name", "family name", "date of birth", "gender", "postcode"]
-    let new = zip(labels, zip(patient.spelled.fields, record.spelled.fields)).filter { _, fields in
-      fields.0.map { Set($0.texts).isDisjoint(with: fields.1?.texts ?? []) } ?? false
-    }.map(\.0) + patient.alerts(missingIn: record).map { "'\($0)'" }
+    let new =
+      zip(labels, zip(patient.spelled.fields, record.spelled.fields)).filter { _, fields in
+        fields.0.map { Set($0.texts).isDisjoint(with: fields.1?.texts ?? []) } ?? false
+      }.map(\.0) + patient.alerts(missingIn: record).map { "'\($0)'" }
     guard !new.isEmpty else { return [] }
-    let text = "the patient is on record, and these details were not stored: \(new.joined(separator: ", ")). Amend the record if they are right"
+    let text =
+      "the patient is on record, and these details were not stored: \(new.joined(separator: ", ")). Amend the record if they are right"
     return [EncounterWarning(.factsLeftOut, text, about: ["\(R4.Patient.type)/\(id)"])]
   }
 

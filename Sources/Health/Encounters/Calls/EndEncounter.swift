@@ -140,8 +140,11 @@ extension CancelEncounter: FollowedUp {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
     if performed.takeUnfinished() {
-      if let duplicateOf { performed.warnings += await store.raise(duplicateOf, toDuplicate: encounter, request, clock) }
-      performed.warnings += await store.warnings(ofOrdersIn: encounter, types: CallParts.orderTypes, although: "the call is cancelled", clock)
+      if let duplicateOf {
+        performed.warnings += await store.raise(duplicateOf, toDuplicate: encounter, request, clock)
+      }
+      performed.warnings += await store.warnings(
+        ofOrdersIn: encounter, types: CallParts.orderTypes, although: "the call is cancelled", clock)
     }
     await store.takeBackWarnings(ofEnded: encounter, clock, &performed.warnings)
   }

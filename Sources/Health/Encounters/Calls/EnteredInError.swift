@@ -239,7 +239,9 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
   private func stopMessages(_ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
     var warnings: [EncounterWarning] = []
     for (id, json) in parts {
-      guard let message = R4.Communication(json: json), message.channel == .postEvent, json["topic"] == nil else { continue }
+      guard let message = R4.Communication(json: json), message.channel == .postEvent, json["topic"] == nil else {
+        continue
+      }
       let about = ["\(R4.Communication.type)/\(id)"]
       if message.status == .preparation {
         let error = await failure(of: GiveUpMessage(id, reason: Self.reason), R4.Communication.type, id)

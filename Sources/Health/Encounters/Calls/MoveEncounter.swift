@@ -54,7 +54,8 @@ public struct TransferCare: EncounterOperation {
     request.json.setMember("reasonCode", to: [["text": .string(reason)]])
     var changed = loaded.resource
     changed.setService(service)
-    let work = view.request.isMinimal ? [] : try view.row(Keys.openWork(encounter)).flatMap { SharedRow($0) }?.entries ?? []
+    let work =
+      view.request.isMinimal ? [] : try view.row(Keys.openWork(encounter)).flatMap { SharedRow($0) }?.entries ?? []
     if !work.isEmpty {
       view.warnings.append(
         EncounterWarning(

@@ -36,10 +36,12 @@ extension DecisionView {
         warnings.append(.notRaised("'\(priority.code)' is no priority of an ambulance", about: [task.reference]))
       }
     }
-    if priority.isAmbulance, !entries.isEmpty, entries.allSatisfy({ $0.value.string == R4.Task.Kind.callback.rawValue }) {
+    if priority.isAmbulance, !entries.isEmpty, entries.allSatisfy({ $0.value.string == R4.Task.Kind.callback.rawValue })
+    {
       warnings.append(
         EncounterWarning(
-          .noAmbulance, "only a callback is open, and triage sends no ambulance: request one", about: ["\(R4.Encounter.type)/\(encounter)"]))
+          .noAmbulance, "only a callback is open, and triage sends no ambulance: request one",
+          about: ["\(R4.Encounter.type)/\(encounter)"]))
     }
     return raised
   }

@@ -47,13 +47,17 @@ public struct TakeCall: EncounterOperation {
     } else {
       if view.request.isMinimal || found.isNumberTaken || !found.isWhole { details.dropVerification() }
       if PersonIdentity(patient: patient.json).isKnown || !details.warnings.isEmpty {
-        let cause = found.isWhole && found.certain == nil ? "no record is certainly the patient's" : "not all records could be searched"
-        view.warnings.append(EncounterWarning(.newRecord, "\(cause), so a new one was made: link the call if you find the patient"))
+        let cause =
+          found.isWhole && found.certain == nil
+          ? "no record is certainly the patient's" : "not all records could be searched"
+        view.warnings.append(
+          EncounterWarning(.newRecord, "\(cause), so a new one was made: link the call if you find the patient"))
       }
     }
     let others = ([found.certain].compactMap(\.self) + found.others).filter { $0 != certain }
     if !others.isEmpty {
-      let text = "these records may be the patient's: check the details, and \(certain == nil ? "link the call" : "merge them") if so"
+      let text =
+        "these records may be the patient's: check the details, and \(certain == nil ? "link the call" : "merge them") if so"
       view.warnings.append(EncounterWarning(.possibleRecord, text, about: others.map { "\(R4.Patient.type)/\($0)" }))
     }
     view.warnings += details.warnings + found.alerts
@@ -87,7 +91,9 @@ extension TakeCall: Prepared, Reducible {
     return prepared
   }
 
-  private static func search<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline) async -> Found {
+  private static func search<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline) async
+    -> Found
+  {
     var reader = RecordReader(store) { clock.rest }
     // A wrongly traced number must not hide the records that the other details lead to.
     var untraced = CallerDetails(patient) { _ in true }
@@ -100,6 +106,7 @@ extension TakeCall: Prepared, Reducible {
     return Found(
       certain: chosen?.id, others: others.map(\.record.id),
       alerts: others.flatMap { EncounterWarning.of($0.record.resource.alerts, inLookalike: $0.record.id) },
-      isNumberTaken: related.contains { !identity.verified.isDisjoint(with: $0.record.identity.verified) }, isWhole: true)
+      isNumberTaken: related.contains { !identity.verified.isDisjoint(with: $0.record.identity.verified) },
+      isWhole: true)
   }
 }

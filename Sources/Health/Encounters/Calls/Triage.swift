@@ -110,7 +110,8 @@ extension SetDisposition: FollowedUp {
     let told = await store.passOn(
       priority, place: nil, reason: Self.raisingReason, isEndNews: false, request, clock, warnings: &performed.warnings)
     if performed.takeUnfinished() {
-      performed.warnings += await store.warnings(ofOrdersIn: encounter, types: [R4.Appointment.type], although: CallChange.reason, clock)
+      performed.warnings += await store.warnings(
+        ofOrdersIn: encounter, types: [R4.Appointment.type], although: CallChange.reason, clock)
     }
     let raised = performed.result.raisedTasks
     performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in

@@ -64,7 +64,9 @@ struct Facts {
     {
       described = reference
     }
-    if let encounter = json.encounterReferred, let named = PatientReference(in: json) { partOfCall = (encounter, named.json) }
+    if let encounter = json.encounterReferred, let named = PatientReference(in: json) {
+      partOfCall = (encounter, named.json)
+    }
     if json.isMarkedWithItsEncounter, !json.isEnteredInError { unmarkedPartOf = json.encounterReferred }
     switch type {
     case R4.Slot.type:

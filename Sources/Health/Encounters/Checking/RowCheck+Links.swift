@@ -25,7 +25,9 @@ extension CheckedRows: LinkRows {
     return oldHead(name, version, of: nation)?.head
   }
 
-  mutating func operation(of request: Identifier, in nation: Nation) -> String? { record(request, of: nation)?.operation }
+  mutating func operation(of request: Identifier, in nation: Nation) -> String? {
+    record(request, of: nation)?.operation
+  }
 
   mutating func successor(of patient: ResourceID, in nation: Nation) -> ResourceID? {
     body(ResourceName(type: R4.Patient.type, id: patient), of: nation)?.facts.successor

@@ -34,7 +34,8 @@ struct PassOnToTask: EncounterOperation {
     }
     let unchanged = VersionedID(type: R4.Task.type, id: task, version: loaded.version)
     return PassedOn(
-      task: priority != nil && loaded.resource == stored ? unchanged : try view.update(loaded, loaded.resource), wasRaised: false)
+      task: priority != nil && loaded.resource == stored ? unchanged : try view.update(loaded, loaded.resource),
+      wasRaised: false)
   }
 
   /// A request may be repeated after a later one. The task's request lists all places, the latest first.
@@ -109,8 +110,12 @@ extension EncounterStore {
   }
 
   /// Tells the tasks that ``DecisionView/spread(_:in:)`` could not change.
-  func spread(_ priority: Priority?, place: ResourceID?, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]) async {
-    _ = await passOn(priority, place: place, reason: CallChange.reason, isEndNews: false, request, clock, code: .notUpdated, warnings: &warnings)
+  func spread(
+    _ priority: Priority?, place: ResourceID?, _ request: Request, _ clock: Deadline, warnings: inout [EncounterWarning]
+  ) async {
+    _ = await passOn(
+      priority, place: place, reason: CallChange.reason, isEndNews: false, request, clock, code: .notUpdated,
+      warnings: &warnings)
   }
 
   /// Returns nil if the task has ended without a successor.

@@ -47,7 +47,8 @@ public struct RequestAmbulance: EncounterOperation {
       change.place = (place, location)
       // A call that was never amended keeps its places in its requests alone.
       if loaded.resource.place != nil || loaded.resource.scene?.isSafe == true {
-        arranged.encounter = try view.update(loaded, try view.moving(loaded, to: place, location, isKnownMove: arranged.wasMerged))
+        arranged.encounter = try view.update(
+          loaded, try view.moving(loaded, to: place, location, isKnownMove: arranged.wasMerged))
       }
     }
     try view.spread(change, in: encounter)
@@ -55,14 +56,18 @@ public struct RequestAmbulance: EncounterOperation {
   }
 
   /// Returns the place for a new task.
-  private func firstPlace(_ view: inout DecisionView, _ call: Loaded<R4.Encounter>) throws(DecisionStop) -> VersionedID {
+  private func firstPlace(_ view: inout DecisionView, _ call: Loaded<R4.Encounter>) throws(DecisionStop) -> VersionedID
+  {
     guard location.isEmpty else { return try view.createInMinute(location, role: "location") }
     if let known = try view.place(of: call) { return VersionedID(type: R4.Location.type, id: known, version: 1) }
-    view.warnings.append(EncounterWarning(.incomplete, "the request has no address: amend the call", about: [call.reference]))
+    view.warnings.append(
+      EncounterWarning(.incomplete, "the request has no address: amend the call", about: [call.reference]))
     return try view.createInMinute(location, role: "location")
   }
 
-  private func arrange(_ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, _ isRaise: inout Bool) throws(DecisionStop) -> Arranged {
+  private func arrange(_ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, _ isRaise: inout Bool)
+    throws(DecisionStop) -> Arranged
+  {
     if let holder = try view.row(Keys.task(ofNeed: need, encounter: encounter)) {
       return try merge(&view, loaded, into: String(decoding: holder, as: UTF8.self), &isRaise)
     }

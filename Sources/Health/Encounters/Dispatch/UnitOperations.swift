@@ -83,7 +83,8 @@ public struct UpdateUnitStatus: EncounterOperation {
     try requireForward(from: loaded.resource.unitStatus, of: loaded.reference)
     if status == .clear, let passed = try view.passLead(of: loaded) { return passed }
     if status == .clear, !loaded.resource.hasReachedPatient {
-      let text = "the task is completed, though no unit was on scene: request another ambulance if the patient still needs one. "
+      let text =
+        "the task is completed, though no unit was on scene: request another ambulance if the patient still needs one. "
         + "To divert a unit and keep the call's place, reject the task instead"
       view.warnings.append(EncounterWarning(.notReached, text, about: [loaded.reference]))
     }

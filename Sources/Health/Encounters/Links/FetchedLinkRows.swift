@@ -74,7 +74,9 @@ package struct FetchedLinkRows: LinkRows, Sendable {
     }
   }
 
-  package mutating func standings(of resources: [(json: JSONValue, nation: Nation)], reading read: Read) async -> [LinkStanding] {
+  package mutating func standings(of resources: [(json: JSONValue, nation: Nation)], reading read: Read) async
+    -> [LinkStanding]
+  {
     await answer({ rows in resources.map { rows.standingUnlessSilent(of: $0.json, in: $0.nation) } }, reading: read)
   }
 
@@ -87,7 +89,9 @@ package struct FetchedLinkRows: LinkRows, Sendable {
       let addresses = links.takeLacking().flatMap { nation, keys in keys.map { RowAddress(nation, $0) } }
       try view.needEvidence(addresses, mustAnswer: false)
       for address in addresses {
-        guard case .row(let bytes) = try view.elsewhere(address.nation, address.key, mustAnswer: false) else { continue }
+        guard case .row(let bytes) = try view.elsewhere(address.nation, address.key, mustAnswer: false) else {
+          continue
+        }
         links.rows.updateValue(bytes, forKey: address)
       }
       links.silent.formUnion(view.unheardNations)

@@ -83,11 +83,13 @@ extension LinkStanding {
     switch self {
     case .asNamed: return nil
     case .unknown:
-      return EncounterWarning(.unchecked, "its call could not be read, and may have another patient now: check who it is for", about: [name])
+      return EncounterWarning(
+        .unchecked, "its call could not be read, and may have another patient now: check who it is for", about: [name])
     case .linkedAway(let subject, _):
       let others = [subject["reference"]?.string, resource.encounterReferred.map { "\(R4.Encounter.type)/\($0)" }]
       return EncounterWarning(
-        .relinked, "it was made for another record, and its call has since been linked to this patient: check who it is for",
+        .relinked,
+        "it was made for another record, and its call has since been linked to this patient: check who it is for",
         about: [name] + others.compactMap(\.self))
     }
   }
@@ -107,7 +109,9 @@ extension EncounterStore {
       var range = Keys.requests
       while true {
         let page = try await reading { () async throws(QuartetError) in
-          try await store(of: nation).range(RangeQuery(range: range, limit: 500), options: ReadOptions(timeout: timeout)).value
+          try await store(of: nation).range(
+            RangeQuery(range: range, limit: 500), options: ReadOptions(timeout: timeout)
+          ).value
         }
         for record in page.items.compactMap(\.json) where record["operation"]?.string == LinkPatient.name {
           guard let call = record["encounter"]?.string.flatMap({ ResourceID($0, at: nation) }) else { continue }
@@ -126,6 +130,8 @@ extension EncounterStore {
   private func isLinkUnfinished(of encounter: ResourceID, _ clock: Deadline) async -> Bool {
     let parts = await callParts(of: encounter, clock)
     guard parts.unread.isEmpty, parts.silent.isEmpty else { return true }
-    return await standings(of: parts.read.map { ($0.json, $0.nation) }, clock).contains { $0.isMisleading || $0 == .unknown }
+    return await standings(of: parts.read.map { ($0.json, $0.nation) }, clock).contains {
+      $0.isMisleading || $0 == .unknown
+    }
   }
 }

@@ -46,7 +46,8 @@ public struct LinkPatient: EncounterOperation {
     if let earlier, let record = try view.load(R4.Patient.self, earlier) {
       try warn(of: record, isMerged: placeholder != nil, beside: identified, &view)
     }
-    let verdict = try view.recordCall(of: identified, patient, by: encounter, since: since ?? loaded.resource.start ?? view.at)
+    let verdict = try view.recordCall(
+      of: identified, patient, by: encounter, since: since ?? loaded.resource.start ?? view.at)
     // A duplicate does not count, and a call that was reopened counts as its continuation.
     if since == nil, loaded.resource.status?.isTerminal == true { _ = try view.forgetCall(encounter) }
     var changed = loaded.resource
@@ -88,7 +89,9 @@ public struct LinkPatient: EncounterOperation {
     let hasEnded = loaded.resource.status == .finished || loaded.resource.status == .cancelled
     if !hasEnded { _ = try view.encounter(encounter, .arrange) }
     func refusal(_ code: EncounterError.Code, _ state: String) -> DecisionStop {
-      .refused(EncounterError(code, "the encounter \(state): give a reason to link it all the same", about: [loaded.reference]))
+      .refused(
+        EncounterError(code, "the encounter \(state): give a reason to link it all the same", about: [loaded.reference])
+      )
     }
     if hasEnded, reason?.unlessBlank == nil { throw refusal(.invalidTransition, "has ended") }
     guard let before = loaded.resource.patient else { return loaded }
@@ -101,7 +104,9 @@ public struct LinkPatient: EncounterOperation {
   }
 
   /// With a reason, the caller has said that an earlier record of its own standing is another person's.
-  private func warn(of earlier: Loaded<R4.Patient>, isMerged: Bool, beside identified: R4.Patient, _ view: inout DecisionView)
+  private func warn(
+    of earlier: Loaded<R4.Patient>, isMerged: Bool, beside identified: R4.Patient, _ view: inout DecisionView
+  )
     throws(DecisionStop)
   {
     let isCaller = try opening(&view, with: earlier.id) == encounter || isMerged
@@ -110,13 +115,15 @@ public struct LinkPatient: EncounterOperation {
     if isCaller, !isMerged, earlier.resource.isActive {
       view.warnings.append(
         EncounterWarning(
-          .notMerged, "the record that was made with the call stays: merge it into the patient's if it is the same person's",
+          .notMerged,
+          "the record that was made with the call stays: merge it into the patient's if it is the same person's",
           about: [earlier.reference]))
     }
     for alert in earlier.resource.alerts(missingIn: identified) {
       view.warnings.append(
         EncounterWarning(
-          .alertChanged, "the earlier record says '\(alert)', and this one does not: merge them if they are one person's",
+          .alertChanged,
+          "the earlier record says '\(alert)', and this one does not: merge them if they are one person's",
           about: [earlier.reference]))
     }
   }

@@ -45,7 +45,9 @@ extension LinkRows {
 
   /// Returns the links of a call, oldest first, or nil if its history is damaged.
   mutating func links(of encounter: ResourceID, in nation: Nation) -> [CallLink]? {
-    guard let last = head(of: encounter, version: nil, in: nation)?.version, last <= Self.versionsMax else { return nil }
+    guard let last = head(of: encounter, version: nil, in: nation)?.version, last <= Self.versionsMax else {
+      return nil
+    }
     let versions = (1...last).map { $0 == last ? nil : $0 }
     let subjects = versions.map { subject(of: encounter, version: $0, in: nation) }
     let heads = versions.compactMap { head(of: encounter, version: $0, in: nation) }
@@ -59,13 +61,17 @@ extension LinkRows {
   }
 
   mutating func standing(of resource: JSONValue, in nation: Nation) -> LinkStanding {
-    guard let encounter = resource.encounterReferred, let named = PatientReference(in: resource) else { return .asNamed }
+    guard let encounter = resource.encounterReferred, let named = PatientReference(in: resource) else {
+      return .asNamed
+    }
     return standing(of: named.json, in: encounter, near: nation)
   }
 
   /// - Parameter named: the Reference by which a resource of `nation` names its patient.
   mutating func standing(of named: JSONValue, in encounter: ResourceID, near nation: Nation) -> LinkStanding {
-    guard let (subject, home) = call(encounter, near: nation), !named.namesSamePatient(as: subject) else { return .asNamed }
+    guard let (subject, home) = call(encounter, near: nation), !named.namesSamePatient(as: subject) else {
+      return .asNamed
+    }
     guard let links = links(of: encounter, in: home) else { return .unknown }
     guard !links.isEmpty else { return .asNamed }
     let records = merges(from: named, near: nation)

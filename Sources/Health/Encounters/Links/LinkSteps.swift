@@ -27,8 +27,11 @@ struct LinkSteps<Store: KeyValueStore> {
     let (store, encounter, clock) = (store, encounter, clock)
     let read: FetchedLinkRows.Read = { await store.linkRows($1, of: $0, clock) }
     var rows = FetchedLinkRows()
-    guard let links = await rows.answer({ $0.links(of: encounter, in: home) }, reading: read), rows.silent.isEmpty else {
-      return warn("the call could not be read, so its orders and findings may name the earlier patient: repeat the request", ["\(R4.Encounter.type)/\(encounter)"])
+    guard let links = await rows.answer({ $0.links(of: encounter, in: home) }, reading: read), rows.silent.isEmpty
+    else {
+      return warn(
+        "the call could not be read, so its orders and findings may name the earlier patient: repeat the request",
+        ["\(R4.Encounter.type)/\(encounter)"])
     }
     guard let link = links.last else { return }
     self.link = link
@@ -62,7 +65,11 @@ struct LinkSteps<Store: KeyValueStore> {
       let id = ResourceID(home: encounter.home ?? .england, request: link.request, role: "message about \(name)")
       guard !(parts.read.map(\.id) + parts.unread.map(\.id)).contains(id) else { continue }
       let recipient = await recipient(of: name, live.first { $0.reference == "\(name)" })
-      steps.append(("\(name)", TellOfLink(encounter: encounter, type: name.type, order: name.id, message: id, recipient: recipient)))
+      steps.append(
+        (
+          "\(name)",
+          TellOfLink(encounter: encounter, type: name.type, order: name.id, message: id, recipient: recipient)
+        ))
     }
     let failures = await perform(steps, link)
     warn("the pharmacy or clinic has no message about the new patient: ring it", failures.keys.sorted())
@@ -72,7 +79,9 @@ struct LinkSteps<Store: KeyValueStore> {
   /// If the caller's roles may not read who has the order, the message's sender must look that up.
   private func recipient(of name: ResourceName, _ order: StoredJSON?) async -> JSONValue {
     guard name.type == R4.Appointment.type else {
-      if let pharmacy = order.flatMap({ R4.MedicationRequest(json: $0.json) })?.pharmacy { return .organisation(pharmacy) }
+      if let pharmacy = order.flatMap({ R4.MedicationRequest(json: $0.json) })?.pharmacy {
+        return .organisation(pharmacy)
+      }
       let earlier = parts.read.filter { $0.json["about"]?[0]?.referenced(name.type) == name.id }
       return earlier.compactMap { $0.json["recipient"]?[0] }.first ?? ["display": "the pharmacy that has the item"]
     }
@@ -92,14 +101,16 @@ struct LinkSteps<Store: KeyValueStore> {
         warn("its paper form bears the earlier patient's name: have it replaced", [part.reference])
       }
     }
-    guard let message = R4.Communication(json: part.json), message.channel == .postEvent, part.json["topic"] == nil else { return true }
+    guard let message = R4.Communication(json: part.json), message.channel == .postEvent, part.json["topic"] == nil
+    else { return true }
     var isStopped = false
     if message.status?.isQueued == true {
       let stopping = GiveUpMessage(part.id, reason: "its encounter was linked to another patient")
       isStopped = await perform([(part.reference, stopping)], link).isEmpty
     }
     if isStopped && message.status == .preparation || message.status == .stopped {
-      warn("the message to the earlier patient's practice is stopped: tell the right patient's practice", [part.reference])
+      warn(
+        "the message to the earlier patient's practice is stopped: tell the right patient's practice", [part.reference])
     } else if message.status != .notDone {
       warn("the earlier patient's practice may have been told of the call: tell both practices", [part.reference])
     }
@@ -123,26 +134,32 @@ struct LinkSteps<Store: KeyValueStore> {
     do {
       try await nameWhatStays(with: former)
     } catch {
-      warn("the earlier patient's record could not be read: check that it has no allergy from this call", ["\(R4.Patient.type)/\(former)"])
+      warn(
+        "the earlier patient's record could not be read: check that it has no allergy from this call",
+        ["\(R4.Patient.type)/\(former)"])
     }
   }
 
   private mutating func nameWhatStays(with former: ResourceID) async throws(EncounterError) {
     let (store, clock) = (store.without(parts.silent), clock)
     var reader = RecordReader(store) { clock.rest }
-    guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil), let resource = R4.Encounter(json: call.json)
+    guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil),
+      let resource = R4.Encounter(json: call.json)
     else { return }
     let stranger = try await reader.person(former, near: call.nation)
     guard try await stranger != reader.owner(of: call) else { return }
     for id in parts.read.filter({ $0.type == R4.Encounter.type }).map(\.id) + [resource.partOf].compactMap(\.self) {
-      guard let other = try await reader.find(R4.Encounter.type, id, near: call.nation), try await reader.owner(of: other) == stranger
+      guard let other = try await reader.find(R4.Encounter.type, id, near: call.nation),
+        try await reader.owner(of: other) == stranger
       else { continue }
       warn("another part of the same call is still the earlier patient's: link it too", [other.reference])
     }
     var recent: [String] = []
     for type in SaveResources.findingTypes {
       var search = try await RecordSearch(store, stranger.id, only: type, scanning: []) { clock.rest }
-      let loose = try await search.record().resources.filter { $0.json.encounterReferred == nil && !$0.json.isEnteredInError }
+      let loose = try await search.record().resources.filter {
+        $0.json.encounterReferred == nil && !$0.json.isEnteredInError
+      }
       let versions = try await store.current(loose.map { ($0.type, $0.id) }, timeout: clock.rest)
       recent += versions.filter { $0.storedAt >= resource.start ?? request.at }.map(\.name.reference)
     }

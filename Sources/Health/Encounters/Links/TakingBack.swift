@@ -15,7 +15,8 @@ extension DecisionView {
     guard let record, record.operation == LinkPatient.name, record.encounter == encounter.id else {
       let opening = try row(Keys.oldHead(R4.Encounter.type, encounter.id, 1)).flatMap { ResourceHead($0) }
       if opening?.caller(of: encounter.id) == id {
-        let text = "the record that was made with the call was merged by hand, and stays so: check its allergies and alerts"
+        let text =
+          "the record that was made with the call was merged by hand, and stays so: check its allergies and alerts"
         warnings.append(EncounterWarning(.notMoved, text, about: [caller.reference, "\(R4.Patient.type)/\(stranger)"]))
       }
       return nil
@@ -46,7 +47,8 @@ extension DecisionView {
       warnings.append(
         isUnchanged
           ? EncounterWarning(.alertChanged, "\(text), and that is taken back", about: [stranger.reference])
-          : EncounterWarning(.notMoved, "\(text), and it has changed since: amend it if that is wrong", about: [stranger.reference]))
+          : EncounterWarning(
+            .notMoved, "\(text), and it has changed since: amend it if that is wrong", about: [stranger.reference]))
     }
   }
 }

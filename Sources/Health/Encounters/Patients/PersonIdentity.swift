@@ -214,7 +214,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Whether both were traced, and to different numbers of one scheme.
   func wasTracedApart(from other: PersonIdentity) -> Bool {
-    verified.isDisjoint(with: other.verified) && !Set(verified.map(\.scheme)).isDisjoint(with: other.verified.map(\.scheme))
+    verified.isDisjoint(with: other.verified)
+      && !Set(verified.map(\.scheme)).isDisjoint(with: other.verified.map(\.scheme))
   }
 
   /// What the earlier record has that keeps this one from being its next version; nil if it can be.

@@ -50,7 +50,9 @@ public struct IssuePrescription: EncounterOperation {
       let issued = try issued(item, of: number, place: place, for: loaded, &view)
       let made = try view.create(issued, role: "item-\(place)")
       view.warnOfReplaced(in: item.json, by: issued.json, at: "items[\(place)]", of: made)
-      let doubts = [issued.validityWarning(at: view.at, about: made.reference), issued.completenessWarning(about: made.reference)]
+      let doubts = [
+        issued.validityWarning(at: view.at, about: made.reference), issued.completenessWarning(about: made.reference),
+      ]
       view.warnings += doubts.compactMap(\.self)
       written.append(made)
     }
@@ -70,7 +72,8 @@ public struct IssuePrescription: EncounterOperation {
     let serial = PrescriptionForm.normalised(serial: number)
     guard serial != number else { return }
     let code = view.secrets.code(ofPrescription: serial, system: form.system, registry: view.home)
-    let claim = IndexEntry(key: Keys.claim(ofPrescription: code), place: .claim(view.home, rule: 3, owner: first.reference))
+    let claim = IndexEntry(
+      key: Keys.claim(ofPrescription: code), place: .claim(view.home, rule: 3, owner: first.reference))
     try view.writeEntries(removed: [], added: [(claim, first.reference)])
   }
 

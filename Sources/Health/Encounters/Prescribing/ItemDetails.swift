@@ -14,7 +14,9 @@ extension R4.MedicationRequest {
   /// Names the prescriber in words. A reference or identifier may be put into `requester` instead.
   public mutating func setPrescriber(_ name: String) { json.setMember("requester", to: ["display": .string(name)]) }
 
-  public mutating func setValidity(until end: Instant) { setDispenseRequest("validityPeriod", to: ["end": .instant(end)]) }
+  public mutating func setValidity(until end: Instant) {
+    setDispenseRequest("validityPeriod", to: ["end": .instant(end)])
+  }
 
   private mutating func setDispenseRequest(_ member: String, to value: JSONValue) {
     var request = json["dispenseRequest"] ?? [:]
@@ -41,9 +43,11 @@ extension R4.MedicationRequest {
   func validityWarning(at time: Instant, about name: String) -> EncounterWarning? {
     let period = json["dispenseRequest"]?["validityPeriod"]
     let start = PartialDateTime(period?["start"]?.string).earliest
-    let end = PartialDateTime(period?["end"]?.string).latest ?? (start ?? toldIssue.latest)?.adding(seconds: Self.validSeconds)
+    let end =
+      PartialDateTime(period?["end"]?.string).latest ?? (start ?? toldIssue.latest)?.adding(seconds: Self.validSeconds)
     if let end, end < time {
-      return EncounterWarning(.notValid, "the item has expired: ask the prescriber before it is handed over", about: [name])
+      return EncounterWarning(
+        .notValid, "the item has expired: ask the prescriber before it is handed over", about: [name])
     }
     // A day begins an hour before UTC's in summer.
     guard let start, start.seconds(since: time) > 3_600 else { return nil }
@@ -55,7 +59,8 @@ extension R4.MedicationRequest {
     let missing = parts.filter { $0.1 == nil }.map(\.0)
     guard !missing.isEmpty else { return nil }
     return EncounterWarning(
-      .incomplete, "the item names no \(missing.joined(separator: " and no ")): tell the pharmacy, or cancel it and prescribe again",
+      .incomplete,
+      "the item names no \(missing.joined(separator: " and no ")): tell the pharmacy, or cancel it and prescribe again",
       about: [name])
   }
 }

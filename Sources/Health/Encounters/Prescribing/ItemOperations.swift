@@ -94,7 +94,9 @@ public struct RecordDispense: EncounterOperation {
     try requireNoOtherPharmacy(&view, loaded)
     try requireNotInError(&view, loaded)
     try view.followLink(&loaded)
-    if let warning = loaded.resource.validityWarning(at: view.at, about: loaded.reference) { view.warnings.append(warning) }
+    if let warning = loaded.resource.validityWarning(at: view.at, about: loaded.reference) {
+      view.warnings.append(warning)
+    }
     try view.requireAlive(loaded.resource.patient, isOverridden: true)
     try warnIfGivenOut(&view, loaded)
     let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
@@ -144,7 +146,8 @@ public struct RecordDispense: EncounterOperation {
     else { return }
     if encounter.resource.status == .cancelled {
       view.warnings.append(
-        EncounterWarning(.orderStands, "its call was cancelled: check that it is still meant", about: [loaded.reference]))
+        EncounterWarning(
+          .orderStands, "its call was cancelled: check that it is still meant", about: [loaded.reference]))
     }
     guard encounter.resource.status == .enteredInError else { return }
     throw .refused(

@@ -44,7 +44,9 @@ struct MedicineCheck {
     return all.dropLast(rest) + [.allergiesUnchecked("\(rest) more are active than are named here")]
   }
 
-  func items(matching allergy: R4.AllergyIntolerance) -> [Item] { items.filter { $0.medicine.map(allergy.isTo) == true } }
+  func items(matching allergy: R4.AllergyIntolerance) -> [Item] {
+    items.filter { $0.medicine.map(allergy.isTo) == true }
+  }
 
   var duplicateWarnings: [EncounterWarning] {
     items.enumerated().compactMap { place, item in

@@ -24,7 +24,8 @@ extension RecordDispense: Advised {
       let standing = await store.standings(of: [(json, home)], clock)[0]
       return (standing.subject ?? json["subject"])?.referenced(R4.Patient.type).map { ($0, nil) }
     }
-    return await store.advice(on: [MedicineCheck.Item(name: "\(type)/\(item)", resource: resource)], found, near: home, clock)
+    return await store.advice(
+      on: [MedicineCheck.Item(name: "\(type)/\(item)", resource: resource)], found, near: home, clock)
   }
 }
 
@@ -43,7 +44,8 @@ extension ReviseFinding: Advised {
 extension SaveResources: Advised {
   func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
     let patient = entries.compactMap(\.existing).first { $0.type == R4.Patient.type }?.id
-    return await store.advice(onRecording: entries.filter { $0.existing == nil }.map(\.resolved), of: patient, near: home, clock)
+    return await store.advice(
+      onRecording: entries.filter { $0.existing == nil }.map(\.resolved), of: patient, near: home, clock)
   }
 }
 
@@ -52,11 +54,14 @@ extension EncounterStore {
     async -> Advice
   {
     let check = await medicineCheck(of: items, found, near: home, clock)
-    return Advice(patient: found.patient, warnings: check.warnings(of: found.entries) + check.duplicateWarnings + found.warnings)
+    return Advice(
+      patient: found.patient, warnings: check.warnings(of: found.entries) + check.duplicateWarnings + found.warnings)
   }
 
   /// Checks the patient's current items against the active allergies among these resources.
-  fileprivate func advice(onRecording resources: [JSONValue], of patient: ResourceID?, near home: Nation?, _ clock: Deadline)
+  fileprivate func advice(
+    onRecording resources: [JSONValue], of patient: ResourceID?, near home: Nation?, _ clock: Deadline
+  )
     async -> Advice
   {
     let allergies = resources.compactMap { R4.AllergyIntolerance(json: $0) }.filter(\.isActive)
@@ -68,12 +73,15 @@ extension EncounterStore {
     let matching = Set(allergies.flatMap(check.items(matching:)).map(\.name))
     var warnings: [EncounterWarning] = []
     if !matching.isEmpty {
-      let text = "this very medicine is prescribed on a record that is or may be the patient's: stop the item, and tell the patient"
-      warnings.append(EncounterWarning(.allergyToItem, text, about: Array(matching.sorted().prefix(FoundAllergies.namedMax))))
+      let text =
+        "this very medicine is prescribed on a record that is or may be the patient's: stop the item, and tell the patient"
+      warnings.append(
+        EncounterWarning(.allergyToItem, text, about: Array(matching.sorted().prefix(FoundAllergies.namedMax))))
     }
     warnings += Self.warnings(ofItems: check.items.map(\.name).filter { !matching.contains($0) }, found)
     if found.warnings.contains(where: { $0.code == .unchecked }) {
-      warnings.append(EncounterWarning(.unchecked, "not all prescriptions could be checked against it: ask the patient"))
+      warnings.append(
+        EncounterWarning(.unchecked, "not all prescriptions could be checked against it: ask the patient"))
     }
     return Advice(warnings: warnings)
   }
@@ -90,7 +98,8 @@ extension EncounterStore {
     }
     check.items.removeAll { $0.resource.encounter != encounter }
     let open = check.items.filter { $0.resource.status == .active }
-    return warnings + check.duplicateWarnings + open.compactMap { $0.resource.validityWarning(at: time, about: $0.name) }
+    return warnings + check.duplicateWarnings
+      + open.compactMap { $0.resource.validityWarning(at: time, about: $0.name) }
   }
 
   private static func warnings(ofItems names: [String], _ found: FoundAllergies) -> [EncounterWarning] {

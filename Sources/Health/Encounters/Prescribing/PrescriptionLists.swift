@@ -115,13 +115,22 @@ extension EncounterStore {
   }
 
   /// Returns a paper form's serial number as it was typed at its issue.
-  private func storedSerial(_ typed: String, in nation: Nation, _ clock: Deadline) async throws(EncounterError) -> String {
+  private func storedSerial(_ typed: String, in nation: Nation, _ clock: Deadline) async throws(EncounterError)
+    -> String
+  {
     let serial = PrescriptionForm.normalised(serial: typed)
-    let codes = [typed, serial].map { secrets.code(ofPrescription: $0, system: PrescriptionForm.paper.system, registry: nation) }
+    let codes = [typed, serial].map {
+      secrets.code(ofPrescription: $0, system: PrescriptionForm.paper.system, registry: nation)
+    }
     let keys = [Keys.items(ofPrescription: codes[0]), Keys.claim(ofPrescription: codes[1])]
-    guard let rows = try? await store(of: nation).get(keys, options: clock.reading).value, rows[0] == nil else { return typed }
-    guard let claim = ClaimRow(rows[1]?.value?.bytes ?? []), let owner = LocalReference(claim.owner) else { return serial }
-    return try await bodies(owner.type, [owner.id], near: nation, clock)[owner.id]?["groupIdentifier"]?["value"]?.string ?? serial
+    guard let rows = try? await store(of: nation).get(keys, options: clock.reading).value, rows[0] == nil else {
+      return typed
+    }
+    guard let claim = ClaimRow(rows[1]?.value?.bytes ?? []), let owner = LocalReference(claim.owner) else {
+      return serial
+    }
+    return try await bodies(owner.type, [owner.id], near: nation, clock)[owner.id]?["groupIdentifier"]?["value"]?.string
+      ?? serial
   }
 
   private func soundItems(

@@ -21,7 +21,8 @@ extension EncounterStore {
     timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID] {
     let clock = Deadline(timeout)
-    let slots = try await slots(ofService: dosService, at: nation, from: from, before: before, status: nil, limit: .max, timeout: clock.rest)
+    let slots = try await slots(
+      ofService: dosService, at: nation, from: from, before: before, status: nil, limit: .max, timeout: clock.rest)
     // An import may leave a booked slot free, or a busy one without its appointment.
     let rows = try await RecordReader(self) { clock.rest }.rows(slots.map { Keys.holder(ofSlot: $0.slot) }, of: nation)
     let ids = rows.compactMap(\.self).compactMap { row in
@@ -61,7 +62,9 @@ extension EncounterStore {
     var silent: Set<Nation?> = []
     for nation in Nation.allCases {
       let ids = Set(named.filter { $0.id?.home ?? $0.near == nation }.compactMap(\.id))
-      if (try? await reader.load(ids.map { ResourceName(type: R4.Patient.type, id: $0) }, of: nation)) == nil { silent.insert(nation) }
+      if (try? await reader.load(ids.map { ResourceName(type: R4.Patient.type, id: $0) }, of: nation)) == nil {
+        silent.insert(nation)
+      }
     }
     var records: [R4.Patient?] = []
     for (id, near) in named {

@@ -115,7 +115,8 @@ extension Call {
     let subjects = warnings.map { $0.owner.value.map { Access.Subject.patient($0, near: .england) } }
     let named = Set(subjects.compactMap(\.self))
     guard let oversight, !named.isEmpty else { return warnings }
-    let restrictions = oversight.guardsRestricted ? await cluster.restrictions(of: named, timeout: Oversight.patience) : [:]
+    let restrictions =
+      oversight.guardsRestricted ? await cluster.restrictions(of: named, timeout: Oversight.patience) : [:]
     var warnings = warnings
     var accesses: [Access] = []
     for case (let place, let subject?) in subjects.enumerated() {

@@ -141,18 +141,23 @@ struct CallDetails: Sendable {
     }
     let amended = R4.Encounter(json: encounter.json)
     let notes = (amended?.notes ?? []).map {
-      JSONValue.object(present: ["text": .string($0.text), "author": .text($0.author), "at": $0.at.map { .integer($0.milliseconds) }])
+      JSONValue.object(present: [
+        "text": .string($0.text), "author": .text($0.author), "at": $0.at.map { .integer($0.milliseconds) },
+      ])
     }
     json.setMember("notes", to: .array(notes))
     var caller: JSONValue?
     if let id = found.caller { caller = await part { try await stored(R4.Patient.type, id, near: nil, in: $0).json } }
     json.setMember("patient", to: Self.describe(records, caller: caller, telephone: amended?.telephone))
     let flags = found.certainOthers.filter { $0["status"] == "active" }
-    json.setMember("flags", to: .array(flags.compactMap { .text(Self.text(ofFlag: $0, in: encounter, hasMoved: hasMoved)) }))
+    json.setMember(
+      "flags", to: .array(flags.compactMap { .text(Self.text(ofFlag: $0, in: encounter, hasMoved: hasMoved)) }))
     var doubts = found.warnings.filter { $0.code == .unchecked }.map(\.message)
     if !found.unreadable.isEmpty { doubts.append("Your role may not read the patient's flags.") }
     if !found.possibleRecords.isEmpty { doubts.append(Self.possibleRecord) }
-    doubts += await call.disclosing(found.possible).map { "Possibly allergic, by that record: \($0.substance ?? "it is restricted")" }
+    doubts += await call.disclosing(found.possible).map {
+      "Possibly allergic, by that record: \($0.substance ?? "it is restricted")"
+    }
     json.setMember(
       "allergies",
       to: [
@@ -164,14 +169,18 @@ struct CallDetails: Sendable {
 
   /// An imported flag of a scene describes one place of one call.
   private static func text(ofFlag flag: JSONValue, in encounter: StoredVersion, hasMoved: Bool) -> String? {
-    guard let code = flag["code"], code.elements("coding").contains(where: { $0["system"]?.string == SceneSafety.system }) else {
+    guard let code = flag["code"],
+      code.elements("coding").contains(where: { $0["system"]?.string == SceneSafety.system })
+    else {
       return flag["code"]?.conceptText ?? "A flag has no text."
     }
     let scene = SceneSafety(code)
     guard flag["encounter"]?["reference"]?.string == encounter.name.reference, !hasMoved else {
-      return scene?.isSafe == false ? "An earlier scene of this patient was unsafe\(scene?.text.map { ": \($0)" } ?? "")" : nil
+      return scene?.isSafe == false
+        ? "An earlier scene of this patient was unsafe\(scene?.text.map { ": \($0)" } ?? "")" : nil
     }
-    return scene?.isSafe == true && R4.Encounter(json: encounter.json)?.scene != nil ? nil : scene?.words ?? code.conceptText
+    return scene?.isSafe == true && R4.Encounter(json: encounter.json)?.scene != nil
+      ? nil : scene?.words ?? code.conceptText
   }
 
   /// Returns the encounter's patient, and then the records into which that one was merged.
@@ -205,7 +214,8 @@ struct CallDetails: Sendable {
     }
     phones += patient.phones.map { ["number": .string($0), "whose": "patient"] }
     if let telephone {
-      phones = [["number": .string(telephone), "whose": "for this call"]] + phones.filter { $0["number"]?.string != telephone }
+      phones =
+        [["number": .string(telephone), "whose": "for this call"]] + phones.filter { $0["number"]?.string != telephone }
     }
     return .object(present: [
       "name": .text(names.lazy.compactMap(\.nameText).first), "born": .text(patient["birthDate"]?.string),

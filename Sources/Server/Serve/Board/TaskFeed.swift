@@ -92,7 +92,9 @@ struct TaskFeed: Sendable {
   private static func changes(from old: [QueueItem], to new: [QueueItem]) -> [Change] {
     let before = Dictionary(old.map { ($0.task, $0) }) { first, _ in first }
     let tasks = Set(new.map(\.task))
-    return new.filter { before[$0.task].map($0.hasChanged) ?? true }.map { ($0.task, before[$0.task] == nil ? "entered" : "changed") }
+    return new.filter { before[$0.task].map($0.hasChanged) ?? true }.map {
+      ($0.task, before[$0.task] == nil ? "entered" : "changed")
+    }
       + old.filter { !tasks.contains($0.task) }.map { ($0.task, "left") }
   }
 

@@ -159,7 +159,9 @@ struct Search: Sendable {
       return page.bundle("searchset", Array(entries), found: all.count, isWhole: all.count < limit, by: reader)
     }
     // A list that is narrowed may be about one person.
-    if refinement.isEmpty, type != R4.Slot.type, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
+    if refinement.isEmpty, type != R4.Slot.type,
+      let item = page.criteria.first(where: { Self.listParameters.contains($0.name) })
+    {
       let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england
       reader.ledger.facts.withLock { $0.disclosure.list = ("\(type)?\(item.name)=\(item.value)", nation) }
     }

@@ -125,13 +125,13 @@ extension Search {
 
   /// Returns a healthcare service and the times that a parameter allows, or nil if it allows none.
   private static func period(_ question: Question, _ name: String) throws -> (Nation, String, Instant, Instant)? {
-      let (nation, service) = try question.value {
-        halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
-      }
-      let dates = try question.all(name) { SearchDate($0) }
-      guard let from = dates.compactMap(\.from).max() ?? Instant(milliseconds: 0),
-        let before = dates.compactMap(\.before).min() ?? Instant("9999-12-31T00:00:00Z"), from < before
-      else { return nil }
+    let (nation, service) = try question.value {
+      halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
+    }
+    let dates = try question.all(name) { SearchDate($0) }
+    guard let from = dates.compactMap(\.from).max() ?? Instant(milliseconds: 0),
+      let before = dates.compactMap(\.before).min() ?? Instant("9999-12-31T00:00:00Z"), from < before
+    else { return nil }
     return (nation, service, from, before)
   }
 

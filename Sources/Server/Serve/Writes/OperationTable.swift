@@ -40,7 +40,8 @@ extension Operation {
       return opening
     },
     Operation(
-      on: "Encounter", takesID: false, "Opens an encounter from what the caller says, and is never refused for those details.",
+      on: "Encounter", takesID: false,
+      "Opens an encounter from what the caller says, and is never refused for those details.",
       [.service("service"), Parameter("details", "Patient").optional, Parameter("encounter", "Encounter")]
     ) {
       let details = try $0.given.all("details") { R4.Patient(json: $0.unserved) }.first ?? R4.Patient(unknown: nil)
@@ -53,10 +54,14 @@ extension Operation {
       [
         Parameter("complaint").optional, Parameter("location", "Location").optional, Parameter("telephone").optional,
         Parameter("note").optional,
-        Parameter("scene", "Flag", "It is active, and its code is S (safe) or U (unsafe) of \(SceneSafety.system). The code's text names the danger.").optional,
+        Parameter(
+          "scene", "Flag",
+          "It is active, and its code is S (safe) or U (unsafe) of \(SceneSafety.system). The code's text names the danger."
+        ).optional,
       ]
     ) {
-      let scene = try $0.given.all("scene") { $0["status"] ?? "active" == "active" ? SceneSafety($0["code"]) : nil }.first
+      let scene = try $0.given.all("scene") { $0["status"] ?? "active" == "active" ? SceneSafety($0["code"]) : nil }
+        .first
       return try AmendEncounter(
         $0.id, complaint: $0.given.optionalText("complaint"), location: $0.given.optionalResource("location"),
         telephone: $0.given.optionalText("telephone"), note: $0.given.optionalText("note"), scene: scene)
@@ -195,7 +200,8 @@ extension Operation {
       try DowngradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
     Operation(
-      on: "Task", "Frees the leading unit. Another takes the lead, or the task returns to the queue.", [reason, unit.optional, lease.optional]
+      on: "Task", "Frees the leading unit. Another takes the lead, or the task returns to the queue.",
+      [reason, unit.optional, lease.optional]
     ) {
       try RejectTask(
         $0.id, reason: $0.given.reason, unit: $0.given.has("unit") ? $0.given.unit : nil, lease: $0.given.optionalLease)

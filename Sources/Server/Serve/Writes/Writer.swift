@@ -100,11 +100,14 @@ struct Writer: Sendable {
   /// Everything else in an encounter has rules of its own, and so an operation.
   private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue) async throws -> HTTPResponse {
     let request = try versioned(by: given)
-    guard var before = try await store.version(request.expectedVersion ?? 0, R4.Encounter.type, id, timeout: call.timeout)?.json
+    guard
+      var before = try await store.version(request.expectedVersion ?? 0, R4.Encounter.type, id, timeout: call.timeout)?
+        .json
     else { throw Problem.wrongVersion("the resource has no such version: read it again") }
     if let reasons = json["reasonCode"] { before.setMember("reasonCode", to: reasons) }
     guard before.unserved.withSortedMembers == json.withSortedMembers else {
-      throw Problem.invalid("Encounter", "PUT can only replace 'reasonCode': use $amendEncounter, $linkPatient or another operation")
+      throw Problem.invalid(
+        "Encounter", "PUT can only replace 'reasonCode': use $amendEncounter, $linkPatient or another operation")
     }
     var amendment = AmendEncounter(id)
     amendment.reasons = json["reasonCode"]?.array

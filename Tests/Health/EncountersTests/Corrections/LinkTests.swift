@@ -13,7 +13,9 @@ struct LinkTests {
 
   /// A call on the wrong record, with an item, a booking in Wales and an allergy.
   private func mistake() async throws -> (link: LinkPatient, wrong: ResourceID, parts: [VersionedID]) {
-    let (wrong, right) = (try await ward.register(.england, "9990000018"), try await ward.register(.wales, "9990000026"))
+    let (wrong, right) = (
+      try await ward.register(.england, "9990000018"), try await ward.register(.wales, "9990000026")
+    )
     let call = try await ward.call(of: wrong)
     let parts = [
       try await ward.run(ward.prescribing(for: call)).resources[0],
@@ -36,7 +38,9 @@ struct LinkTests {
     #expect(try await (ward.allergyCount(of: link.patient), ward.allergyCount(of: wrong)) == (1, 0))
     #expect(try await ward.store.perform(link, as: request).codes.contains(.allergyToItem))
     for part in parts { #expect(try await ward.owner(part) == link.patient) }
-    let recipients = try await corrections(in: link.encounter).compactMap { $0["recipient"]?[0]?["identifier"]?["value"]?.string }
+    let recipients = try await corrections(in: link.encounter).compactMap {
+      $0["recipient"]?[0]?["identifier"]?["value"]?.string
+    }
     #expect(recipients.sorted() == ["2000099999", "FA001"])
     #expect(try await ward.store.check().faults.isEmpty)
   }
@@ -90,7 +94,8 @@ struct LinkTests {
   @Test("The stranger's practice is not told of a closed call")
   func closed() async throws {
     let (link, _, _) = try await mistake()
-    let closed = try await ward.run(CloseEncounter(link.encounter, outcome: Ward.triage, message: .send(to: ["A83008"])))
+    let closed = try await ward.run(
+      CloseEncounter(link.encounter, outcome: Ward.triage, message: .send(to: ["A83008"])))
     let message = try #require(closed.made["message"])
     #expect(try await ward.perform(link).named(by: .notMoved).contains(message.reference))
     #expect(try await ward.body(message)["status"] == "stopped")

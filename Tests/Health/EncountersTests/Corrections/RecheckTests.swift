@@ -33,15 +33,21 @@ struct RecheckTests {
     let second = try await ward.perform(ward.prescribing(item, for: ward.call(of: patient)))
     #expect(second.codes == [.incomplete, .sameMedicine] && second.named(by: .sameMedicine) == [first.reference])
     let dispensing = RecordDispense(second.result.resources[0].id, by: "FA002")
-    #expect(try await ward.store.perform(dispensing, as: ward.request(at: Ward.morning.hours(2))).codes == [.notValid, .replaced, .sameMedicine])
+    #expect(
+      try await ward.store.perform(dispensing, as: ward.request(at: Ward.morning.hours(2))).codes == [
+        .notValid, .replaced, .sameMedicine,
+      ])
     #expect(try await ward.store.read(R4.MedicationRequest.self, dispensing.item).resource.pharmacy == "FA002")
   }
 
-  @Test("A paper form is one form, however its serial is typed", arguments: ["AB1234", "ab 1234"], ["AB1234", "AB-12-34"])
+  @Test(
+    "A paper form is one form, however its serial is typed", arguments: ["AB1234", "ab 1234"], ["AB1234", "AB-12-34"])
   func serial(first: String, second: String) async throws {
     let call = try await ward.openCall().encounter.id
-    let item = try await ward.run(IssuePrescription(for: call, number: first, .paper, [Ward.item], to: nil)).resources[0]
-    #expect(try await ward.refusal(of: IssuePrescription(for: call, number: second, .paper, [Ward.item], to: nil)).rule == 3)
+    let item = try await ward.run(IssuePrescription(for: call, number: first, .paper, [Ward.item], to: nil)).resources[
+      0]
+    #expect(
+      try await ward.refusal(of: IssuePrescription(for: call, number: second, .paper, [Ward.item], to: nil)).rule == 3)
     #expect(try await ward.store.prescription(second, .paper).map(\.id) == [item.id])
     #expect(try await ward.store.check().faults.isEmpty)
   }

@@ -11,7 +11,9 @@ import Testing
 struct RelatedRecordTests {
   let ward = Ward()
 
-  static func person(_ given: String = "William", born: String = "1948-03-04", gender: String? = "male", number: String? = "9990000018") -> R4.Patient {
+  static func person(
+    _ given: String = "William", born: String = "1948-03-04", gender: String? = "male", number: String? = "9990000018"
+  ) -> R4.Patient {
     var patient = R4.Patient(Demographics(given: given, family: "Test", birthDate: born, gender: gender))
     patient.json.setMember("identifier", to: number.map { [.identifier("https://fhir.nhs.uk/Id/nhs-number", $0)] })
     return patient
@@ -43,7 +45,9 @@ struct RelatedRecordTests {
     let records = ward.rows("rq/").map { String(decoding: $0.value?.bytes ?? [], as: UTF8.self) }
     #expect(!"\(issued.warnings) \(records)".contains("paracetamol"))
     let patient = taken.result.patient
-    for record in [try await ward.store.record(of: patient), try await ward.store.record(of: patient, only: "AllergyIntolerance")] {
+    for record in [
+      try await ward.store.record(of: patient), try await ward.store.record(of: patient, only: "AllergyIntolerance"),
+    ] {
       #expect(record.allergies.isEmpty && record.warnings.map(\.substance) == ["paracetamol"])
     }
   }
@@ -60,8 +64,10 @@ struct RelatedRecordTests {
   @Test("No detail refuses a call, and a repeat does not search anew")
   func neverRefused() async throws {
     _ = try await william()
-    let odd = R4.Patient(number("9990000018"), isVerified: true, Demographics(given: "Ann", birthDate: "soon", gender: "F"))
-      .with(["id": "x", "active": false, "generalPractitioner": [["reference": "Patient/none"]]])
+    let odd = R4.Patient(
+      number("9990000018"), isVerified: true, Demographics(given: "Ann", birthDate: "soon", gender: "F")
+    )
+    .with(["id": "x", "active": false, "generalPractitioner": [["reference": "Patient/none"]]])
     let id = Identifier.random()
     let taken = try await take(odd, id: id)
     let stored = try await ward.store.read(R4.Patient.self, taken.result.patient).resource

@@ -19,7 +19,8 @@ extension Ward {
   }
 
   /// An allergy to ``item``.
-  static let allergy = R4.AllergyIntolerance(to: Coding(system: "https://dmd.nhs.uk", code: "322236009"), text: "paracetamol")
+  static let allergy = R4.AllergyIntolerance(
+    to: Coding(system: "https://dmd.nhs.uk", code: "322236009"), text: "paracetamol")
 
   func allergyCount(of patient: ResourceID) async throws -> Int {
     try await store.record(of: patient, only: "AllergyIntolerance", timeout: .seconds(600)).allergies.count

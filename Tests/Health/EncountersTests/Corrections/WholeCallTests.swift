@@ -11,28 +11,38 @@ import Testing
 struct WholeCallTests {
   let ward = Ward()
 
-  private func ambulance(_ call: ResourceID, _ code: String, at place: R4.Location = .unstated, need: String = "ambulance", from service: Service = Ward.ambulance) -> RequestAmbulance {
+  private func ambulance(
+    _ call: ResourceID, _ code: String, at place: R4.Location = .unstated, need: String = "ambulance",
+    from service: Service = Ward.ambulance
+  ) -> RequestAmbulance {
     RequestAmbulance(for: call, from: service, priority(.england, code), at: place, need: need)
   }
 
-  private func place(_ task: ResourceID) async throws -> String? { try await ward.store.places(of: [task], in: task.home!)[task] }
+  private func place(_ task: ResourceID) async throws -> String? {
+    try await ward.store.places(of: [task], in: task.home!)[task]
+  }
 
   @Test("An address and a higher priority reach every task, and an empty address erases nothing")
   func spreading() async throws {
     let (call, first) = try await ward.openIncident("C3")
     let second = try #require(try await ward.run(ambulance(call, "C4", need: "rescue", from: Ward.welsh)).task)
-    let callback = try #require(try await ward.run(RequestCallback(for: call, by: Ward.service111, Priority(.routine))).task)
+    let callback = try #require(
+      try await ward.run(RequestCallback(for: call, by: Ward.service111, Priority(.routine))).task)
     #expect(try await (place(second), ward.task(first).priorityCode) == ("by the bandstand", "C3"))
     try await ward.run(AmendEncounter(call, scene: .safe))
     #expect(try await ward.perform(AmendEncounter(call, location: R4.Location("71 Mill Lane"))).codes.isEmpty)
     #expect(try await ward.encounter(call).scene == nil)
-    let raised = try await ward.perform(UpgradePriority(of: first, to: priority(.england, "C2"), reason: "worse"), role: "dispatch")
+    let raised = try await ward.perform(
+      UpgradePriority(of: first, to: priority(.england, "C2"), reason: "worse"), role: "dispatch")
     #expect(raised.named(by: .notUpdated) == ["Task/\(callback)"])
     try await ward.run(ambulance(call, "C1"))
     for task in [first, second, callback] { #expect(try await ward.task(task).priorityCode == "C1") }
     #expect(try await [place(first), place(second)] == ["71 Mill Lane", "71 Mill Lane"])
     ward.silence(.wales)
-    #expect(try await ward.perform(AmendEncounter(call, note: "key under the mat")).named(by: .notUpdated) == ["Task/\(second)"])
+    #expect(
+      try await ward.perform(AmendEncounter(call, note: "key under the mat")).named(by: .notUpdated) == [
+        "Task/\(second)"
+      ])
   }
 
   @Test("A feed reports an amendment, and the call keeps its place")
@@ -41,12 +51,15 @@ struct WholeCallTests {
     _ = try await ward.openIncident(on: Ward.morning.minutes(1))
     var updates = ward.store.dispatchFeed(of: Ward.ambulance).makeAsyncIterator()
     let before = try await updates.next()
-    try await ward.run(AmendEncounter(call, complaint: "not breathing", scene: .danger("a dog")), at: Ward.morning.minutes(2))
+    try await ward.run(
+      AmendEncounter(call, complaint: "not breathing", scene: .danger("a dog")), at: Ward.morning.minutes(2))
     let after = try await updates.next()
     #expect(after?.changed.map(\.task) == [task] && after?.items == before?.items)
     try await ward.run(AmendEncounter(call, complaint: " ", location: R4.Location(""), note: "rang again"))
     let stored = try await ward.encounter(call)
-    #expect(stored.json.complaint == "not breathing" && stored.scene == .danger("a dog") && stored.notes.map(\.text) == ["rang again"])
+    #expect(
+      stored.json.complaint == "not breathing" && stored.scene == .danger("a dog")
+        && stored.notes.map(\.text) == ["rang again"])
   }
 
   @Test("A duplicate raises the call that is kept, and its orders are named")
@@ -54,7 +67,8 @@ struct WholeCallTests {
     let (kept, second) = (try await ward.openIncident("C3"), try await ward.openIncident("C1"))
     let booking = try await ward.run(BookAppointment(ward.slot(.wales), for: second.encounter))
     try await ward.run(StandDown(second.task, reason: "duplicate"))
-    let done = try await ward.perform(CancelEncounter(second.encounter, reason: "same", duplicateOf: kept.encounter), role: "dispatch")
+    let done = try await ward.perform(
+      CancelEncounter(second.encounter, reason: "same", duplicateOf: kept.encounter), role: "dispatch")
     #expect(try await ward.task(kept.task).priorityCode == "C1")
     #expect(done.named(by: .orderStands) == [booking.reference])
   }
@@ -72,11 +86,17 @@ struct WholeCallTests {
   func units(isRejected: Bool) async throws {
     let task = try await ward.openIncident().task
     try await ward.dispatch(unit("R1"), to: task)
-    for callsign in ["A1", "A2"] { try await ward.run(AllocateUnit(unit(callsign), to: task, as: .support, lease: nil)) }
+    for callsign in ["A1", "A2"] {
+      try await ward.run(AllocateUnit(unit(callsign), to: task, as: .support, lease: nil))
+    }
     try await ward.run(UpdateUnitStatus(unit("A2"), on: task, .conveying))
-    let left = try await isRejected ? ward.perform(RejectTask(task, reason: "diverted")) : ward.perform(UpdateUnitStatus(unit("R1"), on: task, .clear))
+    let left =
+      try await isRejected
+      ? ward.perform(RejectTask(task, reason: "diverted"))
+      : ward.perform(UpdateUnitStatus(unit("R1"), on: task, .clear))
     #expect(try await (left.codes, ward.task(task).lead, ward.store.task(of: unit("R1"))) == ([.leadPassed], "A2", nil))
-    #expect(try await ward.perform(UpdateUnitStatus(unit("A2"), on: task, .clear)).codes == [.patientOnBoard, .leadPassed])
+    #expect(
+      try await ward.perform(UpdateUnitStatus(unit("A2"), on: task, .clear)).codes == [.patientOnBoard, .leadPassed])
     #expect(try await ward.perform(UpdateUnitStatus(unit("A1"), on: task, .clear)).codes.isEmpty)
     #expect(try await ward.task(task).status == .completed)
     let unreached = try await ward.openIncident().task

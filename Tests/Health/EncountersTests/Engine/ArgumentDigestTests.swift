@@ -34,7 +34,8 @@ import Testing
       TellOfLink(encounter: one, type: "Appointment", order: other, message: one, recipient: [:]),
       RaiseCall(encounter: one, priority: Priority(.routine)),
       TakeCall(at: Ward.service111, about: resource(), resource()),
-      AmendEncounter(one, complaint: "a", location: resource() as R4.Location, telephone: "b", note: "c", scene: .danger("d")),
+      AmendEncounter(
+        one, complaint: "a", location: resource() as R4.Location, telephone: "b", note: "c", scene: .danger("d")),
       MergePatients(one, into: other),
       AnnounceMerge(of: one, into: other),
       WithdrawMerge(of: one, into: other),

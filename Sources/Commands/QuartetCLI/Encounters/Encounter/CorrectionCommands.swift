@@ -23,10 +23,14 @@ extension EncounterCommands {
       OptionSpec("--birth-date", "DATE", "As 12/4/1961 or 1961-04-12: the day before the month."),
       OptionSpec("--gender", "GENDER", "male, female, other or unknown."),
       OptionSpec("--postcode", "POSTCODE", "Home postcode."), telephone, complaint,
-      OptionSpec("--class", "CLASS", "virtual (default), emergency, ambulatory, home or field.", .word(EncounterDesk.classes.map(\.word))),
+      OptionSpec(
+        "--class", "CLASS", "virtual (default), emergency, ambulatory, home or field.",
+        .word(EncounterDesk.classes.map(\.word))),
     ] + DeskWords.making,
     examples: [
-      .init("quartet encounter take --service england/X26 --number 9434765919 --complaint 'chest pain'", "Prints the encounter's id.")
+      .init(
+        "quartet encounter take --service england/X26 --number 9434765919 --complaint 'chest pain'",
+        "Prints the encounter's id.")
     ],
     make: { try $0.taking() }, answer: { _, opened in EncounterDesk.answer(opened) })
 
@@ -38,12 +42,15 @@ extension EncounterCommands {
       """,
     arguments: [DeskWords.encounter],
     options: [
-      complaint, OptionSpec("--to", "TEXT", "The patient's location. It replaces the whole address, with its postcode."),
+      complaint,
+      OptionSpec("--to", "TEXT", "The patient's location. It replaces the whole address, with its postcode."),
       OptionSpec("--postcode", "POSTCODE", "With --to: the location's postcode.", .postcode), telephone,
       OptionSpec("--note", "TEXT", "Adds a note."), OptionSpec("--danger", "TEXT", "What makes the scene unsafe."),
       OptionSpec("--safe", nil, "The scene is safe."),
     ] + DeskWords.writing,
-    examples: [.init("quartet encounter amend ID --to '71 Mill Lane' --danger 'loose dog'", "Every open task learns it.")],
+    examples: [
+      .init("quartet encounter amend ID --to '71 Mill Lane' --danger 'loose dog'", "Every open task learns it.")
+    ],
     make: { try await $0.amending() }, answer: { _, result in DeskAnswer("encounter", result.encounter, "amended") })
 
   static let finishLinks: DeskCommand = DeskCommand(
@@ -53,7 +60,8 @@ extension EncounterCommands {
       'quartet encounters check' reports them. The role 'records' may change all. Exit code 75: warnings name something \
       that is left.
       """,
-    options: [OptionSpec("--encounter", "ID", "Only this call. Default: search all requests for links.")] + DeskWords.making,
+    options: [OptionSpec("--encounter", "ID", "Only this call. Default: search all requests for links.")]
+      + DeskWords.making,
     examples: [.init("quartet encounters finish-links", "After an upgrade, or a note of rule 18.")],
     work: { try await $0.finishLinks() })
 }
@@ -61,7 +69,9 @@ extension EncounterCommands {
 extension EncounterDesk {
   /// Returns nil if the command line gives no place.
   func location() throws(CommandFailure) -> R4.Location? {
-    if let text = invocation.text("--to")?.unlessBlank { return R4.Location(text, postcode: invocation.text("--postcode")) }
+    if let text = invocation.text("--to")?.unlessBlank {
+      return R4.Location(text, postcode: invocation.text("--postcode"))
+    }
     guard !invocation.has("--postcode") else { throw .usage("--to is needed with --postcode: the whole address") }
     return nil
   }
@@ -74,27 +84,34 @@ extension EncounterDesk {
         given: said("--given"), family: said("--family"), birthDate: said("--birth-date"), gender: said("--gender"),
         postcode: said("--postcode")))
     if let number = said("--number") {
-      patient.json.setMember("identifier", to: [["system": .string(PatientNumber.Scheme.nhs.system), "value": .string(number)]])
+      patient.json.setMember(
+        "identifier", to: [["system": .string(PatientNumber.Scheme.nhs.system), "value": .string(number)]])
     }
     if let phone = said("--telephone") {
       patient.json.setMember("contact", to: R4.Patient(unknown: Caller(phone: phone)).json["contact"])
     }
     var encounter = R4.Encounter(Self.classes.first { $0.word == invocation.text("--class") }?.class ?? .virtual)
-    if let complaint = said("--complaint") { encounter.json.setMember("reasonCode", to: [["text": .string(complaint)]]) }
+    if let complaint = said("--complaint") {
+      encounter.json.setMember("reasonCode", to: [["text": .string(complaint)]])
+    }
     var taking = TakeCall(at: try neededService("--service", "whose service takes the call"), about: patient, encounter)
     taking.isValid = { ResourceValidator(form: .partial).validate($0).errors.isEmpty }
     return taking
   }
 
   fileprivate func amending() async throws -> AmendEncounter {
-    guard said("--danger") == nil || !invocation.has("--safe") else { throw CommandFailure.usage("give --danger or --safe") }
+    guard said("--danger") == nil || !invocation.has("--safe") else {
+      throw CommandFailure.usage("give --danger or --safe")
+    }
     let (location, texts) = (try location(), ["--complaint", "--to", "--telephone", "--note", "--danger"])
     guard invocation.has("--safe") || texts.contains(where: { said($0) != nil }) else {
-      throw CommandFailure.usage("say what has changed: \(texts.joined(separator: ", ")) or --safe. A blank value erases nothing")
+      throw CommandFailure.usage(
+        "say what has changed: \(texts.joined(separator: ", ")) or --safe. A blank value erases nothing")
     }
     return AmendEncounter(
       try await subject(R4.Encounter.type, "ENCOUNTER"), complaint: said("--complaint"), location: location,
-      telephone: said("--telephone"), note: said("--note"), scene: invocation.has("--safe") ? .safe : said("--danger").map(SceneSafety.danger))
+      telephone: said("--telephone"), note: said("--note"),
+      scene: invocation.has("--safe") ? .safe : said("--danger").map(SceneSafety.danger))
   }
 
   fileprivate func finishLinks() async throws -> ExitCode {
@@ -103,7 +120,9 @@ extension EncounterDesk {
       report(done, DeskAnswer([], "resources written: \(done.result.resources.count)"))
       return done.warnings.contains { $0.code == .notMoved } ? .partly : .ok
     }
-    let calls = try await store.unfinishedLinks(timeout: try invocation.timeout()) { console.progress("\($0) requests searched", isMilestone: false) }
+    let calls = try await store.unfinishedLinks(timeout: try invocation.timeout()) {
+      console.progress("\($0) requests searched", isMilestone: false)
+    }
     console.clearProgress()
     var written: [VersionedID] = []
     var warnings: [EncounterWarning] = []

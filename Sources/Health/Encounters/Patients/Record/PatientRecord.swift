@@ -83,7 +83,8 @@ extension EncounterStore {
     ) { timeout }
     let others = try await wider.record()
     let own = Set(found.resources)
-    found.warnings = others.warnings + others.entries.filter { !own.contains($0.resource) }.compactMap(\.possibleAllergyWarning)
+    found.warnings =
+      others.warnings + others.entries.filter { !own.contains($0.resource) }.compactMap(\.possibleAllergyWarning)
     return found
   }
 

@@ -13,7 +13,9 @@ extension RecordReader {
   {
     let rangesAtOnce = 64
     let missing = Dictionary(
-      uniqueKeysWithValues: ranges.map { nation, ranges in (nation, Array(Set(ranges)).filter { rowsRead[nation]?[$0] == nil }) })
+      uniqueKeysWithValues: ranges.map { nation, ranges in
+        (nation, Array(Set(ranges)).filter { rowsRead[nation]?[$0] == nil })
+      })
     for start in stride(from: 0, to: missing.values.map(\.count).max() ?? 0, by: rangesAtOnce) {
       let (store, options) = (store, ReadOptions(timeout: timeout()))
       let answers = try await store.inEachNation { (nation) async throws(QuartetError) in

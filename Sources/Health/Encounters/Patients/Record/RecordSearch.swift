@@ -169,7 +169,8 @@ struct RecordSearch<Store: KeyValueStore> {
     try await judge(candidates(), &found, &seen)
     if type == nil {
       let calls = found.resources.filter { $0.type == R4.Encounter.type }.map { Keys.ofEncounter($0.id) }
-      try await judge(self.names(in: try await reader.rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
+      try await judge(
+        self.names(in: try await reader.rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
       try await addPlaces(to: &found)
     }
     found.resources.sort { ($0.nation.rawValue, $0.type, $0.id) < ($1.nation.rawValue, $1.type, $1.id) }

@@ -52,7 +52,9 @@ extension RecordReader {
     for id in examined {
       guard let record = try await self.patient(id) else { continue }
       let survivor = try await person(of: record)
-      let hasNumber = ([identity] + merged.map(\.identity)).contains { $0.agreesInNumber(with: record.identity) == true }
+      let hasNumber = ([identity] + merged.map(\.identity)).contains {
+        $0.agreesInNumber(with: record.identity) == true
+      }
       let isCaller = callers.contains(id)
       guard !own.contains(survivor.key), hasNumber || isCaller || alike.contains(id),
         !identity.wasTracedApart(from: survivor.identity)

@@ -1,0 +1,24 @@
+import Glibc
+import Testing
+
+@Suite("Night shifts in which every third step corrects an earlier one")
+struct NightShiftTests {
+  private static let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
+
+  @Test("A correction reaches everything, or a warning names what it missed")
+  func shifts() async {
+    var unplayed = Set(ShiftStep.allCases)
+    for seed in 1...UInt64(Self.isLong ? 60 : 3) {
+      let shift = NightShift(seed: seed)
+      do {
+        try await shift.run(steps: 66)
+      } catch {
+        let steps = shift.log.joined(separator: "\n")
+        Issue.record("seed \(seed): \(error)\n\(steps)")
+        return
+      }
+      unplayed.subtract(shift.played.keys)
+    }
+    #expect(unplayed.isEmpty, "no shift played \(unplayed)")
+  }
+}

@@ -1,0 +1,124 @@
+import QuartetBase
+import QuartetEncounters
+
+/// What is true in a shift. It takes ids and enumerations from the library, but no logic.
+struct ShiftModel {
+  struct Person {
+    let record: ResourceID
+    let digits: String
+    let details: Demographics
+    let nickname: String
+  }
+
+  final class Call {
+    let id: ResourceID
+    let nation: Nation
+    /// The record of the person whom the call is really about.
+    let truth: ResourceID
+    /// The record that the desks last chose, which is all that the store can know.
+    var record: ResourceID
+    var isOpen = true
+    var wasLinked = false
+    /// Allergies from this call that were put on a stranger's record without naming the call.
+    var strayAllergies: [ResourceID] = []
+
+    init(_ id: ResourceID, in nation: Nation, truth: ResourceID, record: ResourceID) {
+      self.id = id
+      self.nation = nation
+      self.truth = truth
+      self.record = record
+    }
+  }
+
+  struct Allergy {
+    let id: ResourceID
+    let substance: String
+    let recordedOn: ResourceID
+    /// The call whose links it follows.
+    let call: Call?
+
+    var owner: ResourceID { call?.record ?? recordedOn }
+  }
+
+  struct Order {
+    let id: ResourceID
+    let call: Call
+    let isItem: Bool
+    var wasLinked = false
+    /// Whether the latest link warned that it could not rewrite this order.
+    var isExcused = false
+
+    var role: ShiftDesks.Role { isItem ? .prescribing : .booking }
+  }
+
+  struct Vehicle {
+    let callsign: String
+    var status: UnitStatus?
+
+    var isLoaded: Bool { status == .conveying }
+  }
+
+  /// An open task for an ambulance.
+  final class Job {
+    var id: ResourceID
+    var nation: Nation
+    let call: Call
+    let need: String
+    var address: String
+    var rank: Int
+    /// The leading unit comes first.
+    var crew: [Vehicle] = []
+    var wasReached = false
+
+    var isLoaded: Bool { crew.contains { $0.isLoaded } }
+
+    init(_ id: ResourceID, in nation: Nation, call: Call, need: String, address: String, rank: Int) {
+      self.id = id
+      self.nation = nation
+      self.call = call
+      self.need = need
+      self.address = address
+      self.rank = rank
+    }
+  }
+
+  /// An open item and an allergy that somebody must compare.
+  struct Risk: Hashable {
+    let item: ResourceID
+    let allergy: ResourceID
+  }
+
+  var people: [Person] = []
+  /// The person's own record for each that was made under a nickname.
+  var aliases: [ResourceID: ResourceID] = [:]
+  var calls: [Call] = []
+  var allergies: [Allergy] = []
+  /// Only the open ones.
+  var orders: [Order] = []
+  var jobs: [Job] = []
+
+  var risks: Set<Risk> {
+    var risks: Set<Risk> = []
+    for order in orders where order.isItem {
+      for allergy in allergiesToWarnOf(in: order.call) { risks.insert(Risk(item: order.id, allergy: allergy.id)) }
+    }
+    return risks
+  }
+
+  func allergiesToWarnOf(in call: Call) -> [Allergy] {
+    let person = aliases[call.record] ?? call.record
+    return allergies.filter { (aliases[$0.owner] ?? $0.owner) == person }
+  }
+
+  func hasJob(_ call: Call) -> Bool { jobs.contains { $0.call === call } }
+  func hasOrder(_ call: Call) -> Bool { orders.contains { $0.call === call } }
+  func hasItem(_ call: Call) -> Bool { orders.contains { $0.call === call && $0.isItem } }
+
+  /// News concerns the whole call, but only a higher priority spreads.
+  func spread(address: String? = nil, rank: Int = .max, in call: Call) {
+    for job in jobs where job.call === call {
+      job.address = address ?? job.address
+      job.rank = min(job.rank, rank)
+    }
+  }
+}
