@@ -17,6 +17,7 @@ public enum RecordVariants {
   /// Returns the variants by the path of the value that differs.
   public static func withOtherResults(_ record: [UInt8]) throws -> [(path: String, record: [UInt8])] {
     let json = try JSONValue(parsing: record)
+    guard json["result"] != [] else { return [] }
     return variants(of: json["result"] ?? .null, at: "result").map { path, result in
       var changed = json
       changed.setMember("result", to: result)

@@ -198,4 +198,35 @@ struct OversightTests {
     #expect(try await details(["x-break-glass": "crew asks"]).text().contains("Okafor"))
     #expect(try await Set(reads(of: patient).map(\.breakGlass)) == [nil, "crew asks"])
   }
+
+  @Test(
+    "A warning names its substance in an extension alone, which is recorded and guarded like a read",
+    arguments: [false, true])
+  func substance(isRestricted: Bool) async throws {
+    let (patient, encounter, _, _) = try await call(isRestricted: isRestricted)
+    try await caller.does("\(patient)/$recordAllergy", ["allergy": R4.AllergyIntolerance(to: nil, text: "latex").json])
+    let issued = try await caller.call("\(encounter)/$issuePrescription", Sample.prescription(1))
+    let warning = try #require(issued.values("warning").first { $0["code"] == "allergy" })
+    #expect(warning["extension"]?[0]?["valueString"] == (isRestricted ? "not shown" : "latex"))
+    #expect(!"\(issued.headers) \(warning["display"] ?? "")".contains("latex"))
+    let possible = try await caller.create(Sample.patient(number).with("identifier", nil))
+    let entries = try await caller.get("AllergyIntolerance?patient=\(possible)").elements("entry")
+    #expect(
+      entries.map { $0["search"]?["mode"] } == ["outcome"] && entries.first?.text().contains("latex") == !isRestricted)
+    try await oversight.log.flush(timeout: .seconds(60))
+    #expect(try await reads(of: patient).isEmpty == isRestricted)
+  }
+
+  @Test("After a call handler's link, a pharmacy is shown the right patient")
+  func relinked() async throws {
+    let (wrong, encounter, _, _) = try await call(isRestricted: false)
+    let right = try await caller.create(Sample.patient("9434765870", family: "Other"))
+    let item = try await caller.does("\(encounter)/$issuePrescription", Sample.prescription(1)).reference("resource")
+    try await FHIRCaller.with(role: "call-handling", on: store).does(
+      "\(encounter)/$linkPatient", ["patient": .string(right), "reason": "a namesake"])
+    for path in [item, "MedicationRequest?encounter=\(encounter)&_include=MedicationRequest:patient"] {
+      let text = try await FHIRCaller.with(role: "prescribing", on: store).get(path).text()
+      #expect(text.contains(right) && text.contains("relinked") && !text.contains(wrong))
+    }
+  }
 }

@@ -76,4 +76,15 @@ struct ServeSafetyTests {
     try await caller.does("\(#require(made.name))/$amendPatient", ["patient": corrected])
     #expect(try await caller.send("POST", "Patient", bytes: sister.serialized(), headers).status == 200)
   }
+
+  @Test("PUT amends a call's complaint, and nothing else")
+  func amendingByPut() async throws {
+    try await FHIRCaller.withServer { caller, _ in
+      let call = try await caller.open()
+      let amended = try await caller.get(call).with("reasonCode", [["text": "not breathing"]])
+      #expect(try await caller.send("PUT", call, amended.with("status", "finished")).status == 422)
+      #expect(try await caller.send("PUT", call, amended).json?["reasonCode"] == amended["reasonCode"])
+      #expect(try await caller.send("PUT", call, amended).status == 412)
+    }
+  }
 }

@@ -249,7 +249,7 @@ import Testing
     #expect(try alike["patients"]?[0]?["patient"]?.id() == named)
     #expect(alike["patients"]?[0]?["agreement"]?.int64 == 3)
     let page = try await shift.text("patient", "match", "--given", "ada", "--family", "TEST", "--birth-date", "1961-04-12")
-    #expect(page.contains(named) && !page.contains("Ada"))
+    #expect(page.contains(named) && page.contains("Ada"))
 
     let encounter = try await opened(shift)
     let linked = try await shift.json("patient", "link", known, "--encounter", encounter)

@@ -14,7 +14,7 @@ struct CommandSearch {
   static let synonyms: [String: [String]] = [
     "ambulance": ["encounter dispatch", "encounter allocate"],
     "appointment book": ["encounter book"],
-    "appointment list": ["appointment search", "encounter list"],
+    "encounter correct": ["encounter amend", "patient link"],
     "backup check": ["backup verify"],
     "cert delete": ["cert revoke"],
     "cert remove": ["cert revoke"],

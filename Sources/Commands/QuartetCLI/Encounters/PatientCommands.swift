@@ -66,7 +66,7 @@ enum PatientCommands {
   private static let link = DeskCommand.operation(
     "link", "Link an encounter to a patient",
     discussion: """
-      If it was opened for an unknown patient, the placeholder's record is replaced by the patient's, and the call \
+      A record that was made with the call is merged into the patient's, unless it describes somebody else. The call \
       counts as the patient's. The answer includes a new repeat-caller check.
       With --reason it corrects the patient of any call, even one that has ended. Its orders, findings and allergies \
       follow, and warnings name what does not.

@@ -40,8 +40,17 @@ extension R4 {
       "716186003", "409137002", "429625007", "428607008", "716184000", "160244002",
     ]
 
+    /// Only a whole text counts, because "NKDA, but latex" names an allergy.
+    private static let absenceTexts: Set<String> = [
+      "nka", "nkda", "none", "none known", "nil known", "no known allergy", "no known allergies",
+      "no known drug allergies",
+    ]
+
     private var statesAbsence: Bool {
       let codes = json["code"]?.codes ?? []
+      if codes.isEmpty, json["reaction"] == nil, let text = json["code"]?["text"]?.string {
+        return Self.absenceTexts.contains(Self.words(text).joined(separator: " "))
+      }
       // Words that name a substance count more than such a code.
       let words = json["code"]?["text"]?.string?.lowercased() ?? "no "
       let wordsAgree = ["no ", "none", "nil", "nka", "nkda"].contains(where: words.hasPrefix)
@@ -53,9 +62,19 @@ extension R4 {
       ([json["code"]] + (json["reaction"]?.array ?? []).map { $0["substance"] }).compactMap(\.self)
     }
 
-    /// Whether a medicine has the code or the very name of a substance. Quartet knows no classes or ingredients.
+    /// Whether a medicine has a substance's code, or its name within its own. Quartet knows no classes or ingredients.
     func isTo(_ medicine: JSONValue) -> Bool {
-      substances.contains(where: medicine.sharesCodeOrName)
+      let names = medicine.names.map(Self.words)
+      return substances.contains { substance in
+        medicine.sharesCodeOrName(with: substance)
+          || substance.names.map(Self.words).contains { own in
+            !own.isEmpty && names.contains { $0.firstRange(of: own) != nil }
+          }
+      }
+    }
+
+    private static func words(_ name: String) -> [Substring] {
+      name.lowercased().split { !$0.isLetter && !$0.isNumber }
     }
   }
 }

@@ -106,7 +106,7 @@ extension EncounterStore {
     }
     let record = try await search.record()
     found.warnings += record.warnings
-    found.entries = record.entries.filter { $0.activeAllergy != nil }.sorted { $0.reference < $1.reference }
+    found.entries = record.entries.filter { $0.activeAllergy != nil }
     do {
       found.others = try await search.record(only: type).entries
     } catch  where error.code == .unauthorised {

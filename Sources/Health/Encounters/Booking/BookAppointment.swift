@@ -1,3 +1,5 @@
+import QuartetBase
+
 /// Books a slot: the slot becomes busy and the appointment booked in one transaction, in the slot's keyspace.
 public struct BookAppointment: EncounterOperation {
   public static let name = "bookAppointment"
@@ -81,6 +83,18 @@ public struct BookAppointment: EncounterOperation {
     let isNamed = participants.contains { $0["actor"]?.referenced(R4.Patient.type) != nil }
     draft.json.setMember(
       "participant", to: .array((isNamed ? [] : [["actor": own, "status": "accepted"]]) + participants))
+  }
+}
+
+extension BookAppointment: Advised {
+  /// It looks in the slot's nation alone, so that no other can hold a booking up.
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
+    guard let home, let call = encounter ?? appointment.encounter,
+      let others = try? await store.resources(R4.Appointment.self, of: call, in: home, Deadline(clock.rest / 2))
+    else { return Advice() }
+    let about = others.filter { $0.resource.status == .booked }.map { "\(R4.Appointment.type)/\($0.id)" }
+    let text = "the call has another booking: cancel that unless both are meant"
+    return Advice(warnings: about.isEmpty ? [] : [EncounterWarning(.orderStands, text, about: about)])
   }
 }
 

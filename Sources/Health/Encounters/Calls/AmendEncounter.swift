@@ -17,6 +17,7 @@ public struct AmendEncounter: EncounterOperation {
   public var telephone: String?
   /// It is added to the earlier ones.
   public var note: String?
+  /// A danger is added to the earlier ones, and `safe` ends them all.
   public var scene: SceneSafety?
   /// The complaint as CodeableConcepts.
   package var reasons: [JSONValue]?
@@ -36,7 +37,7 @@ public struct AmendEncounter: EncounterOperation {
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
-    for (path, text) in [("complaint", complaint), ("telephone", telephone), ("note", note), ("scene", scene?.text)] {
+    for (path, text) in [("complaint", complaint), ("telephone", telephone), ("note", note)] {
       try view.require(text?.utf8.count ?? 0 <= Self.textBytesMax, path, "it has \(Self.textBytesMax) bytes at most")
     }
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
@@ -51,24 +52,44 @@ public struct AmendEncounter: EncounterOperation {
     var change = CallChange(isAmendment: true)
     if let location, !location.isEmpty {
       try view.requireNew(location, R4.Location.type)
+      let (location, isKnown) = try view.reconcile(location, with: loaded, isCorrection: true)
       let place = try view.createInMinute(location, role: "location")
-      call = try view.moving(loaded, to: place.id, location)
+      call.move(to: place.id, isSamePlace: isKnown)
       change.place = (place.id, location)
       arranged.made["location"] = place
     }
-    if let complaint = complaint?.unlessBlank { call.json.setMember("reasonCode", to: [["text": .string(complaint)]]) }
-    if let reasons, !reasons.isEmpty { call.json.setMember("reasonCode", to: .array(reasons)) }
-    if let telephone = telephone?.unlessBlank { call.setTelephone(telephone) }
-    // To say again that there is a danger erases no words about it.
-    if let scene, scene.text?.unlessBlank != nil || scene.isSafe != call.scene?.isSafe { call.setScene(scene) }
+    try replaceFacts(in: &call, of: loaded, &view)
     if let note = note?.unlessBlank {
       try view.require(call.notes.count < Self.notesMax, "note", "a call has \(Self.notesMax) notes at most")
       call.addNote(note, by: view.request.agent.user, at: view.at)
     }
     guard call != loaded.resource else { return arranged }
     arranged.encounter = try view.update(loaded, call)
+    change.scene = call.scene
     try view.spread(change, in: encounter)
     return arranged
+  }
+
+  /// A paper form fills gaps, but replaces nothing that may be newer than itself.
+  private func replaceFacts(in call: inout R4.Encounter, of loaded: Loaded<R4.Encounter>, _ view: inout DecisionView)
+    throws(DecisionStop)
+  {
+    let isOutdated = try view.isPaper(olderThan: R4.Encounter.type, encounter)
+    func mayReplace(_ fact: String, isKnown: Bool) -> Bool {
+      if isOutdated, isKnown { view.warnings.append(.newerThanPaper(fact, of: loaded.reference)) }
+      return !(isOutdated && isKnown)
+    }
+    let reasons: [JSONValue] = complaint?.unlessBlank.map { [["text": .string($0)]] } ?? reasons ?? []
+    if !reasons.isEmpty, mayReplace("complaint", isKnown: call.json["reasonCode"] != nil) {
+      call.json.setMember("reasonCode", to: .array(reasons))
+    }
+    if let number = telephone?.unlessBlank, mayReplace("telephone", isKnown: call.telephone != nil) {
+      call.setTelephone(number)
+    }
+    if let scene, mayReplace("scene", isKnown: scene.isSafe) { call.report(scene) }
+    try view.require(
+      call.scene?.text?.utf8.count ?? 0 <= Self.textBytesMax, "scene",
+      "all dangers together have \(Self.textBytesMax) bytes at most")
   }
 }
 
@@ -77,35 +98,5 @@ extension AmendEncounter: FollowedUp, Reducible {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
     await store.spread(nil, place: performed.result.made["location"]?.id, request, clock, warnings: &performed.warnings)
-  }
-}
-
-extension DecisionView {
-  /// Returns where the patient of a call is, as the call or one of its tasks knows it.
-  mutating func place(of call: Loaded<R4.Encounter>) throws(DecisionStop) -> ResourceID? {
-    for entry in try sharedRow(from: try row(Keys.openWork(call.id))).entries.reversed() {
-      guard entry.value.string == R4.Task.Kind.dispatch.rawValue || call.resource.place == nil,
-        let id = ResourceID(entry.id, at: home), let focus = try loadUnlessDamaged(R4.Task.self, id)?.resource.focus,
-        let place = try loadUnlessDamaged(R4.ServiceRequest.self, focus)?.resource.places.first
-      else { continue }
-      return place
-    }
-    return call.resource.place
-  }
-
-  /// Returns the call with a new place. That the old place was safe says nothing about it, but a danger may move along.
-  mutating func moving(
-    _ call: Loaded<R4.Encounter>, to id: ResourceID, _ location: R4.Location, isKnownMove: Bool = false
-  )
-    throws(DecisionStop) -> R4.Encounter
-  {
-    var moved = call.resource
-    moved.setPlace(id)
-    if moved.scene?.isSafe == true, let old = try place(of: call),
-      try loadUnlessDamaged(R4.Location.self, old)?.resource.isSamePlace(as: location) != true || isKnownMove
-    {
-      moved.setScene(nil)
-    }
-    return moved
   }
 }

@@ -9,6 +9,8 @@ struct CallChange {
   var place: (id: ResourceID, location: R4.Location)?
   /// Whether every task gets a new version, so that feeds report it.
   var isAmendment: Bool = false
+  /// The call's scene after an amendment.
+  var scene: SceneSafety?
   var concernsCallbacks: Bool = true
   /// The task that the operation changes itself, and the need that this serves.
   var own: (task: ResourceID, need: String?)?
@@ -44,7 +46,10 @@ extension DecisionView {
       changed.append(version)
     }
     if !change.isAmendment, !changed.isEmpty {
-      let text = "another task of the call has the higher priority or the new address too"
+      let facts = [
+        change.priority.map { "at least the priority \($0.code)" }, change.place.map { _ in "this address" },
+      ]
+      let text = "these tasks have changed too, and now have \(facts.compactMap(\.self).joined(separator: " and "))"
       warnings.append(EncounterWarning(.alsoChanged, text, about: changed.map(\.reference)))
     }
     return changed
@@ -72,6 +77,7 @@ extension DecisionView {
       task.resource.setMovedTo(place.id, at: at)
     }
     guard isOpen else { return nil }
+    if change.isAmendment { task.resource.setDanger(change.scene) }
     let isNews = change.isAmendment || task.resource != stored.resource
     if isNews {
       warnOfCrew(on: task)
@@ -135,17 +141,6 @@ extension CallChange {
       return false
     }
     return priority?.isAmbulance ?? true
-  }
-}
-
-extension R4.Location {
-  var isEmpty: Bool { text == nil && json["partOf"] == nil }
-
-  func isSamePlace(as other: R4.Location) -> Bool {
-    let both = [json, other.json].map { json in
-      JSONValue.object((json.members ?? []).filter { !["id", "meta", "status"].contains($0.name) }).withSortedMembers
-    }
-    return both[0] == both[1]
   }
 }
 

@@ -65,6 +65,31 @@ extension R4.Encounter {
     json.setExtension(Self.sceneURL, "valueCodeableConcept", scene?.concept)
   }
 
+  /// That the old place was safe says nothing about a new one, but a danger may move along.
+  mutating func move(to id: ResourceID, isSamePlace: Bool) {
+    setPlace(id)
+    if scene?.isSafe == true, !isSamePlace { setScene(nil) }
+  }
+
+  /// Dangers add up until the scene is declared safe.
+  mutating func report(_ news: SceneSafety) {
+    guard !news.isSafe, let known = scene, !known.isSafe, let text = known.text else { return setScene(news) }
+    if let more = news.text?.unlessBlank, !"; \(text); ".contains("; \(more); ") {
+      setScene(.danger("\(text); \(more)"))
+    }
+  }
+
+  /// Copies what is known of the incident from the encounter that this one continues.
+  mutating func takeFacts(from earlier: R4.Encounter, place: ResourceID?) {
+    json.setMember("reasonCode", to: earlier.json["reasonCode"])
+    let facts = earlier.json.elements("extension").filter {
+      [Self.telephoneURL, Self.noteURL].contains($0["url"]?.string)
+    }
+    if !facts.isEmpty { json.setMember("extension", to: .array(facts)) }
+    if earlier.scene?.isSafe == false { setScene(earlier.scene) }
+    if let place { setPlace(place) }
+  }
+
   mutating func addNote(_ text: String, by author: String, at time: Instant) {
     let note = JSONValue.object(present: [
       "authorString": .text(author.unlessBlank), "time": .instant(time), "text": .string(text),
@@ -76,7 +101,7 @@ extension R4.Encounter {
 
 extension JSONValue {
   /// The places of the patient that a call or a request for help names.
-  package var patientPlaces: [ResourceID] {
+  var patientPlaces: [ResourceID] {
     R4.ServiceRequest(json: self)?.places ?? [R4.Encounter(json: self)?.place].compactMap(\.self)
   }
 }

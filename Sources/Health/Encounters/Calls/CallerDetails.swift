@@ -30,7 +30,10 @@ struct CallerDetails {
         return Self.isStorable(value) && isValid(alone)
       }
       if kept.count < given.count {
-        warn("'Patient.\(member.name)' is malformed or too long, and was not stored whole: ask the caller again")
+        warn(
+          member.name == "birthDate"
+            ? "the date of birth was not understood, and was left out: write it as 12/4/1961"
+            : "'Patient.\(member.name)' is malformed or too long, and was not stored whole: ask the caller again")
       }
       if let first = kept.first {
         patient.json.setMember(member.name, to: member.value.array == nil ? first : .array(kept))

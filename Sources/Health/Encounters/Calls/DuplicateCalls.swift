@@ -66,3 +66,64 @@ extension EncounterStore {
     }
   }
 }
+
+extension EncounterStore {
+  /// Gives the kept call a duplicate's danger, and names what else it lacks. Nobody knows which of two addresses or
+  /// patients is right, so a person decides that.
+  func compare(_ kept: ResourceID, withDuplicate duplicate: ResourceID, _ request: Request, _ clock: Deadline) async
+    -> [EncounterWarning]
+  {
+    let about = ["\(R4.Encounter.type)/\(duplicate)"]
+    guard let own = try? await facts(of: duplicate, near: nil, clock),
+      let other = try? await facts(of: kept, near: duplicate.home, clock)
+    else {
+      return [
+        EncounterWarning(
+          .notMoved, "the two calls could not be compared: check that the kept one lacks nothing", about: about)
+      ]
+    }
+    var warnings: [EncounterWarning] = []
+    var isDangerLeft = false
+    if let scene = own.call.scene, !scene.isSafe {
+      let step = request.step("copy danger").within(Deadline(clock.rest / 2))
+      let amended = try? await perform(AmendEncounter(other.id, scene: scene), as: step)
+      (warnings, isDangerLeft) = (amended?.warnings ?? [], amended == nil)
+    }
+    let lacking = [
+      ("danger at the scene", isDangerLeft), ("address", own.place != nil && own.place != other.place),
+      ("complaint", !["", other.call.json.complaint].contains(own.call.json.complaint)),
+      ("telephone", own.call.telephone != nil && own.call.telephone != other.call.telephone),
+      ("notes", !own.call.notes.isEmpty),
+    ].filter(\.1).map(\.0)
+    if !lacking.isEmpty {
+      let text = "the kept call lacks this one's \(lacking.joined(separator: ", ")): amend it with what is right"
+      warnings.append(EncounterWarning(.notMoved, text, about: about))
+    }
+    guard let patient = own.patient, patient.key != other.patient?.key else { return warnings }
+    let found = await allergies(in: duplicate, with: R4.AllergyIntolerance.type, timeout: clock.rest / 2)
+    guard patient.identity.isKnown || !found.entries.isEmpty || !found.warnings.isEmpty else { return warnings }
+    let text =
+      "this call has another patient record than the kept one, whose checks miss its allergies: link one call to the other's patient"
+    return warnings + [
+      EncounterWarning(
+        .notMoved, text,
+        about: ["\(R4.Patient.type)/\(patient.id)"] + found.entries.filter(\.isCertain).map(\.reference))
+    ]
+  }
+
+  private func facts(of id: ResourceID, near nation: Nation?, _ clock: Deadline) async throws(EncounterError)
+    -> (id: ResourceID, call: R4.Encounter, place: String?, patient: RecordReader<Store>.Record?)
+  {
+    var reader = RecordReader(self) { clock.rest / 2 }
+    reader.takesLastKnown = true
+    guard let stored = try await reader.find(R4.Encounter.type, id, near: nation),
+      let call = R4.Encounter(json: stored.json)
+    else { throw .notFound(R4.Encounter.type, id) }
+    var place: String?
+    if let latest = call.latestPlace(among: await requests(of: stored.id, clock)) {
+      place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText.map(codeText)
+    }
+    guard let owner = try await reader.owner(of: stored) else { return (stored.id, call, place, nil) }
+    return (stored.id, call, place, try await reader.patient(owner.id, near: owner.home))
+  }
+}

@@ -119,10 +119,6 @@ public struct CancelEncounter: EncounterOperation {
       }
       changed.json.setExtension(
         R4.Encounter.duplicateURL, "valueReference", .reference(R4.Encounter.type, duplicateOf))
-      if !loaded.resource.notes.isEmpty || loaded.resource.scene?.isSafe == false {
-        let text = "this call has notes or a danger at the scene: amend the call that is kept with them"
-        view.warnings.append(EncounterWarning(.notMoved, text, about: [loaded.reference]))
-      }
       // One incident, one call.
       _ = try view.forgetCall(encounter)
     } else {
@@ -141,7 +137,10 @@ extension CancelEncounter: FollowedUp {
   ) async {
     if performed.takeUnfinished() {
       if let duplicateOf {
+
         performed.warnings += await store.raise(duplicateOf, toDuplicate: encounter, request, clock)
+        performed.warnings += await store.compare(duplicateOf, withDuplicate: encounter, request, clock)
+
       }
       performed.warnings += await store.warnings(
         ofOrdersIn: encounter, types: CallParts.orderTypes, although: "the call is cancelled", clock)

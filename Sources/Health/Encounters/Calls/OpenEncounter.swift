@@ -67,10 +67,15 @@ public struct OpenEncounter: EncounterOperation {
 }
 
 /// Goes on where a finished or cancelled encounter ended: a new one of the same patient that is part of it.
+/// It has the complaint, place, telephone, danger and notes of the old one.
 public struct ReopenEncounter: EncounterOperation {
   public static let name = "reopenEncounter"
   public var encounter: ResourceID
   public var status: EncounterStatus
+
+  private var requests: [JSONValue] = []
+
+  private enum CodingKeys: CodingKey { case encounter, status }
 
   public init(_ encounter: ResourceID, status: EncounterStatus = .arrived) {
     self.encounter = encounter
@@ -103,9 +108,18 @@ public struct ReopenEncounter: EncounterOperation {
     var draft = R4.Encounter(.virtual)
     if let `class` = old.resource.json["class"] { draft.json.setMember("class", to: `class`) }
     draft.json.setMember("partOf", to: .reference(R4.Encounter.type, encounter))
+    draft.takeFacts(from: old.resource, place: old.resource.latestPlace(among: requests))
     // One incident counts as one call.
     _ = try view.forgetCall(encounter)
     return try view.open(draft, of: followed, patient, at: old.resource.service, status: status)
+  }
+}
+
+extension ReopenEncounter: Prepared {
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> ReopenEncounter {
+    var prepared = self
+    prepared.requests = await store.requests(of: encounter, clock)
+    return prepared
   }
 }
 

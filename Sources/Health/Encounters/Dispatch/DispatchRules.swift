@@ -61,6 +61,18 @@ extension DecisionView {
     if event != .standDown, let intent = loaded.resource.intent, intent.origin != id {
       loaded = try received(loaded, by: intent)
     }
+    if let successor = loaded.resource.successor {
+      let text = "the task was handed over to another nation: use the one that took its place"
+      throw .refused(
+        EncounterError(.invalidTransition, text, about: [loaded.reference, "\(R4.Task.type)/\(successor)"]))
+    }
+    if event == .claim || event == .allocate, let lead = keyPart(loaded.resource.lead),
+      [.accepted, .inProgress].contains(loaded.resource.status)
+    {
+      throw .refused(
+        EncounterError(
+          .invalidTransition, "\(lead) leads the task: send a further unit as support", about: [loaded.reference]))
+    }
     return (loaded, try next(LifeCycles.dispatch, loaded.resource.status, event, of: loaded.reference))
   }
 

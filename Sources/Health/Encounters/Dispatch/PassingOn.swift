@@ -28,6 +28,12 @@ struct PassOnToTask: EncounterOperation {
       loaded.resource.setStatus(.requested, at: view.at)
     }
     if let place, try isNews(place, to: loaded.resource, &view) { loaded.resource.setMovedTo(place, at: view.at) }
+    if priority == nil, let call = stored.encounter {
+      loaded.resource.setDanger(try view.evidence(R4.Encounter.self, call).scene)
+      if view.isStale(R4.Encounter.type, call) {
+        throw .refused(EncounterError(.unavailable, "the encounter's nation does not answer"))
+      }
+    }
     if priority == nil || loaded.resource.movedTo != stored.movedTo { view.warnOfCrew(on: loaded) }
     if let priority, priority.rank < loaded.resource.rank ?? .max {
       return PassedOn(task: try view.reprioritise(loaded, to: priority, reason: reason), wasRaised: true)

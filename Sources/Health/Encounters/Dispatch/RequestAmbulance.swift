@@ -16,6 +16,10 @@ public struct RequestAmbulance: EncounterOperation {
   public var need: String
   /// From which the waiting counts; nil: the request's time. So it is if this lies ahead, or more than a day before.
   public var clockStart: Instant?
+  /// The call's earlier requests, which tell its place if `location` is empty.
+  private var earlier: [JSONValue] = []
+
+  private enum CodingKeys: CodingKey { case encounter, service, priority, location, need, clockStart }
 
   public init(
     for encounter: ResourceID, from service: Service, _ priority: Priority, at location: R4.Location,
@@ -38,8 +42,11 @@ public struct RequestAmbulance: EncounterOperation {
     if !priority.isAmbulance(of: service.nation) { try view.requireAmbulance(priority) }
     try view.require(keyPart(need) != nil, "need", "it has 1 to 64 of A-Z, a-z, 0-9, - and .")
     try view.requireNew(location, R4.Location.type)
+    var reconciled = self
+    let (location, isKnown) = try view.reconcile(location, with: loaded, isCorrection: false)
+    reconciled.location = location
     var isRaise = false
-    var arranged = try arrange(&view, loaded, &isRaise)
+    var arranged = try reconciled.arrange(&view, loaded, &isRaise)
     guard let task = arranged.task else { return arranged }
     // A first ambulance is no reason to make a clinician's call as urgent.
     var change = CallChange(priority: priority, concernsCallbacks: isRaise, own: (task, need))
@@ -47,8 +54,9 @@ public struct RequestAmbulance: EncounterOperation {
       change.place = (place, location)
       // A call that was never amended keeps its places in its requests alone.
       if loaded.resource.place != nil || loaded.resource.scene?.isSafe == true {
-        arranged.encounter = try view.update(
-          loaded, try view.moving(loaded, to: place, location, isKnownMove: arranged.wasMerged))
+        var call = loaded.resource
+        call.move(to: place, isSamePlace: isKnown)
+        arranged.encounter = try view.update(loaded, call)
       }
     }
     try view.spread(change, in: encounter)
@@ -59,7 +67,11 @@ public struct RequestAmbulance: EncounterOperation {
   private func firstPlace(_ view: inout DecisionView, _ call: Loaded<R4.Encounter>) throws(DecisionStop) -> VersionedID
   {
     guard location.isEmpty else { return try view.createInMinute(location, role: "location") }
-    if let known = try view.place(of: call) { return VersionedID(type: R4.Location.type, id: known, version: 1) }
+    if let known = try view.place(of: call, requests: earlier),
+      try view.loadUnlessDamaged(R4.Location.self, known)?.resource.isEmpty == false
+    {
+      return VersionedID(type: R4.Location.type, id: known, version: 1)
+    }
     view.warnings.append(
       EncounterWarning(.incomplete, "the request has no address: amend the call", about: [call.reference]))
     return try view.createInMinute(location, role: "location")
@@ -88,8 +100,10 @@ public struct RequestAmbulance: EncounterOperation {
     // Until another nation has the task, it waits where the desk that has the call can see it.
     task.setService(service.nation == view.home ? service.code : keyPart(loaded.resource.service) ?? service.code)
     task.setNeed(need)
+    task.setDanger(loaded.resource.scene)
     task.setPriority(priority, rank: view.rank(of: priority, for: loaded.resource))
     let stated = view.plausible(clockStart, ahead: DecisionView.clockSlackSeconds, called: "clockStart")
+    try warnIfCallIsFromPaper(loaded, &view)
     let start = min(stated ?? view.at, view.now)
     task.setClock(start: start, deadline: priority.targetSeconds.map { start.adding(seconds: $0) })
     if service.nation != view.home {
@@ -169,6 +183,16 @@ public struct RequestAmbulance: EncounterOperation {
     return places.count > 1 ? places[0] : nil
   }
 
+  /// Whoever has just typed a form in may forget to give its time again.
+  private func warnIfCallIsFromPaper(_ call: Loaded<R4.Encounter>, _ view: inout DecisionView) throws(DecisionStop) {
+    guard clockStart == nil, !view.request.isFromPaper, let head = try view.stored(R4.Encounter.type, call.id)?.head,
+      let typed = head.storedAt, typed.seconds(since: head.at) > Request.aheadMax
+    else { return }
+    let text =
+      "the call is from a paper form, but the task waits from now: to count the earlier wait, stand it down and request it with the form's time"
+    view.warnings.append(EncounterWarning(.clockStartsNow, text, about: [call.reference]))
+  }
+
   private func warnOfClock(of task: R4.Task, _ about: String, _ view: inout DecisionView) {
     if let clockStart, clockStart != task.clockStart { view.warnings.append(.replaced("clockStart", of: about)) }
   }
@@ -179,6 +203,14 @@ public struct RequestAmbulance: EncounterOperation {
     let place = try view.createInMinute(location, role: "location")
     try view.record(place.id, inRequestOf: task)
     return place
+  }
+}
+
+extension RequestAmbulance: Prepared {
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> RequestAmbulance {
+    var prepared = self
+    if location.isEmpty { prepared.earlier = await store.requests(of: encounter, clock) }
+    return prepared
   }
 }
 

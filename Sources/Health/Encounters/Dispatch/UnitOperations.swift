@@ -38,6 +38,10 @@ public struct AllocateUnit: EncounterOperation {
       changed.setSupporters(changed.supporters + [R4.Task.Supporter(callsign: unit.callsign, status: nil)])
     }
     try view.requireFreeInOtherSpellings(unit)
+    if changed.danger != nil {
+      view.warnings.append(
+        EncounterWarning(.unsafeScene, "the scene is unsafe: tell the crew of the danger", about: [loaded.reference]))
+    }
     changed.setStatus(status, at: view.at)
     return try view.update(loaded, changed)
   }
@@ -162,7 +166,9 @@ public struct RejectTask: EncounterOperation {
     let (present, about) = (item.loaded.resource, [item.loaded.reference])
     if let unit, !unit.answers(to: present.lead) || unit.service != present.service.flatMap({ Service(view.home, $0) })
     {
-      throw .refused(EncounterError(.conflict, "this unit does not lead the task: leave it as it is", about: about))
+      throw .refused(
+        EncounterError(
+          .conflict, "this unit does not lead the task: if it supports it, give it the status 'clear'", about: about))
     }
     if let lease, lease != present.lease?.number {
       throw .refused(

@@ -33,7 +33,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let alertChanged = Code("alert-changed")
     /// Another source says things about a patient that were not stored.
     public static let factsLeftOut = Code("facts-left-out")
-    /// An imported version was skipped, because the stored one is newer.
+    /// An imported version or a fact on a paper form was skipped, because the stored one is newer.
     public static let olderVersion = Code("older-version")
     /// An import has recorded a dispense of the item.
     public static let givenOutBefore = Code("given-out-before")
@@ -95,6 +95,10 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let orderStands = Code("order-stands")
     /// A call has changed after a unit was sent.
     public static let tellCrew = Code("tell-crew")
+    /// A unit was sent to a scene that is unsafe.
+    public static let unsafeScene = Code("unsafe-scene")
+    /// A call was entered from paper, and its ambulance was requested without the form's time.
+    public static let clockStartsNow = Code("clock-starts-now")
     /// The leading unit has left a task, which goes on with another.
     public static let leadPassed = Code("lead-passed")
     /// A unit was freed whose last status says that it carries the patient.

@@ -1,8 +1,8 @@
 /// Makes another patient the subject of an encounter. The call keeps its place in every queue, and counts for that
 /// patient from then on.
 ///
-/// The record that was made with the call is merged into the patient's, and taken back from any that an earlier link
-/// merged it into. Other records stay as they are. Then the call's resources follow, as by ``FinishLink``.
+/// The record that was made with the call is taken back from any that an earlier link merged it into, and merged into
+/// the patient's unless it describes another person. Other records stay as they are. Then the call's resources follow, as by ``FinishLink``.
 public struct LinkPatient: EncounterOperation {
   public static let name = "linkPatient"
   public var encounter: ResourceID
@@ -111,12 +111,12 @@ public struct LinkPatient: EncounterOperation {
   {
     let isCaller = try opening(&view, with: earlier.id) == encounter || isMerged
     guard isCaller || reason == nil else { return }
-    view.warn(ifTwoPeople: earlier.resource, identified, about: [earlier.id, patient])
+    if isMerged || reason == nil { view.warn(ifTwoPeople: earlier.resource, identified, about: [earlier.id, patient]) }
     if isCaller, !isMerged, earlier.resource.isActive {
       view.warnings.append(
         EncounterWarning(
           .notMerged,
-          "the record that was made with the call stays: merge it into the patient's if it is the same person's",
+          "the record that was made with the call stays: merge it into the patient's only if it is the same person's",
           about: [earlier.reference]))
     }
     for alert in earlier.resource.alerts(missingIn: identified) {
@@ -142,7 +142,8 @@ public struct LinkPatient: EncounterOperation {
     _ before: ResourceID?, _ view: inout DecisionView, of encounter: Loaded<R4.Encounter>, for identified: R4.Patient
   ) throws(DecisionStop) -> Loaded<R4.Patient>? {
     guard let before, (before.home ?? view.home) == view.home, let loaded = try view.load(R4.Patient.self, before),
-      !loaded.resource.numbers.contains(where: \.isVerified)
+      !loaded.resource.numbers.contains(where: \.isVerified),
+      PersonIdentity(patient: loaded.resource.json).canDescribe(PersonIdentity(patient: identified.json))
     else { return nil }
     // A record that others were merged into is no placeholder.
     guard loaded.resource.isActive, loaded.resource.replaced.isEmpty, let opened = try opening(&view, with: before)
@@ -151,10 +152,12 @@ public struct LinkPatient: EncounterOperation {
     }
     guard opened == encounter.id || opened == encounter.resource.partOf else { return nil }
     // A named record that another call has used may be a real person's, whom this call was not about.
-    if reason != nil, PersonIdentity(patient: loaded.resource.json).isKnown,
-      try view.row(Keys.calls(ofPatient: CallerMarks.name(before, at: view.home))) != nil
-    {
-      return nil
+    if reason != nil, PersonIdentity(patient: loaded.resource.json).isKnown {
+      let calls = Keys.calls(ofPatient: CallerMarks.name(before, at: view.home))
+      try view.needEvidence(Nation.allCases.map { RowAddress($0, calls) }, mustAnswer: false)
+      for nation in Nation.allCases where try view.elsewhere(nation, calls, mustAnswer: false) != .row(nil) {
+        return nil
+      }
     }
     guard try view.home(of: R4.Patient.type, patient) != view.home else { return loaded }
     // Over a border the patient's record does not hear of it, and would not lead to an earlier encounter: that takes a

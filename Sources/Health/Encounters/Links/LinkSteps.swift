@@ -41,7 +41,7 @@ struct LinkSteps<Store: KeyValueStore> {
     let outdated = zip(parts.read, standings).filter { $1 != .asNamed }.map(\.0)
     // Messages come first, because a resource that has moved does not show that one is owed.
     // An order that still names the patient may have had a message about the link before this one.
-    var held = await tellRecipients(of: link.request == request.id ? parts.read : outdated, link)
+    var held = await tellRecipients(of: link.request == request.id ? parts.read : outdated.filter(\.isOpenOrder), link)
     for (part, standing) in zip(parts.read, standings) where standing.isMisleading {
       if await !recall(part, link) { held.append(part.reference) }
     }
@@ -58,6 +58,7 @@ struct LinkSteps<Store: KeyValueStore> {
   /// - Returns: the orders whose message failed for a reason that may pass.
   private mutating func tellRecipients(of candidates: [StoredJSON], _ link: CallLink) async -> [String] {
     let live = candidates.filter { !["cancelled", "entered-in-error"].contains($0.json["status"]?.string) }
+      .filter { $0.type == R4.Appointment.type || R4.MedicationRequest(json: $0.json)?.pharmacy != nil }
     // Whoever finishes a link later cannot tell whether an order that it may not read came before that.
     let names = live.map { ResourceName(type: $0.type, id: $0.id) } + (link.request == request.id ? parts.unread : [])
     var steps: [(String, TellOfLink)] = []
@@ -146,22 +147,31 @@ struct LinkSteps<Store: KeyValueStore> {
     guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil),
       let resource = R4.Encounter(json: call.json)
     else { return }
-    let stranger = try await reader.person(former, near: call.nation)
-    guard try await stranger != reader.owner(of: call) else { return }
+    let (stranger, owner) = (try await reader.person(former, near: call.nation), try await reader.owner(of: call))
+    var left: Set<RecordReader<AnsweringKeyspace<Store>>.Person> = stranger == owner ? [] : [stranger]
+    for id in try await reader.callers(of: [encounter]) {
+      guard let owner, let caller = try await reader.patient(id), caller.resource.isActive,
+        let patient = try await reader.patient(owner.id, near: owner.home)
+      else { continue }
+      // Checks go on covering the record that was made with the call, if it fits the patient.
+      if caller.identity.canDescribe(patient.identity) { left.remove(caller.key) } else { left.insert(caller.key) }
+    }
     for id in parts.read.filter({ $0.type == R4.Encounter.type }).map(\.id) + [resource.partOf].compactMap(\.self) {
       guard let other = try await reader.find(R4.Encounter.type, id, near: call.nation),
-        try await reader.owner(of: other) == stranger
+        stranger != owner, try await reader.owner(of: other) == stranger
       else { continue }
       warn("another part of the same call is still the earlier patient's: link it too", [other.reference])
     }
     var recent: [String] = []
-    for type in SaveResources.findingTypes {
-      var search = try await RecordSearch(store, stranger.id, only: type, scanning: []) { clock.rest }
-      let loose = try await search.record().resources.filter {
-        $0.json.encounterReferred == nil && !$0.json.isEnteredInError
+    for record in left.map(\.id).sorted() {
+      var search = try await RecordSearch(store, record, only: R4.AllergyIntolerance.type, scanning: []) { clock.rest }
+      for type in SaveResources.findingTypes {
+        let loose = try await search.record(only: type).resources.filter {
+          $0.json.encounterReferred == nil && !$0.json.isEnteredInError
+        }
+        let versions = try await store.current(loose.map { ($0.type, $0.id) }, timeout: clock.rest)
+        recent += versions.filter { $0.storedAt >= resource.start ?? request.at }.map(\.name.reference)
       }
-      let versions = try await store.current(loose.map { ($0.type, $0.id) }, timeout: clock.rest)
-      recent += versions.filter { $0.storedAt >= resource.start ?? request.at }.map(\.name.reference)
     }
     warn(
       "these were recorded for the earlier patient since the call began, and name no call. If they are this patient's, "

@@ -4,17 +4,19 @@ import QuartetJSON
 extension DecisionView {
   /// Undoes the merge by which an earlier link gave the record that was made with a call to the wrong patient.
   ///
-  /// - Returns: that record, which is active again, or nil if no link has merged one.
+  /// - Returns: that record if it is active now, also if no link has merged it.
   mutating func takeBackCaller(of encounter: Loaded<R4.Encounter>) throws(DecisionStop) -> ResourceID? {
     guard encounter.version > 1, let first = try row(Keys.oldBody(R4.Encounter.type, encounter.id, 1)),
       let id = (try? JSONValue(parsing: first))?["subject"]?.referenced(R4.Patient.type), id.home == home,
-      let caller = try load(R4.Patient.self, id), let stranger = caller.resource.replacedBy,
+      let caller = try load(R4.Patient.self, id),
       let request = try stored(R4.Patient.type, id)?.head.request
     else { return nil }
+    let opening = try row(Keys.oldHead(R4.Encounter.type, encounter.id, 1)).flatMap { ResourceHead($0) }
+    let isCaller = opening?.caller(of: encounter.id) == id
+    guard let stranger = caller.resource.replacedBy else { return isCaller ? id : nil }
     let record = try row(Keys.request(request)).flatMap { RequestRecord($0, request: request, home: home) }
     guard let record, record.operation == LinkPatient.name, record.encounter == encounter.id else {
-      let opening = try row(Keys.oldHead(R4.Encounter.type, encounter.id, 1)).flatMap { ResourceHead($0) }
-      if opening?.caller(of: encounter.id) == id {
+      if isCaller {
         let text =
           "the record that was made with the call was merged by hand, and stays so: check its allergies and alerts"
         warnings.append(EncounterWarning(.notMoved, text, about: [caller.reference, "\(R4.Patient.type)/\(stranger)"]))

@@ -212,6 +212,15 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
       || names.contains { name in other.names.contains { name.family == nil || $0.family == name.family } }
   }
 
+  /// Whether these details, as a caller gave them, can describe the patient to whom the call is linked. With the right
+  /// number one may be wrong. A number that the patient lacks may be a stranger's, so it needs the date of birth.
+  func canDescribe(_ patient: PersonIdentity) -> Bool {
+    guard isKnown else { return true }
+    let wrong = contradictions(with: patient).count
+    if let agrees = agreesInNumber(with: patient) { return agrees && wrong <= 1 }
+    return wrong == 0 && (numbers.isEmpty || agreesInBirthDate(with: patient) == true)
+  }
+
   /// Whether both were traced, and to different numbers of one scheme.
   func wasTracedApart(from other: PersonIdentity) -> Bool {
     verified.isDisjoint(with: other.verified)

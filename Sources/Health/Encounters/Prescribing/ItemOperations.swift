@@ -89,6 +89,10 @@ public struct RecordDispense: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try view.require(Service.isCode(pharmacy), "pharmacy", "it is an ODS code")
     var loaded = try view.item(item)
+    if loaded.resource.status == .completed, let other = keyPart(try lastPharmacy(&view)) {
+      throw .refused(
+        EncounterError(.invalidTransition, "pharmacy \(other) has given all of it out", about: [loaded.reference]))
+    }
     let event: PrescriptionEvent = isWhole ? .dispense : .dispensePart
     let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
     try requireNoOtherPharmacy(&view, loaded)

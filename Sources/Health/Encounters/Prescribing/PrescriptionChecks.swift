@@ -92,7 +92,7 @@ extension EncounterStore {
     let found = await allergies(in: encounter, with: R4.MedicationRequest.type, timeout: clock.rest)
     var check = await medicineCheck(of: [], found, near: home, clock)
     var warnings = found.warnings.filter { $0.code == .unchecked }
-    check.items = check.current.filter(\.isCertain)
+    check.items = check.current
     if !found.entries.isEmpty, !(check.items.isEmpty && found.unreadable.isEmpty) {
       warnings += check.warnings(of: found.entries) + Self.warnings(ofItems: check.items.map(\.name), found)
     }

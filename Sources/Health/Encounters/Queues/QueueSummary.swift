@@ -34,6 +34,7 @@ extension EncounterStore {
 
   /// Returns where the patients of dispatch tasks are now, by task, in the caller's words.
   ///
+  /// A danger comes first, as `UNSAFE SCENE (a loose dog): `.
   /// A long text is cut short. A task is missing if it names no place, or if its place could not be read in time.
   /// Another nation has a second at most. If it is away, the text is from its last copy and begins with `last known: `.
   public func places(
@@ -67,6 +68,10 @@ extension EncounterStore {
     let texts = ids.compactMapValues { places[$0]?.placeText }.merging(displayed) { stored, _ in stored }
     return Dictionary(
       uniqueKeysWithValues: texts.map { task, text in
+        let danger = read[task]?.danger.map {
+          "UNSAFE SCENE\($0.text.map { " (\($0.shortened(to: TextLimit.code)))" } ?? ""): "
+        }
+        let text = (danger ?? "") + text
         let request = read[task]?.movedTo == nil ? read[task]?.focus : nil
         let sources = [task, request, ids[task]].compactMap(\.self)
         return (task, (away.isDisjoint(with: sources.compactMap(\.home)) ? text : text.markedAsLastKnown, sources))

@@ -81,6 +81,14 @@ extension R4 {
       setInput("moved-to", "valueReference", .reference(Location.type, place))
       json.setMember("lastModified", to: .instant(at))
     }
+    /// What makes the scene unsafe. The task has a copy, so that lists and dispatchers need not read the call.
+    public var danger: SceneSafety? { SceneSafety(input("danger")?["valueCodeableConcept"]) }
+
+    mutating func setDanger(_ scene: SceneSafety?) {
+      if let scene, !scene.isSafe { return setInput("danger", "valueCodeableConcept", scene.concept) }
+      if let old = input("danger") { json.setMember("input", to: .array(json.elements("input").filter { $0 != old })) }
+    }
+
     mutating func setNeed(_ need: String) { setInput("need", "valueCode", .string(need)) }
     mutating func setPriority(_ priority: Priority, rank: Int) {
       setInput("priority", "valueCodeableConcept", .priority(priority, rank: rank))
@@ -126,6 +134,7 @@ extension R4 {
     /// Learns what became of the task whose place this one takes since it was made. It never loses its place in the queue.
     mutating func catchUp(with origin: Task) {
       if let place = origin.movedTo { setInput("moved-to", "valueReference", .reference(Location.type, place)) }
+      setDanger(origin.danger)
       if let patient = origin.patient, patient.isMadeHere { json.setMember("for", to: origin.json["for"]) }
       guard let urgency = origin.input("priority"), (origin.rank ?? 9) < (rank ?? 9) else { return }
       setInput("priority", "valueCodeableConcept", urgency["valueCodeableConcept"] ?? .null)

@@ -77,10 +77,20 @@ extension EncounterStore {
     return records
   }
 
-  /// Returns a warning for each order that names another patient than its own, or could not be checked.
-  package func linkWarnings(of versions: [StoredVersion], timeout: Interval) async -> [EncounterWarning] {
-    let orders = versions.filter { CallParts.orderTypes.contains($0.name.type) }
-    let standings = await standings(of: orders.map { ($0.json, $0.name.id.home ?? .england) }, Deadline(timeout))
-    return zip(orders, standings).compactMap { $1.warning(of: $0.name.reference, $0.json) }
+  /// Gives each order among these resources its right patient. A warning says so, or that this could not be checked.
+  package func correctingOrders(in versions: [StoredVersion], timeout: Interval) async -> (
+    versions: [StoredVersion], warnings: [EncounterWarning]
+  ) {
+    let places = versions.indices.filter { CallParts.orderTypes.contains(versions[$0].name.type) }
+    let standings = await standings(
+      of: places.map { (versions[$0].json, versions[$0].name.id.home ?? .england) }, Deadline(timeout))
+    var (versions, warnings) = (versions, [EncounterWarning]())
+    for (place, standing) in zip(places, standings) {
+      if let warning = standing.warning(of: versions[place].name.reference, versions[place].json) {
+        warnings.append(warning)
+      }
+      if let subject = standing.subject { versions[place].json = versions[place].json.naming(patient: subject) }
+    }
+    return (versions, warnings)
   }
 }

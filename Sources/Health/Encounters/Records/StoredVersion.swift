@@ -6,7 +6,7 @@ import QuartetModel
 /// One version of a resource of any type.
 package struct StoredVersion: Sendable {
   package let name: VersionedID
-  package let json: JSONValue
+  package var json: JSONValue
   /// When it happened. For a paper form that is earlier than ``storedAt``.
   package let at: Instant
   package let storedAt: Instant

@@ -12,8 +12,8 @@ struct CallTexts: Sendable {
 
   private struct Place {
     let text: String
-    /// The task named this Location when the text was read.
-    let movedTo: ResourceID?
+    /// The waiting task as it was when the text was read.
+    let item: QueueItem?
     let keyspaces: Set<String>
   }
 
@@ -56,12 +56,12 @@ struct CallTexts: Sendable {
     from cluster: EncounterStore<some KeyValueStore>, _ ledger: Ledger, timeout: Interval
   ) async throws {
     var kept: [ResourceID: Place] = [:]
-    for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.movedTo == item.movedTo {
+    for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.item.map(item.hasChanged) == false {
       // A place from another nation gains or loses its mark as last known.
       if places[item.task]?.keyspaces == ["\(nation)"] { kept[item.task] = places[item.task] }
     }
     let wanted = waiting.map(\.task).filter { kept[$0] == nil } + units.map(\.task)
-    let moves = Dictionary(waiting.map { ($0.task, $0.movedTo) }) { first, _ in first }
+    let items = Dictionary(waiting.map { ($0.task, $0) }) { first, _ in first }
     var found = try await ledger.guarding(cluster.erased).placesWithSources(of: wanted, in: nation, timeout: timeout)
     if ledger.facts.withLock({ $0.failure != nil }) {
       let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
@@ -71,7 +71,7 @@ struct CallTexts: Sendable {
     }
     for (task, place) in found {
       let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
-      kept[task] = Place(text: place.text, movedTo: moves[task] ?? nil, keyspaces: keyspaces)
+      kept[task] = Place(text: place.text, item: items[task], keyspaces: keyspaces)
     }
     places = kept
     placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }

@@ -34,7 +34,6 @@ enum OperationExamples {
     "service": "england/RX6", "provider": "england/Y01", "nation": "england", "unit": "england/RX6/A1",
     "priority": "C2", "reason": "the caller has rung again", "holder": "desk 1", "lease": 1, "pharmacy": "FH542",
     "due": "2099-01-10T09:30:00Z", "disposition": disposition, "allergy": allergy,
-    "location": R4.Location("by the bandstand").json,
     "response": R4.QuestionnaireResponse([("Is the patient awake?", "yes")]).json,
   ]
 
@@ -51,6 +50,7 @@ enum OperationExamples {
         "code": ["coding": [["system": .string(SceneSafety.system), "code": "U"]], "text": "a loose dog"],
       ],
     ],
+    "requestAmbulance": ["location": R4.Location("by the bandstand").json],
     "moveEncounter": ["step": "attend"],
     "closeEncounter": ["outcome": disposition, "sendTo": "A83008"],
     "registerPatient": ["patient": patient],

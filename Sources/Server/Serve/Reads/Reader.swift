@@ -38,8 +38,11 @@ struct Reader: Sendable {
     guard !found.isHidden else {
       throw Problem(.gone, "entered-in-error", "it was entered in error; its '_history' stays")
     }
-    var answer = Answer(json: show(found), headers: found.headers)
-    for warning in await linkWarnings(of: [found]) { answer.json.tag(warning.code.name, "\(warning)") }
+    let (corrected, warnings) = await correctingOrders(in: [found])
+    var answer = Answer(json: show(corrected[0]), headers: found.headers)
+    // The stored version's tag would let a caller keep a copy with the wrong patient.
+    if corrected[0].json != found.json { answer.headers = [:] }
+    for warning in warnings { answer.json.tag(warning.code.name, "\(warning)") }
     return answer
   }
 
@@ -99,20 +102,20 @@ struct Reader: Sendable {
     -> Answer
   {
     guard names.count <= Page.rowsMax else { throw Problem.tooMuch("the list has more than \(Page.rowsMax) entries") }
-    let found = try await store.current(Array(page.cut(names)), timeout: timeout)
+    let (found, relinked) = await correctingOrders(
+      in: try await store.current(Array(page.cut(names)), timeout: timeout))
     let included = try await includes?.entries(for: found, by: self) ?? []
     let ignored = page.ignored.map {
       JSONValue.warning(
         "not-supported", code: "ignored", "the parameter \(Problem.naming($0)) is not served, and was ignored")
     }
-    let relinked = await linkWarnings(of: found)
     ledger.facts.withLock { $0.warnings += relinked }
     let entries = found.map { entry($0) } + included + outcomeEntries(with: ignored)
     return page.bundle("searchset", entries, found: names.count, isWhole: isWhole, by: self)
   }
 
-  private func linkWarnings(of versions: [StoredVersion]) async -> [EncounterWarning] {
-    await Ledger(call.pass, pins: nil).guarding(unpinned).linkWarnings(of: versions, timeout: timeout / 2)
+  private func correctingOrders(in versions: [StoredVersion]) async -> ([StoredVersion], [EncounterWarning]) {
+    await Ledger(call.pass, pins: nil).guarding(unpinned).correctingOrders(in: versions, timeout: timeout / 2)
   }
 
   func warn(of record: PatientRecord) async {

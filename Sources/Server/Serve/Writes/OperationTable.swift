@@ -164,14 +164,15 @@ extension Operation {
       on: "Encounter",
       "Asks a service of any nation for an ambulance. A second request for the same need raises the first.",
       [
-        .service("service"), priority, Parameter("location", "Location"), Parameter("need").optional,
+        .service("service"), priority, Parameter("location", "Location", "The default is the call's.").optional,
+        Parameter("need").optional,
         Parameter("clockStart", "instant").optional,
       ]
     ) {
       let service = try $0.given.service("service")
       var request = try RequestAmbulance(
         for: $0.id, from: service, $0.given.priority(in: service.nation, $0.id.home),
-        at: $0.given.resource("location"), clockStart: $0.given.instant("clockStart"))
+        at: $0.given.optionalResource("location") ?? .unstated, clockStart: $0.given.instant("clockStart"))
       request.need = try $0.given.optionalText("need") ?? request.need
       return request
     },

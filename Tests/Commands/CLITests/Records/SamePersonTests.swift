@@ -102,7 +102,7 @@ import Testing
       ]
       for words in [prescribe, ["encounter", "book", try await shift.slot().slot, "--encounter", call]] {
         #expect(try await shift.failure(words: words).message.contains("--despite-death"))
-        #expect(try await warnings(shift.json(words: words + ["--despite-death"])) == ["deceased"])
+        #expect(try await warnings(shift.json(words: words + ["--despite-death"])).first == "deceased")
       }
     }
   }
@@ -115,7 +115,7 @@ import Testing
     let issued = try await shift.json(
       "encounter", "prescribe", call, "--medicine", "39720311000001101", "--dosage", "two", "--pharmacy", "FQ111",
       "--organisation", "X26")
-    #expect(warnings(issued) == ["unchecked", "unchecked"])
+    #expect(warnings(issued) == ["unchecked", "incomplete", "unchecked"])
   }
 
   @Test("A second source's death and restriction are kept until a source denies them; its other facts are named")

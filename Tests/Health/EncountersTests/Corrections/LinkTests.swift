@@ -100,4 +100,15 @@ struct LinkTests {
     #expect(try await ward.perform(link).named(by: .notMoved).contains(message.reference))
     #expect(try await ward.body(message)["status"] == "stopped")
   }
+
+  @Test("A record that describes somebody else is neither merged nor related", arguments: [nil, "her child"])
+  func somebodyElse(reason: String?) async throws {
+    let child = try await ward.register(with: RelatedRecordTests.person("Tom", born: "2020-01-20", number: nil).json)
+    let opened = try await ward.openCall(of: .new(RelatedRecordTests.person()))
+    let allergy = try await ward.run(RecordAllergy(Ward.allergy, of: opened.patient))
+    let linked = try await ward.perform(LinkPatient(child, to: opened.encounter.id, reason: reason))
+    #expect(linked.named(by: .notMoved) == [allergy.reference])
+    #expect(try await ward.alerts(opened.patient).isEmpty)
+    #expect(try await ward.perform(ward.prescribing(for: opened.encounter.id)).codes.isEmpty)
+  }
 }

@@ -76,4 +76,14 @@ struct RelatedRecordTests {
     ward.silence(.wales)
     #expect(try await take(Self.person()).codes.contains(.newRecord))
   }
+
+  @Test("A bare number that two people have picks neither")
+  func sharedNumber() async throws {
+    let known = try await william()
+    let other = try await take(R4.Patient(number("9990000018"), isVerified: false, Demographics(family: "Other")))
+      .result.patient
+    #expect(
+      try await Set([known, other, take(R4.Patient(number("9990000018"), isVerified: false)).result.patient]).count == 3
+    )
+  }
 }

@@ -114,4 +114,52 @@ struct WholeCallTests {
       #expect(opened.repeatCaller.earlier.isEmpty)
     }
   }
+
+  @Test("Dangers add up, and outlast the task and the encounter with the address")
+  func lasting() async throws {
+    let (call, first) = try await ward.openIncident()
+    for danger in ["a knife", "a dog", "a knife"] { try await ward.run(AmendEncounter(call, scene: .danger(danger))) }
+    try await ward.run(StandDown(first, reason: "not needed"))
+    try await ward.run(CancelEncounter(call, reason: "hung up"))
+    let next = try await ward.run(ReopenEncounter(call)).encounter.id
+    let task = try #require(try await ward.run(ambulance(next, "C2", from: Ward.welsh)).task)
+    #expect(try await place(task) == "UNSAFE SCENE (a knife; a dog): by the bandstand")
+    let lease = try await ward.run(ClaimTask(task, holder: "desk 1")).lease
+    #expect(
+      try await ward.perform(AllocateUnit(unit("W1", of: Ward.welsh), to: task, lease: lease)).codes == [.unsafeScene])
+    #expect(try await ward.perform(AmendEncounter(next, scene: .safe)).codes == [.tellCrew])
+    #expect(try await place(task) == "by the bandstand")
+  }
+
+  @Test("An address that says less, or is from an older form, erases nothing")
+  func lesserAddress() async throws {
+    let (call, task) = try await ward.openIncident()
+    let postcode = R4.Location.unstated.with(["address": ["postalCode": "ZZ99 1ZZ"]])
+    #expect(
+      try await ward.perform(AmendEncounter(call, location: postcode, scene: .danger("ice"))).codes == [.incomplete])
+    try await ward.run(ambulance(call, "C2", at: R4.Location("by the bandstand"), need: "car"))
+    var form = ward.request(at: Ward.morning.minutes(-40))
+    form.isFromPaper = true
+    let late = try await ward.store.perform(AmendEncounter(call, location: R4.Location("old"), scene: .safe), as: form)
+    #expect(late.codes == [.olderVersion, .olderVersion])
+    #expect(try await place(task) == "UNSAFE SCENE (ice): by the bandstand, ZZ99 1ZZ")
+  }
+
+  @Test("A duplicate passes its danger on, and what else the kept call lacks is named")
+  func duplicateFacts() async throws {
+    let (kept, second) = (try await ward.openIncident(), try await ward.openCall())
+    try await ward.run(AmendEncounter(second.encounter.id, location: R4.Location("the pier"), scene: .danger("ice")))
+    let allergy = try await ward.run(RecordAllergy(Ward.allergy, of: second.patient))
+    let done = try await ward.perform(CancelEncounter(second.encounter.id, reason: "same", duplicateOf: kept.encounter))
+    #expect(done.named(by: .notMoved) == [second.encounter.reference, "Patient/\(second.patient)", allergy.reference])
+    #expect(try await ward.task(kept.task).danger == .danger("ice"))
+  }
+
+  @Test("A second booking names the first")
+  func bookedTwice() async throws {
+    let call = try await ward.openCall().encounter.id
+    let first = try await ward.run(BookAppointment(ward.slot(), for: call))
+    #expect(
+      try await ward.perform(BookAppointment(ward.slot(), for: call)).named(by: .orderStands) == [first.reference])
+  }
 }

@@ -41,7 +41,7 @@ struct WaitTests {
     #expect(try await asked(AllocateUnit(unit("A1"), to: task, lease: 1), at: dispatcher) == "w")
     #expect(try await asked(UpdateUnitStatus(unit("A1"), on: task, .mobile), at: dispatcher) == "w")
     #expect(try await asked(UpdateUnitStatus(unit("A1"), on: task, .clear), at: dispatcher) == "rw")
-    #expect(try await asked(CancelEncounter(ward.openCall().encounter.id, reason: "hung up"), at: desk()) == "rw")
+    #expect(try await asked(CancelEncounter(ward.openCall().encounter.id, reason: "hung up"), at: desk()) == "rwr")
     let call = try await ward.openCall().encounter.id
     let disposing = SetDisposition(call, Ward.triage, priority: priority(.england, "C2"))
     #expect(try await asked(disposing, at: ward.store) == "w")
@@ -55,6 +55,9 @@ struct WaitTests {
     let patient = R4.Patient(number("9434765919"), isVerified: true)
     let opening = OpenEncounter(at: Ward.service111, for: .new(patient), R4.Encounter(.virtual))
     #expect(try await asked(opening, at: ward.store) == "rrw")
+    #expect(
+      try await asked(TakeCall(at: Ward.service111, about: R4.Patient(unknown: nil), opening.encounter), at: ward.store)
+        == "w")
   }
 
   @Test("Rows that another desk has changed give neither a wrong success nor a wrong refusal")

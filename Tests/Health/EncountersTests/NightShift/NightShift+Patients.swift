@@ -85,6 +85,9 @@ extension NightShift {
     call.strayAllergies = []
     call.record = record
     call.wasLinked = true
+    for allergy in model.allergies where allergy.call === call && allergy.owner != record {
+      try requireWarning(.notMoved, naming: allergy.id)
+    }
     for (index, order) in model.orders.enumerated() where order.call === call {
       model.orders[index].wasLinked = true
       model.orders[index].isExcused = isNamed(order.id, by: [.notMoved])
@@ -97,6 +100,7 @@ extension NightShift {
     // Whatever stands on a record that was made with the call can only be that caller's.
     let follows = namingCall || !model.people.contains { $0.record == call.record }
     let id = try await recordAllergy(on: call.record, in: namingCall ? call.id : nil, following: follows ? call : nil)
+    model.allergies[model.allergies.count - 1].isOnNickname = !namingCall && model.aliases[call.record] != nil
     if !follows, call.record != call.truth { call.strayAllergies.append(id) }
   }
 

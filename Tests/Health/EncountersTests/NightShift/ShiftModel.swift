@@ -37,7 +37,10 @@ struct ShiftModel {
     /// The call whose links it follows.
     let call: Call?
 
-    var owner: ResourceID { call?.record ?? recordedOn }
+    /// Whether it names no call, and stands on a record whose details fit only the true patient.
+    var isOnNickname = false
+
+    var owner: ResourceID { isOnNickname && call?.record != call?.truth ? recordedOn : call?.record ?? recordedOn }
   }
 
   struct Order {

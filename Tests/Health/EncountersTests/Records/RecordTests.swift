@@ -98,7 +98,7 @@ struct RecordTests {
     let second = try await ward.run(ReopenEncounter(first), at: Ward.morning.hours(1))
     #expect(second.patient == patient)
     #expect(try await ward.encounter(second.encounter.id).partOf == first)
-    #expect(second.repeatCaller.earlier == [first])
+    #expect(second.repeatCaller.earlier.isEmpty)
     #expect(try await ward.store.openEncounters(at: Ward.service111).map(\.encounter) == [second.encounter.id])
     #expect(try await ward.store.everything(of: first).contains { $0.id == second.encounter.id })
     #expect(try await ward.store.check().faults.isEmpty)

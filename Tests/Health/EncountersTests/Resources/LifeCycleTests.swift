@@ -81,8 +81,8 @@ struct LifeCycleTests {
       ])
     expect(
       LifeCycles.appointment, [
-        .booked: [.arrive: .arrived, .miss: .noshow, .cancel: .cancelled], .arrived: [.fulfil: .fulfilled],
-        .checkedIn: [.fulfil: .fulfilled],
+        .booked: [.arrive: .arrived, .miss: .noshow, .cancel: .cancelled], .noshow: [.arrive: .arrived],
+        .arrived: [.fulfil: .fulfilled, .cancel: .cancelled], .checkedIn: [.fulfil: .fulfilled, .cancel: .cancelled],
       ])
     expect(LifeCycles.slot, [.free: [.book: .busy], .busy: [.free: .free]])
     expect(

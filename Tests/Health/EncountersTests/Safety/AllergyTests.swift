@@ -118,7 +118,8 @@ struct AllergyTests {
     let issuing = IssuePrescription(
       for: call, number: "24F5DA-A83008-7EFE6Z", .electronic, Array(repeating: Ward.item, count: 3), to: "FA001")
     let items = try await ward.run(issuing).resources.prefix(3).map(\.id)
-    #expect(try await ward.perform(RecordDispense(items[0], by: "FB002", isWhole: false)).codes == [.replaced])
+    #expect(
+      try await ward.perform(RecordDispense(items[0], by: "FB002", isWhole: false)).codes == [.replaced, .sameMedicine])
     #expect(try await ward.store.prescriptions(forPharmacy: "FB002", issuedIn: .england).map(\.item) == [items[0]])
     #expect(try await ward.store.prescriptions(forPharmacy: "FA001", issuedIn: .england).count == 2)
     for item in items.prefix(2) {
@@ -182,7 +183,8 @@ struct AllergyTests {
       try await warned(opened.result.encounter.id) == [
         "allergy-to-item \(allergy.reference)", "deceased Patient/\(first)",
       ])
-    #expect(try await warned(ward.openCall(of: .new(person("Beth", isVerified: false))).encounter.id) == [])
+    let twin = try await ward.openCall(of: .new(person("Beth", isVerified: false))).encounter.id
+    #expect(try await ward.perform(ward.prescribing(for: twin)).codes == [.possibleAllergy, .sameMedicine])
   }
 
   @Test("The record of an unknown caller counts, though a link to another nation has left it unmerged")

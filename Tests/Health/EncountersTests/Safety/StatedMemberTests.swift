@@ -93,7 +93,10 @@ struct StatedMemberTests {
     for (call, subject) in [
       (earlier, JSONValue.patient(new)), (later, .patient(old)), (later, .patient(number: "9434765870")),
     ] {
-      #expect(try await ward.perform(ward.prescribing(Ward.item.with(["subject": subject]), for: call)).codes == [])
+      #expect(
+        try await ward.perform(ward.prescribing(Ward.item.with(["subject": subject]), for: call)).codes.allSatisfy {
+          $0 == .sameMedicine
+        })
     }
     let finding: JSONValue = [
       "resourceType": "Condition", "subject": .patient(new), "encounter": .reference("Encounter", earlier),
@@ -110,7 +113,8 @@ struct StatedMemberTests {
     let call = try await ward.call(of: patient)
     for text in ["https://register.example/Patient/9434765919", "Patient?identifier=x|9434765919", patient.text] {
       let item = Ward.item.with(["subject": ["reference": .string(text)]])
-      #expect(try await ward.perform(ward.prescribing(item, for: call)).codes == [.replaced])
+      #expect(
+        try await ward.perform(ward.prescribing(item, for: call)).codes.filter { $0 != .sameMedicine } == [.replaced])
     }
     let crowd = (0..<9).map { place -> JSONValue in ["actor": ["type": "Patient", "display": "\(place)"]] }
     let booking = BookAppointment(

@@ -81,7 +81,10 @@ extension EncounterDesk {
   fileprivate func allocate() async throws -> ExitCode {
     let task = try await resource(R4.Task.type, invocation.required(0), called: "TASK")
     if invocation.has("--stand-down") {
-      guard invocation.text("--unit") == nil else { throw CommandFailure.usage("--stand-down goes without --unit") }
+      guard invocation.text("--unit") == nil else {
+        throw CommandFailure.usage(
+          "--stand-down goes without --unit, and frees all units. To free one, use --status clear")
+      }
       let done = try await perform(StandDown(task, reason: try need("--reason", "why no ambulance is needed any more")))
       report(done, DispatchCommands.stoodDown(done.result))
       return .ok

@@ -45,8 +45,8 @@ extension EncounterCommands {
       complaint,
       OptionSpec("--to", "TEXT", "The patient's location. It replaces the whole address, with its postcode."),
       OptionSpec("--postcode", "POSTCODE", "With --to: the location's postcode.", .postcode), telephone,
-      OptionSpec("--note", "TEXT", "Adds a note."), OptionSpec("--danger", "TEXT", "What makes the scene unsafe."),
-      OptionSpec("--safe", nil, "The scene is safe."),
+      OptionSpec("--note", "TEXT", "Adds a note."), OptionSpec("--danger", "TEXT", "Adds a danger at the scene."),
+      OptionSpec("--safe", nil, "The scene is safe: this ends all dangers."),
     ] + DeskWords.writing,
     examples: [
       .init("quartet encounter amend ID --to '71 Mill Lane' --danger 'loose dog'", "Every open task learns it.")
@@ -69,7 +69,7 @@ extension EncounterCommands {
 extension EncounterDesk {
   /// Returns nil if the command line gives no place.
   func location() throws(CommandFailure) -> R4.Location? {
-    if let text = invocation.text("--to")?.unlessBlank {
+    if let text = invocation.text("--to"), !text.isEmpty {
       return R4.Location(text, postcode: invocation.text("--postcode"))
     }
     guard !invocation.has("--postcode") else { throw .usage("--to is needed with --postcode: the whole address") }
@@ -120,9 +120,11 @@ extension EncounterDesk {
       report(done, DeskAnswer([], "resources written: \(done.result.resources.count)"))
       return done.warnings.contains { $0.code == .notMoved } ? .partly : .ok
     }
-    let calls = try await store.unfinishedLinks(timeout: try invocation.timeout()) {
-      console.progress("\($0) requests searched", isMilestone: false)
+    let (timeout, console) = (try invocation.timeout(), console)
+    let found = try await despiteSilence {
+      try await $0.unfinishedLinks(timeout: timeout) { console.progress("\($0) requests searched", isMilestone: false) }
     }
+    let calls = found.value
     console.clearProgress()
     var written: [VersionedID] = []
     var warnings: [EncounterWarning] = []
@@ -135,11 +137,11 @@ extension EncounterDesk {
     if invocation.isJSON {
       console.json([
         "encounters": .array(calls.map { .string("Encounter/\($0)") }), "resources": .array(written.map(\.json)),
-        "warnings": .array(warnings.map(\.json)),
+        "warnings": .array(warnings.map(\.json)), "silent": found.silent.json,
       ])
     } else {
       console.line("calls examined: \(calls.count); resources written: \(written.count)")
     }
-    return warnings.contains { $0.code == .notMoved } ? .partly : .ok
+    return report(silent: found.silent) == .partly || warnings.contains { $0.code == .notMoved } ? .partly : .ok
   }
 }

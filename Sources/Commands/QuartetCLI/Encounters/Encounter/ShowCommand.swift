@@ -122,9 +122,7 @@ extension EncounterDesk {
       ("alerts", alerts.text), ("part of", encounter.partOf?.text),
     ]
     if invocation.has("--details") {
-      let requests = parts.filter { $0.type == R4.ServiceRequest.type }.map(\.json)
-      let latest = requests.max { $0["authoredOn"]?.string ?? "" < $1["authoredOn"]?.string ?? "" }
-      let id = encounter.place ?? latest?.patientPlaces.first
+      let id = encounter.latestPlace(among: parts.map(\.json))
       rows += [
         ("complaint", encounter.json.complaint.unlessBlank),
         ("address", parts.filter { $0.id == id }.compactMap { R4.Location(json: $0.json)?.text }.first),

@@ -174,6 +174,7 @@ struct RecordSearch<Store: KeyValueStore> {
       try await addPlaces(to: &found)
     }
     found.resources.sort { ($0.nation.rawValue, $0.type, $0.id) < ($1.nation.rawValue, $1.type, $1.id) }
+    found.entries.sort { ($0.resource.nation.rawValue, $0.reference) < ($1.resource.nation.rawValue, $1.reference) }
     found.doubtful += overlooked.map { "\(R4.Patient.type)/\($0)" }
     found.doubtful.sort()
     return found

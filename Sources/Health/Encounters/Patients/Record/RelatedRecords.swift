@@ -55,15 +55,16 @@ extension RecordReader {
       let hasNumber = ([identity] + merged.map(\.identity)).contains {
         $0.agreesInNumber(with: record.identity) == true
       }
-      let isCaller = callers.contains(id)
+      let isCaller = callers.contains(id) && record.identity.canDescribe(identity)
       guard !own.contains(survivor.key), hasNumber || isCaller || alike.contains(id),
         !identity.wasTracedApart(from: survivor.identity)
       else { continue }
       var theirs = survivor.identity
       theirs.add(record.identity)
+      // An unverified number that stands only on a merged record may have been a slip.
       let isByNumber =
         identity.sharesNumberBeyondDoubt(with: record.identity) && identity.contradictions(with: theirs).isEmpty
-        && identity.agreesInNumber(with: theirs) != false
+        && identity.agreesInNumber(with: theirs) ?? !record.identity.verified.isEmpty
       let related = Related(record: survivor, isCertain: isByNumber || isCaller && !theirs.isKnown, isCaller: isCaller)
       let place = found.firstIndex { $0.record.key == survivor.key }
       if place == nil { found.append(related) }
@@ -76,8 +77,9 @@ extension RecordReader {
   private static func doubtingContradictory(_ all: [Related]) -> [Related] {
     all.map { one in
       var one = one
-      let others = all.filter(\.isCertain).map(\.record.identity)
-      if others.contains(where: { !$0.contradictions(with: one.record.identity).isEmpty }) { one.isCertain = false }
+      let own = one.record.identity
+      let others = all.filter { $0.isCertain && $0.record.identity.agreesInNumber(with: own) == true }
+      if !others.allSatisfy({ $0.record.identity.sharesNumberBeyondDoubt(with: own) }) { one.isCertain = false }
       return one
     }
   }

@@ -1,0 +1,114 @@
+import QuartetBase
+package import QuartetJSON
+
+// Where the patient of a call is. Requests for an ambulance name their places, and an amended call names the latest.
+
+extension R4.Encounter {
+  /// Earlier releases move a request without its call.
+  ///
+  /// - Parameter parts: the call's resources, with all its requests.
+  package func latestPlace(among parts: [JSONValue]) -> ResourceID? {
+    let requests = parts.compactMap { R4.ServiceRequest(json: $0) }.filter { !$0.places.isEmpty }
+      .sorted { $0.json["authoredOn"]?.instant ?? SharedRow.epoch < $1.json["authoredOn"]?.instant ?? SharedRow.epoch }
+    guard let place, !requests.contains(where: { $0.places.dropFirst().contains(place) }) else {
+      return (requests.last { $0.status == "active" } ?? requests.last)?.places[0]
+    }
+    return place
+  }
+}
+
+extension EncounterStore {
+  /// A decision cannot find the requests of tasks that have ended.
+  func requests(of encounter: ResourceID, _ clock: Deadline) async -> [JSONValue] {
+    guard let home = encounter.home else { return [] }
+    return (try? await resources(R4.ServiceRequest.self, of: encounter, in: home, Deadline(clock.rest / 2)))?.map(
+      \.resource.json) ?? []
+  }
+}
+
+extension DecisionView {
+  /// - Parameter requests: the call's requests, if they were read before the decision.
+  mutating func place(of call: Loaded<R4.Encounter>, requests: [JSONValue] = []) throws(DecisionStop) -> ResourceID? {
+    let entries = try row(Keys.openWork(call.id)).flatMap { SharedRow($0) }?.entries ?? []
+    let latest = call.resource.latestPlace(among: requests)
+    let handedOver = latest == nil ? entries.filter { HandedOver($0.value) != nil } : []
+    for entry in (handedOver + entries.filter { $0.value.string == R4.Task.Kind.dispatch.rawValue }).reversed() {
+      guard let id = ResourceID(entry.id, at: home),
+        let focus = try loadUnlessDamaged(R4.Task.self, id)?.resource.focus,
+        let place = try loadUnlessDamaged(R4.ServiceRequest.self, focus)?.resource.places.first
+      else { continue }
+      return place
+    }
+    return latest
+  }
+
+  /// Compares a stated place with the call's, so that one which says less or is older erases nothing.
+  ///
+  /// - Parameter isCorrection: whether a part that is left out is meant to go.
+  /// - Returns: the place to store, and whether the patient was known to be there.
+  mutating func reconcile(_ stated: R4.Location, with call: Loaded<R4.Encounter>, isCorrection: Bool)
+    throws(DecisionStop) -> (location: R4.Location, isKnown: Bool)
+  {
+    guard !stated.isEmpty, let id = try place(of: call),
+      var known = try loadUnlessDamaged(R4.Location.self, id)?.resource
+    else { return (stated, false) }
+    known.json.setMember("id", to: nil)
+    var completed = known
+    completed.json = known.json.overlaid(with: stated.json)
+    if known.isSamePlace(as: isCorrection && stated.hasWords ? stated : completed) { return (known, true) }
+    if try isPaper(olderThan: R4.Location.type, id) {
+      warnings.append(.newerThanPaper("address", of: call.reference))
+      return (known, true)
+    }
+    guard known.hasWords, !stated.hasWords else { return (stated, false) }
+    let text =
+      "the location names no street or place, so it was added to the known address: give the whole address if the patient is elsewhere"
+    warnings.append(EncounterWarning(.incomplete, text, about: [call.reference]))
+    return (completed, false)
+  }
+
+  /// Whether the request comes from a paper form that was written before a resource's current version.
+  mutating func isPaper(olderThan type: String, _ id: ResourceID) throws(DecisionStop) -> Bool {
+    guard request.isFromPaper, let written = try stored(type, id)?.head.at else { return false }
+    return written.seconds(since: at) > Self.clockSlackSeconds
+  }
+}
+
+extension EncounterWarning {
+  static func newerThanPaper(_ fact: String, of call: String) -> EncounterWarning {
+    EncounterWarning(
+      .olderVersion,
+      "the call has changed since the form's time, and keeps its \(fact): if the form is right, amend it without that time",
+      about: [call])
+  }
+}
+
+extension R4.Location {
+  var isEmpty: Bool { text == nil && json["partOf"] == nil }
+
+  /// Whether it says more than a postcode, a town or coordinates.
+  fileprivate var hasWords: Bool {
+    let texts = [json["name"], json["description"], json["address"]?["text"], json["address"]?["line"]?[0]]
+    return texts.contains { $0?.string?.unlessBlank != nil } || json["partOf"] != nil
+  }
+
+  func isSamePlace(as other: R4.Location) -> Bool {
+    let both = [json, other.json].map { json in
+      JSONValue.object((json.members ?? []).filter { !["id", "meta", "status"].contains($0.name) }).withSortedMembers
+    }
+    return both[0] == both[1]
+  }
+}
+
+extension JSONValue {
+  fileprivate func overlaid(with other: JSONValue) -> JSONValue {
+    guard members != nil, let stated = other.members else {
+      return other.string?.allSatisfy(\.isWhitespace) == true ? self : other
+    }
+    var result = self
+    for member in stated {
+      result.setMember(member.name, to: self[member.name]?.overlaid(with: member.value) ?? member.value)
+    }
+    return result
+  }
+}
