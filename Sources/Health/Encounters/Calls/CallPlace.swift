@@ -55,7 +55,8 @@ extension DecisionView {
     known.json.setMember("id", to: nil)
     var completed = known
     completed.json = known.json.overlaid(with: stated.json)
-    if known.isSamePlace(as: isCorrection && stated.hasWords ? stated : completed) { return (known, true) }
+    let meant = isCorrection && stated.hasWords ? stated : completed
+    if known.isSamePlace(as: meant) { return (meant, true) }
     if try isPaper(olderThan: R4.Location.type, id) {
       warnings.append(.newerThanPaper("address", of: call.reference))
       return (known, true)

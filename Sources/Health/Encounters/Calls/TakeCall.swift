@@ -55,9 +55,10 @@ public struct TakeCall: EncounterOperation {
       }
     }
     let others = ([found.certain].compactMap(\.self) + found.others).filter { $0 != certain }
+    view.possibleRecords = Array(others.prefix(MergedRecords.countMax))
     if !others.isEmpty {
       let text =
-        "these records may be the patient's, and their calls may not be counted: check the details, and \(certain == nil ? "link the call" : "merge them") if so"
+        "these records may be the patient's: check the details, and \(certain == nil ? "link the call" : "merge them") if so"
       view.warnings.append(EncounterWarning(.possibleRecord, text, about: others.map { "\(R4.Patient.type)/\($0)" }))
     }
     view.warnings += details.warnings + found.alerts

@@ -37,6 +37,8 @@ public struct DecisionView: Sendable {
   private(set) var claims: [Claim] = []
   /// They go into the answer and into the request record.
   var warnings: [EncounterWarning] = []
+  /// Records that may be the caller's. Their recent calls count as perhaps the caller's.
+  var possibleRecords: [ResourceID] = []
   /// For the audit.
   var patient: ResourceID?
   var encounter: ResourceID?

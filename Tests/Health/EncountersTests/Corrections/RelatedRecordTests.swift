@@ -86,4 +86,10 @@ struct RelatedRecordTests {
       try await Set([known, other, take(R4.Patient(number("9990000018"), isVerified: false)).result.patient]).count == 3
     )
   }
+
+  @Test("A nickname hides no repeat caller")
+  func repeatCaller() async throws {
+    for _ in 0..<2 { _ = try await take(Self.person(gender: nil)) }
+    #expect(try await take(Self.person("Bill", gender: nil)).result.repeatCaller.answer == .partial)
+  }
 }

@@ -12,6 +12,9 @@ struct CallTally {
   private let windowStart: Instant
   /// Rows that tell in which two demographics their callers agree with this one.
   private let pairs: [Key: DemographicPair]
+  /// The rows of records that may be the caller's.
+  var possibleRows: [Key] = []
+  private var possible: [ResourceID: Instant] = [:]
   private var certain: [ResourceID: Instant] = [:]
   /// Earlier calls, and in which of the five demographics their callers agree. Imported calls of two nations may have one id.
   private var alike: [CallName: (at: Instant, fields: Set<Int>)] = [:]
@@ -32,7 +35,7 @@ struct CallTally {
   }
 
   /// The rows of recent calls that are to be counted.
-  var keys: [Key] { marks.certainRows + likeness.rows.map { Keys.calls(alike: $0.code) } }
+  var keys: [Key] { marks.certainRows + possibleRows + likeness.rows.map { Keys.calls(alike: $0.code) } }
 
   mutating func missed(_ nation: Nation) {
     if !unheard.contains(nation) { unheard.append(nation) }
@@ -45,7 +48,7 @@ struct CallTally {
     for entry in row.entries where entry.at > windowStart {
       guard let id = ResourceID(entry.id, at: nation), id != call else { continue }
       guard let pair else {
-        certain[id] = entry.at
+        if possibleRows.contains(key) { possible[id] = entry.at } else { certain[id] = entry.at }
         continue
       }
       guard !marks.excludes(entry.value) else { continue }
@@ -57,7 +60,7 @@ struct CallTally {
 
   var verdict: RepeatCaller {
     let certain = certain.merging(calls(4...5), uniquingKeysWith: max)
-    let all = certain.merging(calls(3...3)) { certain, _ in certain }
+    let all = certain.merging(calls(3...3).merging(possible, uniquingKeysWith: max)) { certain, _ in certain }
     let answer: RepeatCaller.Answer = certain.count >= 2 ? .yes : all.count >= 2 ? .partial : .no
     let found = (answer == .partial ? all : certain).sorted { ($1.value, $0.key) < ($0.value, $1.key) }
     return RepeatCaller(answer: answer, earlier: found.map(\.key), unheard: unheard)

@@ -15,6 +15,7 @@ extension DecisionView {
     var tally = CallTally(
       marks: marks, Likeness(patient.spelled, secrets), call: encounter,
       windowStart: since.adding(seconds: -RepeatCaller.windowSeconds))
+    tally.possibleRows = possibleRecords.map { Keys.calls(ofPatient: CallerMarks.name($0, at: home)) }
     let keys = tally.keys
     let nations = [home] + Nation.allCases.filter { $0 != home }
     var rows = nations.flatMap { nation in keys.map { RowAddress(nation, $0) } }
