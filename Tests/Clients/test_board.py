@@ -19,10 +19,10 @@ class Board(DeskTest):
         expect(page.locator("#call-facts")).to_contain_text("Joined the queue")
 
     def answer(self, page, action, **fields):
-        page.locator("#call-actions").get_by_role("button", name=action, exact=True).click()
+        page.locator("#call").get_by_role("button", name=action, exact=True).click()
         for name, value in fields.items():
             field = page.locator(f"#question [name={name}]")
-            field.select_option(value) if name in ("priority", "minutes") else field.fill(value)
+            field.select_option(value) if name in ("priority", "minutes", "kept") else field.fill(value)
         page.locator("#question-confirm").click()
 
     def test_markup_stays_text_and_patients_stay_in_memory(self):
@@ -37,6 +37,8 @@ class Board(DeskTest):
         page.get_by_role("button", name="Claim C1").click()
         self.open_call(page, "Mill Lane")
         self.assertEqual(page.locator("#call-facts").inner_text().count(markup), 5)
+        self.answer(page, "Amend", note=markup, danger=markup)
+        expect(page.locator("#call-facts p", has_text=markup)).to_have_count(7)
         page.get_by_role("button", name="Stand down").click()
         page.evaluate("dispatchEvent(new Event('beforeprint'))")
         self.assertEqual(page.locator("img, b").count(), 0)
@@ -121,12 +123,17 @@ class Board(DeskTest):
         page = self.open()
         facts = page.locator("#call-facts")
         self.open_call(page, "Mill Lane")
-        self.answer(page, "Upgrade", priority="C2", reason="worse")
-        expect(facts).to_contain_text("Changed from C3 to C2: worse")
+        for old, new in [("C3", "C1"), ("C1", "C2")]:
+            self.answer(page, "Category", priority=new, reason="rang again")
+            expect(facts).to_contain_text(f"Changed from {old} to {new}: rang again")
+            expect(page.locator("#call-title")).to_contain_text(new)
         self.answer(page, "Send a unit", callsign="a1")
         self.answer(page, "Second unit", callsign="r 2")
         expect(facts).to_contain_text("R2 was sent as support")
-        self.answer(page, "Reject", reason="broken down")
+        self.answer(page, "Divert R2", reason="another call")
+        expect(facts).to_contain_text("R2 left: another call")
+        expect(page.locator("#units tr")).to_have_count(1)
+        self.answer(page, "Divert A1", reason="broken down")
         expect(facts).to_contain_text("A1 was taken off: broken down")
         self.answer(page, "Mutual aid", to="wales/RT4", reason="nearer")
         expect(page.locator("#question-title")).to_have_text("Is wales/RT4 right?")
@@ -164,10 +171,9 @@ class Board(DeskTest):
         for name, value in {**typed, "number": "943 476 5918"}.items():
             page.locator(f"[name={name}]").fill(value)
         page.keyboard.press("Enter")
-        expect(page.locator("#new-problem")).to_contain_text("The call is not in the queue")
-        page.locator("[name=number]").fill("943 476 5919")
-        page.keyboard.press("Enter")
-        expect(page.locator("#call-facts")).to_contain_text(re.compile("You have it.*Born 31/12/1950.*Penicillin"))
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("You have it.*Possibly allergic.*Penicillin.*number is not valid"))
+        page.get_by_role("button", name="It is Test Patient").click()
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("You have it.*Number 9434765919Allergies⚠ Penicillin"))
         (entry,) = self.get(f"Task?dispatch-queue={self.service}")["entry"]
         self.assertEqual(datetime.datetime.fromisoformat(entry["resource"]["executionPeriod"]["start"]), time)
 
@@ -213,11 +219,11 @@ class Board(DeskTest):
             route.abort()
 
         page.route("**/$rejectTask", lose_answer, times=1)
-        self.answer(page, "Reject", reason="broken down")
+        self.answer(page, "Divert A1", reason="broken down")
         expect(page.locator("#notice")).to_contain_text("no answer came")
         self.send("A1", task)
         expect(page.locator("#call-facts")).to_contain_text(re.compile("A1 is allocated.*A1 was sent.*A1 was taken off"))
-        self.answer(page, "Reject", reason="broken down")
+        self.answer(page, "Divert A1", reason="broken down")
         expect(page.locator("#notice")).to_contain_text("✓ A1 is free")
         self.assertEqual(self.get(task)["status"], "requested")
 
@@ -228,7 +234,7 @@ class Board(DeskTest):
             page.evaluate("() => { const now = performance.now.bind(performance); performance.now = () => now() + 31000; }")
             route.abort()
 
-        page.route("**/$openEncounter", lose_request, times=1)
+        page.route("**/$takeCall", lose_request, times=1)
         page.keyboard.press("F2")
         page.locator("[name=priority]").select_option("C2")
         for name, value in {"place": "Mill Lane", "complaint": "Fall"}.items():
@@ -254,7 +260,7 @@ class Board(DeskTest):
         self.call("Canal Walk")
         page.get_by_label("Your token").fill(self.token("dispatch")[1])
         page.keyboard.press("Enter")
-        expect(page.locator("#alert-text")).to_contain_text("(Category 1 next) Tell A1 not to go on")
+        expect(page.locator("#alert-text")).to_contain_text("(Stand-down next) New: C1")
 
     def test_a_desk_that_may_not_send_gives_the_call_back(self):
         task = self.call("Mill Lane")
@@ -305,6 +311,82 @@ class Board(DeskTest):
         self.send("A1", task)
         expect(page.locator("#alert-text")).to_contain_text("A1 has since been sent to C2")
 
+    def take(self, page, priority, **fields):
+        page.keyboard.press("F2")
+        page.locator("[name=priority]").select_option(priority)
+        for name, value in fields.items():
+            page.locator(f"[name={name}]").fill(value)
+        page.keyboard.press("Enter")
+        expect(page.locator("#notice")).to_contain_text("is in the queue")
+
+    def test_a_duplicate_is_hinted_at_and_joined(self):
+        kept = self.call("17 Mill Lane, Mockton", "C3")
+        self.send("A1", kept, "mobile")
+        page = self.open()
+        page.keyboard.press("F2")
+        page.keyboard.type("outside 17 mill ln")
+        expect(page.locator("#new-hint")).to_contain_text("Already open: C3")
+        self.take(page, "C2", danger="a loose dog")
+        self.answer(page, "Duplicate", kept=kept[5:])
+        expect(page.locator("#alert-text")).to_contain_text("Danger for A1: a loose dog")
+        expect(page.locator("#units")).to_contain_text(re.compile("C2 · 17 Mill.*mobile\\d+.s.*UNSAFE"))
+        self.assertEqual(self.get(f"Encounter?open-at={self.service}")["total"], 1)
+
+    def test_a_call_that_cannot_be_joined_waits_again(self):
+        encounter = self.encounter()["encounter"]
+        task, kept = self.call("Mill Lane", "C2", encounter), self.call("Canal Walk", "C2")
+        self.post(f"{encounter}/$requestCallback", provider=self.service, priority="callback-1h")
+        page = self.open()
+        self.open_call(page, "Mill Lane")
+        self.answer(page, "Duplicate", kept=kept[5:])
+        expect(page.locator("#notice")).to_contain_text("waits again as")
+        first = self.get(f"Task?dispatch-queue={self.service}")["entry"][0]["resource"]
+        self.assertEqual(first["executionPeriod"], self.get(task)["executionPeriod"])
+
+    def test_a_callback_is_taken_and_gets_an_ambulance(self):
+        page = self.open(self.token("call-handling")[1])
+        self.take(page, "callback-20m", place="3 Oak Street", phone="07700 900456")
+        expect(page.locator("#call-facts")).to_contain_text("3 Oak Street")
+        self.answer(page, "Ambulance", priority="C2", to=self.service)
+        expect(page.locator("#tasks")).to_contain_text("3 Oak Street")
+        page.evaluate("dispatchEvent(new Event('beforeprint'))")
+        expect(page.locator("#paper td", has_text="07700 900456")).to_have_count(2)
+
+    def test_a_third_call_uses_the_record_and_is_an_alert(self):
+        page = self.open()
+        for place in ("First Street", "Second Street", "Third Street"):
+            self.take(page, "C3", place=place, number="999 000 0026")
+            expect(page.locator("#call-facts")).to_contain_text(place)
+        expect(page.locator("#call-facts")).to_contain_text("Alerts⚠ Repeat caller")
+        self.assertEqual(self.get("Patient?identifier=9990000026")["total"], 1)
+
+    def test_signing_out_releases_a_claim_and_the_command_knows_the_reference(self):
+        task = self.call("Mill Lane")
+        page = self.open()
+        shown = self.quartet("encounter", "show", page.locator("#tasks .reference").inner_text().lower())
+        self.assertEqual(f"Encounter/{shown['encounter']['id']}", self.get(task)["encounter"]["reference"])
+        page.get_by_role("button", name="Claim C1").click()
+        expect(page.locator("#tasks input")).to_be_visible()
+        page.get_by_role("button", name="Sign out").click()
+        expect(page.get_by_label("Your token")).to_be_visible()
+        self.assertEqual(self.get(task)["status"], "requested")
+
+    def test_a_busy_night_fits_a_laptop(self):
+        for number in range(20):
+            task = self.call(f"Flat 12, {220 + number} Placeholder Avenue, Mockton-on-Sea, ZZ99 1ZZ", "C2")
+            if number > 15:
+                self.send(f"A{number}", task, "mobile")
+        page = self.open()
+        page.keyboard.press("F3")
+        page.keyboard.type("223 placeholder")
+        expect(page.locator("#tasks tr")).to_have_count(1)
+        page.keyboard.press("Enter")
+        expect(page.locator("#call-facts")).to_contain_text("223 Placeholder")
+        for row in (page.locator("#tasks tr").nth(11), page.locator("#units tr").last):
+            expect(row).to_be_in_viewport(ratio=1)
+        self.assertTrue(page.evaluate("[...document.querySelectorAll('#tasks .place span')].every((one) => one.scrollWidth <= one.clientWidth)"))
+        self.assertEqual(page.evaluate("document.documentElement.scrollHeight"), 768)
+
     def test_a_mistyped_service_does_not_look_quiet(self):
         expect(self.open().locator("#tasks-note")).to_contain_text(f"No call of {self.service} is on record")
 
@@ -327,6 +409,10 @@ class Board(DeskTest):
             page = self.open(token, size=size)
             for step in [
                 lambda: page.get_by_role("button", name="Claim C1").first.click(), lambda: self.open_call(page, "0 Mill Lane"),
+                lambda: page.get_by_role("button", name="Amend").click(),
+                lambda: [page.keyboard.press("Escape"), page.get_by_role("button", name="Patient").click()],
+                lambda: [page.keyboard.press("Enter"), expect(page.locator("#question-title")).to_contain_text("Who is")],
+                lambda: [page.keyboard.press("Escape"), self.open_call(page, "1 Mill Lane")],
                 lambda: page.get_by_role("button", name="Stand down").click(), lambda: [page.keyboard.press(key) for key in ("Escape", "F2")],
                 lambda: [page.get_by_role("button", name="Cluster").click(), expect(page.locator(".node").first).to_be_visible()],
             ]:

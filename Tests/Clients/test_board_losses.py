@@ -42,12 +42,54 @@ class Losses(DeskTest):
         for status in ("mobile", "on scene", "clear"):
             expect(page.get_by_role("button", name=f"A7 is {status}")).to_be_enabled()
             self.press(page, f"A7 is {status}")
-            self.press(page, f"Yes, {status}")
+            if status == "clear":
+                self.press(page, "Yes, clear")
             expect(page.locator("#notice")).to_contain_text(f"✓ A7 is {status}")
         versions = [entry["resource"]["status"] for entry in self.get(f"Task/{task}/_history")["entry"]]
         self.assertEqual(versions[::-1], ["requested", "received", "accepted", "in-progress", "in-progress", "completed"])
-        self.assertEqual(self.get(f"Encounter?open-at={self.service}")["total"], 1)
+        self.assertEqual(self.get(f"Encounter?open-at={self.service}")["total"], 0)
         self.assertTrue(page.evaluate("window.isSamePage"))
+
+    def test_a_call_is_corrected_by_keyboard_while_its_server_is_killed(self):
+        number = [{"system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765919"}]
+        known = self.encounter(identifier=number, name=[{"family": "Patient", "given": ["Test"]}])["patient"]
+        page = self.open()
+        facts = page.locator("#call-facts")
+        page.keyboard.press("F2")
+        for text in ("17 Mill Lane", "C1"):
+            page.keyboard.type(text)
+            page.keyboard.press("Tab")
+        page.keyboard.press("Enter")
+        expect(facts).to_contain_text("Name not known")
+        later = self.call("Canal Walk")
+        queue = lambda: [entry["resource"] for entry in self.get(f"Task?dispatch-queue={self.service}")["entry"]]
+        before = queue()[0]
+
+        def lose_answer(route):
+            route.fetch()
+            self.kill("A")
+            route.abort()
+
+        page.route("**/$linkPatient", lose_answer, times=1)
+        self.press(page, "Patient")
+        page.keyboard.type("943 476 5919\n")
+        expect(page.locator("#question")).to_contain_text("Test Patient")
+        page.keyboard.type(" \n")
+        expect(page.locator("#notice")).to_contain_text("has its patient", timeout=15000)
+        expect(facts).to_contain_text("Test Patient")
+        expect(page.locator("#server")).to_contain_text("via")
+        self.press(page, "Amend")
+        page.keyboard.press("Control+A")
+        page.keyboard.type("71 Mill Lane\n")
+        expect(page.locator("#tasks tr").first).to_contain_text("71 Mill Lane")
+        self.assertEqual([one["id"] for one in queue()], [before["id"], later[5:]])
+        for action, callsign in [("Send a unit", "R1"), ("Second unit", "A2")]:
+            self.press(page, action)
+            page.keyboard.type(f"{callsign}\n")
+            expect(facts).to_contain_text(f"{callsign} is allocated")
+        after = self.get(f"Task/{before['id']}")
+        self.assertEqual((after["for"]["reference"], after["executionPeriod"]), (known, before["executionPeriod"]))
+        self.assertFalse(self.get(before["for"]["reference"])["active"])
 
     def test_a_frozen_server_is_left(self):
         page = self.open()

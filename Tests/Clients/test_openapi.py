@@ -65,9 +65,9 @@ class OpenAPI(ClusterTest):
         run("mergePatients", duplicate["Patient"], patient)
         run("markEnteredInError", duplicate["Encounter"])
 
-        call = run("openEncounter")["Encounter"]
+        call = run("takeCall")["Encounter"]
         run("linkPatient", call, patient)
-        for name in ("recordTriage", "setDisposition", "moveEncounter", "transferCare"):
+        for name in ("finishLink", "amendEncounter", "recordTriage", "setDisposition", "moveEncounter", "transferCare"):
             run(name, call)
         task = run("requestAmbulance", call)["Task"]
         for name in ("upgradePriority", "downgradePriority", "claimTask", "releaseTask", "claimTask", "allocateUnit", "updateUnitStatus", "rejectTask"):

@@ -16,6 +16,9 @@ static const struct {
   {"alerts.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/alerts.js" suffix(, 0)
   }},
+  {"amending.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/amending.js" suffix(, 0)
+  }},
   {"board.css", (const unsigned char[]){
 #embed "../Serve/Board/Page/board.css" suffix(, 0)
   }},
@@ -40,11 +43,20 @@ static const struct {
   {"elements.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/elements.js" suffix(, 0)
   }},
+  {"ending.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/ending.js" suffix(, 0)
+  }},
+  {"history.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/history.js" suffix(, 0)
+  }},
   {"lists.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/lists.js" suffix(, 0)
   }},
   {"paper.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/paper.js" suffix(, 0)
+  }},
+  {"patients.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/patients.js" suffix(, 0)
   }},
   {"servers.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/servers.js" suffix(, 0)

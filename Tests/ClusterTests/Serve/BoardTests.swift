@@ -139,7 +139,7 @@ struct BoardTests {
     _ = try await allergic(Sample.patient("9434765919"))
     let details = try await details(of: call(for: handler.create(nickname)))
     #expect(details["allergies"]?["active"] == [])
-    #expect(details["allergies"]?["unchecked"]?.text().contains("Another record may be") == true)
+    #expect(details["candidates"]?.array?.isEmpty == false)
   }
 
   @Test("An active flag is an alert, and one that has ended is none")

@@ -150,8 +150,8 @@ enum DeskWords {
     ] + reading
   static let writing = [expectVersion] + making
 
-  static let encounter = ArgumentSpec("ENCOUNTER", "Its id, or Encounter/ID.")
-  static let task = ArgumentSpec("TASK", "Its id, or Task/ID.")
+  static let encounter = ArgumentSpec("ENCOUNTER", "Its id, Encounter/ID, or an open task's reference on the board.")
+  static let task = ArgumentSpec("TASK", "Its id, Task/ID, or its reference on the board while it is open.")
   static let queue = ArgumentSpec("NATION/ODS", "The service, such as england/RX6.", .one, .service)
   static let despiteDeath = OptionSpec("--despite-death", nil, "Proceed even if the patient is recorded as deceased.")
   static let reason = OptionSpec("--reason", "TEXT", "Why.")

@@ -128,14 +128,14 @@ enum DispatchCommands {
   private static let reject = DeskCommand(
     "reject", "Requeue a task that its unit cannot start or finish",
     discussion: """
-      The leading unit is freed, and a supporting one takes the lead. Without one, the task returns to its old position \
+      The unit is freed, and the others stay. Without another unit, the task returns to its old position \
       in the queue. With --unit or --lease it is refused if \
       another unit or claim has followed, so a late crew cannot take the task from its successor. It is refused once \
       the patient is on board.
       """,
     arguments: [DeskWords.task],
     options: [
-      DeskWords.reason, OptionSpec("--unit", "CALLSIGN", "The leading unit that cannot go.", .callsign), DeskWords.lease,
+      DeskWords.reason, OptionSpec("--unit", "CALLSIGN", "The unit that cannot go. Default the leading one.", .callsign), DeskWords.lease,
     ] + DeskWords.writing,
     examples: [.init("quartet dispatch reject TASK --unit A1 --reason 'broken down'", "To be sent again.")],
     work: { desk in
@@ -145,7 +145,8 @@ enum DispatchCommands {
         task, reason: reason, unit: desk.invocation.has("--unit") ? try await desk.unit(of: task) : nil,
         lease: try desk.invocation.integer("--lease", in: 1...UInt64.max))
       let done = try await desk.perform(rejection)
-      let goesOn = done.warnings.contains { $0.code == .leadPassed }
+      let stored = try? await desk.store.read(R4.Task.self, task, version: done.result.version, timeout: desk.invocation.timeout())
+      let goesOn = stored?.resource.status != .requested
       desk.report(done, DeskAnswer("task", done.result, goesOn ? "the unit is free" : "back in the queue; its units are free"))
       return .ok
     })

@@ -13,7 +13,8 @@ extension EncounterDesk {
   func printQueue(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]? = nil) {
     if invocation.isJSON { return console.json(["queue": json(items, at: now, places: places)]) }
     var table = TextTable(
-      ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY"] + (places == nil ? [] : ["PLACE"]))
+      ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY", "REFERENCE"]
+        + (places == nil ? [] : ["PLACE"]))
     for item in items {
       let left = item.secondsToBreach(at: now).map { Quantities.text(seconds: $0) } ?? "-"
       table.add(
@@ -22,7 +23,7 @@ extension EncounterDesk {
           item.isStartKnown ? item.clockStart.shown : Self.unknown, left,
           (item.isDamaged ? "damaged" : item.status.rawValue) + (item.movedTo == nil ? "" : ", moved")
             + (item.isBeingHandedOver ? ", being handed over" : ""),
-          item.isFree(at: now) ? "-" : item.lease?.holder ?? "-",
+          item.isFree(at: now) ? "-" : item.lease?.holder ?? "-", item.task.radioReference,
         ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))
     }
     console.write(table.text)
@@ -48,6 +49,7 @@ extension EncounterDesk {
       "seconds_left": item.secondsToBreach(at: now).map { .integer($0) } ?? .null,
       "claimed_by": item.isFree(at: now) ? .null : item.lease.map { .string($0.holder) } ?? .null,
       "moved_to": item.movedTo.map { .string("Location/\($0)") } ?? .null,
+      "radio_reference": .string(item.task.radioReference),
       "being_handed_over": .bool(item.isBeingHandedOver),
     ]
   }

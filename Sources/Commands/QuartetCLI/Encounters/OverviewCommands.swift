@@ -58,16 +58,17 @@ extension DispatchCommands {
             "unit": .string($0.callsign), "task": .string("Task/\($0.task)"), "part": .string($0.part.rawValue),
             "status": $0.status.map { .string($0.rawValue) } ?? .null,
             "priority": $0.priorityCode.map { .string($0) } ?? .null,
+            "radio_reference": .string($0.task.radioReference), "since": .text($0.since?.description) ?? .null,
             "place": places[$0.task].map { .string($0) } ?? .null,
           ]
         }
         desk.console.json(["units": .array(rows)])
       } else {
-        var table = TextTable(["UNIT", "TASK", "PART", "STATUS", "PRIORITY", "PLACE"])
+        var table = TextTable(["UNIT", "TASK", "PART", "STATUS", "PRIORITY", "REFERENCE", "PLACE"])
         for unit in units {
           table.add([
             unit.callsign, unit.task.text, unit.part.rawValue, unit.status?.rawValue ?? "sent",
-            unit.priorityCode ?? "-",
+            unit.priorityCode ?? "-", unit.task.radioReference,
             places[unit.task] ?? EncounterDesk.unknown,
           ])
         }

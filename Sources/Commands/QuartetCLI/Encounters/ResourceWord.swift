@@ -3,7 +3,7 @@ import QuartetClient
 import QuartetEncounters
 
 /// How a command line names a resource: `ID` or `Type/ID`; with whose id it is before it, `SOURCE/ID` or a server's whole
-/// address; or with the nation where it is, `NATION/ID`.
+/// address; or with the nation where it is, `NATION/ID`. An open task's radio reference names it and its encounter.
 struct ResourceWord {
   var id: String
   var source: String?
@@ -23,6 +23,17 @@ struct ResourceWord {
   func find<Store: KeyValueStore>(
     _ type: String, in store: EncounterStore<Store>, timeout: Interval
   ) async throws(EncounterError) -> ResourceID {
-    try await store.find(type, called: id, by: source, at: nation, timeout: timeout)
+    do {
+      return try await store.find(type, called: id, by: source, at: nation, timeout: timeout)
+    } catch {
+      guard [R4.Task.type, R4.Encounter.type].contains(type), source == nil, error.code != .conflict,
+        let task = try await store.openTask(called: id, timeout: timeout)
+      else { throw error }
+      guard type == R4.Encounter.type else { return task }
+      guard let call = try await store.read(R4.Task.self, task, timeout: timeout).resource.encounter else {
+        throw error
+      }
+      return try await store.locate(type, call, near: task.home, timeout: timeout)
+    }
   }
 }

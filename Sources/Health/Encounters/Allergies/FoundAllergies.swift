@@ -17,8 +17,8 @@ package struct FoundAllergies: Sendable {
   var others: [RecordEntry] = []
   /// Those of that type which the caller's roles may not read, as `Type/id`.
   package var unreadable: [String] = []
-  /// The records that are only possibly the patient's.
-  package var possibleRecords: [ResourceID] = []
+  /// The unmerged records that are the patient's, or may be.
+  package var related: [(id: ResourceID, patient: R4.Patient)] = []
   /// The record that was made with the call, if a link has replaced it.
   package var caller: ResourceID?
   /// Nil if the patient was not found.
@@ -27,6 +27,7 @@ package struct FoundAllergies: Sendable {
 
   package var active: [JSONValue] { entries.filter(\.isCertain).map(\.resource.json) }
   package var possible: [EncounterWarning] { entries.filter { !$0.isCertain }.compactMap(\.possibleAllergyWarning) }
+  package var possibleOthers: [JSONValue] { others.filter { !$0.isCertain }.map(\.resource.json) }
   package var certainOthers: [JSONValue] { others.filter(\.isCertain).map(\.resource.json) }
 }
 
@@ -100,7 +101,7 @@ extension EncounterStore {
     var search = try await RecordSearch(
       answering, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: []
     ) { clock.rest }
-    found.possibleRecords = search.related.filter { !$0.isCertain }.map(\.record.id)
+    found.related = search.related.map { ($0.record.id, $0.record.resource) }
     for other in search.related where other.isCertain || other.isCaller {
       found.warnings += EncounterWarning.of(other.record.resource.alerts, inLookalike: other.record.id)
     }

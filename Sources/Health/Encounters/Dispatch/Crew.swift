@@ -2,9 +2,41 @@ import QuartetJSON
 
 extension R4.Task {
   private static let reachedURL: String = Vocabulary.extensionBase + "patient-reached"
+  private static let timeURL: String = Vocabulary.extensionBase + "unit-time"
 
   /// All its units, the leading one first.
   var crew: [Supporter] { (lead.map { [Supporter(callsign: $0, status: unitStatus)] } ?? []) + supporters }
+
+  /// Returns since when a unit has had its status. It is nil if an earlier release has set that.
+  func statusTime(of callsign: String) -> Instant? {
+    crew.first { $0.callsign == callsign }.flatMap(timeEntry)?.extension("since")?["valueInstant"]?.instant
+  }
+
+  /// Notes that a unit has just got its status, and forgets the units that have left.
+  mutating func noteStatusTime(of unit: Unit, _ time: Instant) {
+    let entries = crew.compactMap { one -> JSONValue? in
+      guard unit.answers(to: one.callsign) else { return timeEntry(of: one) }
+      return [
+        "url": .string(Self.timeURL),
+        "extension": .array(Self.parts(of: one) + [["url": "since", "valueInstant": .instant(time)]]),
+      ]
+    }
+    json.setMember(
+      "extension", to: .array(json.elements("extension").filter { $0["url"]?.string != Self.timeURL } + entries))
+  }
+
+  private static func parts(of unit: Supporter) -> [JSONValue] {
+    [
+      ["url": "callsign", "valueString": .string(unit.callsign)],
+      ["url": "status", "valueCode": .string(unit.status?.rawValue ?? "allocated")],
+    ]
+  }
+
+  private func timeEntry(of unit: Supporter) -> JSONValue? {
+    json.elements("extension").first {
+      $0["url"]?.string == Self.timeURL && $0.elements("extension").starts(with: Self.parts(of: unit))
+    }
+  }
 
   /// Whether a unit is with the patient, or was until it cleared.
   var hasReachedPatient: Bool {

@@ -38,6 +38,7 @@ public struct AllocateUnit: EncounterOperation {
       changed.setSupporters(changed.supporters + [R4.Task.Supporter(callsign: unit.callsign, status: nil)])
     }
     try view.requireFreeInOtherSpellings(unit)
+    changed.noteStatusTime(of: unit, view.at)
     if changed.danger != nil {
       view.warnings.append(
         EncounterWarning(.unsafeScene, "the scene is unsafe: tell the crew of the danger", about: [loaded.reference]))
@@ -94,6 +95,7 @@ public struct UpdateUnitStatus: EncounterOperation {
     }
     var changed = loaded.resource
     changed.setUnitStatus(status)
+    changed.noteStatusTime(of: unit, view.at)
     changed.setStatus(next, at: view.at)
     if next == .completed { try view.endRequest(of: loaded.resource, "completed") }
     return try view.update(loaded, changed)
@@ -121,6 +123,7 @@ public struct UpdateUnitStatus: EncounterOperation {
     if status == .clear { supporters.remove(at: place) } else { supporters[place].status = status }
     var changed = loaded.resource
     changed.setSupporters(supporters)
+    if status != .clear { changed.noteStatusTime(of: unit, view.at) }
     changed.setStatus(next, at: view.at)
     return try view.update(loaded, changed)
   }
@@ -134,7 +137,7 @@ public struct UpdateUnitStatus: EncounterOperation {
   }
 }
 
-/// The leading unit cannot go, or go on, and is free. A supporting unit takes the lead. Without one, the task returns to
+/// A unit cannot go, or go on, and is free. If it was leading, another takes the lead. Without one, the task returns to
 /// its old place in the queue.
 ///
 /// Name the unit or the claim, so that a late request cannot take the task from its successor. It is refused once the
@@ -143,7 +146,7 @@ public struct RejectTask: EncounterOperation {
   public static let name = "rejectTask"
   public var task: ResourceID
   public var reason: String
-  /// The leading unit that cannot go. The request is refused (`conflict`) if another one leads.
+  /// The unit that cannot go; nil for the leading one. The request is refused (`conflict`) if it is not on the task.
   public var unit: Unit?
   /// The claim under which the task was taken. The request is refused (`lease-lost`) if another has followed it.
   public var lease: UInt64?
@@ -164,23 +167,26 @@ public struct RejectTask: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let item = try view.dispatch(task, .reject)
     let (present, about) = (item.loaded.resource, [item.loaded.reference])
-    if let unit, !unit.answers(to: present.lead) || unit.service != present.service.flatMap({ Service(view.home, $0) })
-    {
-      throw .refused(
-        EncounterError(
-          .conflict, "this unit does not lead the task: if it supports it, give it the status 'clear'", about: about))
-    }
     if let lease, lease != present.lease?.number {
       throw .refused(
         EncounterError(.leaseLost, "another claim has followed this one: leave the task to it", about: about))
     }
-    if let status = present.unitStatus, status.hasPatientOnBoard {
+    if let unit, !unit.answers(to: present.lead), unit.service == present.service.flatMap({ Service(view.home, $0) }),
+      let own = present.supporters.first(where: { unit.answers(to: $0.callsign) })
+    {
+      try Self.requireNoPatient(own.status, about)
+      let status = try view.next(LifeCycles.dispatch, present.status, .support, of: item.loaded.reference)
+      return try view.advance((item.loaded, status), because: reason) {
+        $0.setSupporters($0.supporters.filter { $0 != own })
+      }
+    }
+    if let unit, !unit.answers(to: present.lead) || unit.service != present.service.flatMap({ Service(view.home, $0) })
+    {
       throw .refused(
         EncounterError(
-          .invalidTransition,
-          "the patient is on board ('\(status.rawValue)'): send a supporting unit, and clear this one when that has the patient",
-          about: about))
+          .conflict, "this unit is not on the task: leave it as it is", about: about))
     }
+    try Self.requireNoPatient(present.unitStatus, about)
     if lease == nil, let claim = present.lease, claim.isRunning(at: view.now) {
       view.warnings.append(
         EncounterWarning(
@@ -190,6 +196,16 @@ public struct RejectTask: EncounterOperation {
     rejected.resource.setReason(reason)
     if let passed = try view.passLead(of: rejected) { return passed }
     return try view.advance(item, because: reason) { $0.clearCrew() }
+  }
+
+  private static func requireNoPatient(_ status: UnitStatus?, _ about: [String]) throws(DecisionStop) {
+    if let status, status.hasPatientOnBoard {
+      throw .refused(
+        EncounterError(
+          .invalidTransition,
+          "the patient is on board ('\(status.rawValue)'): send a supporting unit, and clear this one when that has the patient",
+          about: about))
+    }
   }
 }
 

@@ -76,6 +76,9 @@ public struct BusyUnit: Hashable, Sendable {
   /// Nil until the crew has told one.
   public var status: UnitStatus?
   public var priorityCode: String?
+  /// When it got its status. Nil if an earlier release has set that.
+  public var since: Instant?
+  public var encounter: ResourceID?
 }
 
 extension EncounterStore {
@@ -106,7 +109,8 @@ extension EncounterStore {
       return BusyUnit(
         callsign: callsign, task: id, part: supporter == nil ? .lead : .support,
         status: supporter == nil ? task?.unitStatus : supporter?.status,
-        priorityCode: task?.priorityCode?.shortened(to: TextLimit.code))
+        priorityCode: task?.priorityCode?.shortened(to: TextLimit.code), since: task?.statusTime(of: callsign),
+        encounter: task?.encounter)
     }
   }
 }

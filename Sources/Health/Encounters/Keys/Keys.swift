@@ -77,6 +77,8 @@ enum Keys {
   static func holder(ofSlot id: ResourceID) -> Key { Key("un/slot/\(id)") }
   /// The task that a unit is on.
   static func task(ofUnit callsign: String, service: String) -> Key { Key("u/\(service)/\(callsign)") }
+  static let units = KeyRange(prefix: Key("u/"))
+
   static func units(of service: String) -> KeyRange { KeyRange(prefix: Key("u/\(service)/")) }
   /// The open task for what an encounter needs.
   static func task(ofNeed need: String, encounter: ResourceID) -> Key { Key("ix/need/\(encounter)/\(need)") }

@@ -40,13 +40,15 @@ extension EncounterStore {
   public func places(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID: String] {
-    try await placesWithSources(of: tasks, in: nation, timeout: timeout).mapValues(\.text)
+    try await placesWithSources(of: tasks, in: nation, timeout: timeout).mapValues { place in
+      (place.danger.map { "UNSAFE SCENE (\($0)): " } ?? "") + place.text
+    }
   }
 
   /// - Returns: with each place, the resources that were read for it.
   package func placesWithSources(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval
-  ) async throws(EncounterError) -> [ResourceID: (text: String, sources: [ResourceID])] {
+  ) async throws(EncounterError) -> [ResourceID: (text: String, danger: String?, sources: [ResourceID])] {
     let clock = Deadline(timeout)
     var away: Set<Nation> = []
     func bodies(_ type: String, _ ids: [ResourceID]) async throws(EncounterError) -> [ResourceID: JSONValue] {
@@ -68,13 +70,12 @@ extension EncounterStore {
     let texts = ids.compactMapValues { places[$0]?.placeText }.merging(displayed) { stored, _ in stored }
     return Dictionary(
       uniqueKeysWithValues: texts.map { task, text in
-        let danger = read[task]?.danger.map {
-          "UNSAFE SCENE\($0.text.map { " (\($0.shortened(to: TextLimit.code)))" } ?? ""): "
-        }
-        let text = (danger ?? "") + text
+        let danger = read[task]?.danger.map { $0.text?.shortened(to: TextLimit.place) ?? "no details" }
         let request = read[task]?.movedTo == nil ? read[task]?.focus : nil
         let sources = [task, request, ids[task]].compactMap(\.self)
-        return (task, (away.isDisjoint(with: sources.compactMap(\.home)) ? text : text.markedAsLastKnown, sources))
+        return (
+          task, (away.isDisjoint(with: sources.compactMap(\.home)) ? text : text.markedAsLastKnown, danger, sources)
+        )
       })
   }
 

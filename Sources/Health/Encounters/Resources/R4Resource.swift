@@ -60,7 +60,7 @@ extension JSONValue {
   }
 
   /// Of a Reference to an organisation: its ODS code.
-  var organisationCode: String? {
+  package var organisationCode: String? {
     guard isSameSystem(self["identifier"]?["system"]?.string, Vocabulary.odsCode) else { return nil }
     return self["identifier"]?["value"]?.string.map { codeText($0) }
   }

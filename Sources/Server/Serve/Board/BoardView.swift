@@ -41,6 +41,7 @@ struct BoardView: Sendable {
     var json = json
     json.setMember("isolated", to: .array(isolated.map { .string($0) }))
     json.setMember("complaints", to: texts.complaints(for: pass))
+    json.setMember("telephones", to: texts.telephones(for: pass))
     let withheld = texts.withheldPlaces(from: pass)
     for list in ["tasks", "units"] where !withheld.isEmpty {
       let rows = json.elements(list).map { row -> JSONValue in
@@ -100,11 +101,11 @@ struct BoardView: Sendable {
     let categories = Self.categories.compactMap { Priority(service.nation, $0) }
     let now = ledger.facts.withLock { $0.clusterTime } ?? Clock.wall()
     var json: JSONValue = [
-      "tasks": .array(waiting.map { Self.row($0, at: texts.place(of: $0.task), now: now) }),
+      "tasks": .array(waiting.map { Self.row($0, texts, now: now) }),
       "more_tasks": .bool(tasks.count > rowsMax),
-      "callbacks": .array(due.map { Self.row($0, at: nil, now: now) }),
+      "callbacks": .array(due.map { Self.row($0, texts, now: now) }),
       "more_callbacks": .bool(callbacks.count > rowsMax),
-      "units": .array(units.map { Self.row($0, at: texts.place(of: $0.task), in: service.nation) }),
+      "units": .array(units.map { Self.row($0, texts, in: service.nation) }),
       "categories": .array(categories.map { ["priority": .string($0.code), "rank": .integer($0.rank)] }),
     ]
     if tasks.isEmpty, callbacks.isEmpty, units.isEmpty {
@@ -122,7 +123,7 @@ struct BoardView: Sendable {
     return BoardView(json: json, reads: reads, readAt: Clock.now(), texts: texts, queues: queues)
   }
 
-  private static func row(_ item: QueueItem, at place: String?, now: WallTime) -> JSONValue {
+  private static func row(_ item: QueueItem, _ texts: CallTexts, now: WallTime) -> JSONValue {
     // After its minute, a claim settles the hand-over. So the desks must be offered one.
     let isHandedOver = item.isBeingHandedOver && item.lease?.until.milliseconds ?? 0 > now.milliseconds
     let claim = item.lease.flatMap { lease -> JSONValue? in
@@ -134,18 +135,23 @@ struct BoardView: Sendable {
     return .object(present: [
       "task": .string(item.task.text), "priority": .string(item.priorityCode), "rank": .integer(item.rank),
       "start": item.isStartKnown ? .integer(item.clockStart.milliseconds) : nil,
-      "deadline": item.deadline.map { .integer($0.milliseconds) }, "place": place.map { .string($0) }, "claim": claim,
+      "deadline": item.deadline.map { .integer($0.milliseconds) }, "place": .text(texts.place(of: item.task)),
+      "danger": .text(texts.danger(of: item.task)), "encounter": .text(item.encounter?.text),
+      "notes": texts.noteCount(of: item.task).map { .integer($0) }, "claim": claim,
       "handed_over": .bool(isHandedOver), "damaged": item.isDamaged ? true : nil,
     ])
   }
 
-  private static func row(_ unit: BusyUnit, at place: String?, in nation: Nation) -> JSONValue {
+  private static func row(_ unit: BusyUnit, _ texts: CallTexts, in nation: Nation) -> JSONValue {
     // A task from over a border keeps the category of its own nation.
     let priority = ([nation] + Nation.allCases).lazy.compactMap { Priority($0, unit.priorityCode ?? "") }.first
     return .object(present: [
       "callsign": .string(unit.callsign), "task": .string(unit.task.text), "part": .string(unit.part.rawValue),
       "status": unit.status.map { .string($0.rawValue) }, "priority": unit.priorityCode.map { .string($0) },
-      "rank": priority.map { .integer($0.rank) }, "place": place.map { .string($0) },
+      "rank": priority.map { .integer($0.rank) }, "place": .text(texts.place(of: unit.task)),
+      "danger": .text(texts.danger(of: unit.task)), "encounter": .text(unit.encounter?.text),
+      "notes": texts.noteCount(of: unit.task).map { .integer($0) },
+      "since": unit.since.map { .integer($0.milliseconds) },
     ])
   }
 }

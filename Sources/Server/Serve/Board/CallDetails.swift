@@ -14,8 +14,6 @@ struct CallDetails: Sendable {
   private static let mergesMax: Int = 8
   private static let restricted: JSONValue = ["missing": "restricted"]
   private static let unchecked: JSONValue = ["missing": "unchecked"]
-  private static let possibleRecord: String =
-    "Another record may be this patient's. Its alerts are not shown. Check the details with the caller."
 
   init(_ call: Call) { self.call = call }
 
@@ -33,16 +31,37 @@ struct CallDetails: Sendable {
     do {
       guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
+      let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
+      async let reading = store.overview(of: encounter.name.id, task: current.name.id, timeout: Self.patience)
       json = await person(in: encounter, hasMoved: task.movedTo != nil)
+      let overview = await reading
+      json.setMember("call", to: Self.describe(encounter, caller: overview.caller))
+      let isHidden = json["patient"]?["missing"] != nil
+      json.setMember("others", to: isHidden ? json["patient"] : overview.lines(besides: current.name.id))
+      let warnings = overview.warnings?.map {
+        ["at": .integer($0.at.milliseconds), "text": .string($0.warning.message)] as JSONValue
+      }
+      json.setMember("warnings", to: warnings.map { ["list": .array($0)] } ?? Self.unchecked)
+      // A callback names no place itself, and only a crew needs a restricted patient's.
+      if task.kind == .callback {
+        let id = R4.Encounter(json: encounter.json)?.latestPlace(among: overview.parts.map(\.json))
+        json.setMember(
+          "place",
+          to: isHidden
+            ? json["patient"]
+            : await part { ["lines": .array(try await address(id, near: home, in: $0).map { .string($0) })] })
+      }
       json.setMember("complaint", to: ["text": .string(encounter.json.complaint)])
       // A crew must know of a danger, whoever the patient is.
       if let scene = R4.Encounter(json: encounter.json)?.scene {
         json.setMember("scene", to: ["is_safe": .bool(scene.isSafe), "text": .string(scene.words)])
       }
     } catch {
-      for member in ["complaint", "patient", "allergies"] { json.setMember(member, to: Self.missing(error)) }
+      for member in ["complaint", "patient", "allergies", "others", "warnings"] {
+        json.setMember(member, to: Self.missing(error))
+      }
     }
-    json.setMember("place", to: await place)
+    if json["place"] == nil { json.setMember("place", to: await place) }
     var history = await versions
     var state = Self.state(of: current)
     if json["patient"] == Self.restricted {
@@ -54,6 +73,19 @@ struct CallDetails: Sendable {
     if json["is_glass_broken"] == true { access.breakGlass = call.breakGlass }
     await call.oversight?.record([access])
     return json
+  }
+
+  private static func describe(_ stored: StoredVersion, caller: ResourceID?) -> JSONValue {
+    guard let encounter = R4.Encounter(json: stored.json) else { return [:] }
+    let triage = [encounter.disposition, stored.json["priority"]?["coding"]?[0]?["code"]?.string].compactMap(\.self)
+    return .object(present: [
+      "id": .string(stored.name.id.text), "service": .text(encounter.service),
+      "is_open": .bool(encounter.status?.isTerminal != true),
+      "patient": .text(encounter.patient?.text),
+      "is_callers_record": .bool(caller != nil && caller == encounter.patient),
+      "repeat_caller": .text(encounter.repeatCaller?.rawValue),
+      "triage": .text(triage.joined(separator: ", ").unlessBlank),
+    ])
   }
 
   // MARK: Reading
@@ -104,6 +136,10 @@ struct CallDetails: Sendable {
       id = reference?["reference"]?.string.flatMap { Notation.reference($0, to: R4.Location.type, base: call.base) }
       if id == nil, let display = reference?["display"]?.string { return [display] }
     }
+    return try await address(id, near: nation, in: store)
+  }
+
+  private func address(_ id: ResourceID?, near nation: Nation?, in store: GuardedStore) async throws -> [String] {
     guard let id else { return [] }
     let place = try await stored(R4.Location.type, id, near: nation, in: store).json
     let line = R4.Location(json: place)?.text ?? ""
@@ -154,17 +190,44 @@ struct CallDetails: Sendable {
       "flags", to: .array(flags.compactMap { .text(Self.text(ofFlag: $0, in: encounter, hasMoved: hasMoved)) }))
     var doubts = found.warnings.filter { $0.code == .unchecked }.map(\.message)
     if !found.unreadable.isEmpty { doubts.append("Your role may not read the patient's flags.") }
-    if !found.possibleRecords.isEmpty { doubts.append(Self.possibleRecord) }
-    doubts += await call.disclosing(found.possible).map {
-      "Possibly allergic, by that record: \($0.substance ?? "it is restricted")"
+    json.setMember("candidates", to: .array(await candidates(among: found)))
+    json.setMember("has_possible_flags", to: .bool(found.possibleOthers.contains { $0["status"] == "active" }))
+    let possible = await call.disclosing(found.possible).map {
+      "Possibly allergic, by another record: \($0.substance ?? "it is restricted")"
     }
     json.setMember(
       "allergies",
       to: [
         "active": .array(found.active.map { .string($0.allergyText) }),
+        "possible": .array(possible.map { .string($0) }),
         "unchecked": .array(doubts.map { .string($0) }),
       ])
     return json
+  }
+
+  /// The other records that the call could be linked to. A restricted one shows only its alerts.
+  private func candidates(among found: FoundAllergies) async -> [JSONValue] {
+    let named = found.related.filter { $0.patient.isActive && PersonIdentity(patient: $0.patient.json).isKnown }
+    let shown = named.filter { !$0.patient.alerts.contains(.restricted) }
+    await call.oversight?.record(
+      shown.compactMap { try? call.access(to: .patient($0.id, near: .england), shown: "a candidate for a call") })
+    return named.map { id, patient in
+      var json = shown.contains { $0.id == id } ? Self.identity(of: patient) : [:]
+      json.setMember("id", to: .string(id.text))
+      json.setMember("alerts", to: .array(patient.alerts.map { .string($0.name) }))
+      return json
+    }
+  }
+
+  private static func identity(of patient: R4.Patient) -> JSONValue {
+    let names = patient.json.elements("name").filter { !["old", "maiden"].contains($0["use"]?.string) }
+    let details = patient.demographics
+    return .object(present: [
+      "name": .text(names.lazy.compactMap(\.nameText).first), "born": .text(details.birthDate),
+      "gender": .text(details.gender),
+      "number": .text(patient.numbers.first?.number.digits), "given": .text(details.given),
+      "family": .text(details.family),
+    ])
   }
 
   /// An imported flag of a scene describes one place of one call.
@@ -202,7 +265,6 @@ struct CallDetails: Sendable {
   /// - Parameter caller: the record that was made with the call, if a link has replaced it.
   private static func describe(_ records: [R4.Patient], caller: JSONValue?, telephone: String?) -> JSONValue {
     let patient = records.last?.json ?? [:]
-    let names = patient.elements("name").filter { !["old", "maiden"].contains($0["use"]?.string) }
     let earlier = [caller].compactMap(\.self) + records.dropLast().map(\.json)
     var phones: [JSONValue] = earlier.flatMap(\.phones).map { ["number": .string($0), "whose": "given in a call"] }
     for record in earlier + [patient] {
@@ -217,11 +279,11 @@ struct CallDetails: Sendable {
       phones =
         [["number": .string(telephone), "whose": "for this call"]] + phones.filter { $0["number"]?.string != telephone }
     }
-    return .object(present: [
-      "name": .text(names.lazy.compactMap(\.nameText).first), "born": .text(patient["birthDate"]?.string),
-      "gender": .text(patient["gender"]?.string), "number": .text(records.last?.numbers.first?.number.digits),
-      "phones": .array(phones), "caller_missing": caller?["missing"],
-    ])
+    var json = records.last.map(identity) ?? [:]
+    json.setMember("phones", to: .array(phones))
+    json.setMember("caller_missing", to: caller?["missing"])
+    json.setMember("practice", to: .text(patient.elements("generalPractitioner").compactMap(\.organisationCode).first))
+    return json
   }
 
   // MARK: What has happened
@@ -248,7 +310,8 @@ struct CallDetails: Sendable {
       // The claim of a hand-over is no desk's.
       "holder": .text(task.lease.flatMap { $0.isHeld && !$0.isOfHandOver ? $0.holder : nil }), "lead": .text(task.lead),
       "unit_status": .text(task.unitStatus?.rawValue), "support": .array(task.support.map { .string($0) }),
-      "moved_to": .text(task.movedTo?.text), "successor": .text(task.successor?.text),
+      "moved_to": .text(task.movedTo?.text), "is_unsafe": .bool(task.danger != nil),
+      "successor": .text(task.successor?.text),
       "reason": .text(task.json["statusReason"]?["text"]?.string),
       "outcome": .text(task.json["output"]?[0]?["valueString"]?.string),
     ])

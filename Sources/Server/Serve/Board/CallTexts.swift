@@ -12,6 +12,7 @@ struct CallTexts: Sendable {
 
   private struct Place {
     let text: String
+    let danger: String?
     /// The waiting task as it was when the text was read.
     let item: QueueItem?
     let keyspaces: Set<String>
@@ -25,14 +26,28 @@ struct CallTexts: Sendable {
 
   private var places: [ResourceID: Place] = [:]
   /// The text is empty if the call has no complaint. A task is missing while its call could not be read.
-  private var complaints: [ResourceID: (text: String, keyspace: String)] = [:]
+  private var complaints: [ResourceID: (text: String, keyspace: String, notes: Int)] = [:]
+  /// Each has the keyspace of its patient.
+  private var telephones: [ResourceID: (text: String, keyspace: String)] = [:]
   /// The waiting tasks as they were when their complaints were read.
   private var itemsRead: [ResourceID: QueueItem] = [:]
   /// A viewer must have the right to these reads to see the texts that came from their keyspaces.
   private var placeReads: [String: [Read]] = [:]
   private var complaintReads: [String: [Read]] = [:]
+  private var telephoneReads: [String: [Read]] = [:]
 
   func place(of task: ResourceID) -> String? { places[task]?.text }
+  func danger(of task: ResourceID) -> String? { places[task]?.danger }
+  func noteCount(of task: ResourceID) -> Int? { complaints[task]?.notes }
+
+  /// The print needs them when no server answers any more.
+  func telephones(for pass: Pass?) -> JSONValue {
+    let (refused, refusedCalls) = (Self.refused(telephoneReads, to: pass), Self.refused(complaintReads, to: pass))
+    let shown = telephones.filter {
+      !refused.contains($1.keyspace) && !refusedCalls.contains(complaints[$0]?.keyspace ?? "")
+    }
+    return .object(shown.map { JSONMember($0.text, .string($1.text)) })
+  }
 
   /// Returns the tasks whose places the viewer may not read.
   func withheldPlaces(from pass: Pass?) -> Set<String> {
@@ -67,11 +82,11 @@ struct CallTexts: Sendable {
       let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
       let old = try? await copies.placesWithSources(
         of: wanted.filter { found[$0] == nil }, in: nation, timeout: timeout)
-      for (task, place) in old ?? [:] { found[task] = (place.text.markedAsLastKnown, place.sources) }
+      for (task, place) in old ?? [:] { found[task] = (place.text.markedAsLastKnown, place.danger, place.sources) }
     }
     for (task, place) in found {
       let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
-      kept[task] = Place(text: place.text, item: items[task], keyspaces: keyspaces)
+      kept[task] = Place(text: place.text, danger: place.danger, item: items[task], keyspaces: keyspaces)
     }
     places = kept
     placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }
@@ -84,15 +99,13 @@ struct CallTexts: Sendable {
   ) async {
     let shown = Set(items.map(\.task) + units.map(\.task))
     complaints = complaints.filter { shown.contains($0.key) }
+    telephones = telephones.filter { shown.contains($0.key) }
     let ledger = Ledger(nil, pins: [:])
     let store = ledger.guarding(cluster.erased)
-    var calls = items.map { (task: $0.task, encounter: $0.encounter) }
+    let calls = items.map { (task: $0.task, encounter: $0.encounter) } + units.map { (task: $0.task, encounter: $0.encounter) }
     let waiting = Dictionary(items.map { ($0.task, $0) }) { first, _ in first }
     itemsRead = itemsRead.filter { waiting[$0.key]?.hasChanged(since: $0.value) == false }
-    let tasks = Set(units.map(\.task)).prefix(Self.complaintsPerReadMax)
-    let read = try? await store.current(tasks.map { (R4.Task.type, $0) }, timeout: Self.patience)
-    calls += (read ?? []).map { ($0.name.id, R4.Task(json: $0.json)?.encounter) }
-    for call in calls where call.encounter == nil { complaints[call.task] = ("", "") }
+    for call in items where call.encounter == nil { complaints[call.task] = ("", "", 0) }
     let unread = calls.filter { $0.encounter != nil && itemsRead[$0.task] == nil }
     var keyspacesRead: Set<String> = []
     for (home, calls) in Dictionary(grouping: unread, by: { $0.encounter?.home ?? nation }) {
@@ -106,17 +119,50 @@ struct CallTexts: Sendable {
         found = try? await copies.current(names, timeout: Self.patience)
       }
       if found?.isEmpty == false { keyspacesRead.insert("\(home)") }
-      let texts = Dictionary((found ?? []).map { ($0.name.id.text, $0.json.complaint) }) { first, _ in first }
+      let encounters = Dictionary((found ?? []).map { ($0.name.id, R4.Encounter(json: $0.json)) }) { first, _ in first }
+        .compactMapValues(\.self)
+      let patients = await readPatients(of: Array(encounters.values), near: home, from: cluster)
       for call in calls {
-        guard let text = texts[call.encounter?.text ?? ""] else { continue }
-        complaints[call.task] = (text.cut(to: Self.complaintLengthMax), "\(home)")
+        guard let encounter = call.encounter.flatMap({ encounters[$0] }) else { continue }
+        complaints[call.task] = (
+          encounter.json.complaint.cut(to: Self.complaintLengthMax), "\(home)", encounter.notes.count
+        )
+        telephones[call.task] = encounter.patient.flatMap { patients[$0] }.flatMap {
+          Self.telephone(for: encounter, of: $0)
+        }
         if isCurrent { itemsRead[call.task] = waiting[call.task] }
       }
     }
-    // A read of tasks alone says nothing about the right to read encounters.
     for (keyspace, reads) in ledger.readsByKeyspace where keyspacesRead.contains(keyspace) {
       complaintReads[keyspace] = reads
     }
+  }
+
+  private mutating func readPatients(
+    of calls: [R4.Encounter], near home: Nation, from cluster: EncounterStore<some KeyValueStore>
+  )
+    async -> [ResourceID: StoredVersion]
+  {
+    let ledger = Ledger(nil, pins: [:])
+    let ids = Set(calls.compactMap { $0.patient.flatMap { ResourceID($0.text, at: home) } })
+    var found: [ResourceID: StoredVersion] = [:]
+    for ids in Dictionary(grouping: ids, by: \.home).values {
+      let read = try? await ledger.guarding(cluster.erased).current(
+        ids.map { (R4.Patient.type, $0) }, timeout: Self.patience)
+      for patient in read ?? [] { found[patient.name.id] = patient }
+    }
+    telephoneReads.merge(ledger.readsByKeyspace) { _, newest in newest }
+    return found
+  }
+
+  /// A merged record does not show whether the one that stayed is restricted.
+  private static func telephone(for call: R4.Encounter, of patient: StoredVersion) -> (text: String, keyspace: String)?
+  {
+    guard let alerts = R4.Patient(json: patient.json)?.alerts, !alerts.contains(.restricted), !alerts.contains(.merged),
+      let home = patient.name.id.home
+    else { return nil }
+    let known = patient.json.elements("contact").flatMap(\.phones) + patient.json.phones
+    return ((call.telephone ?? known.joined(separator: ", ")).shortened(to: TextLimit.code), "\(home)")
   }
 }
 

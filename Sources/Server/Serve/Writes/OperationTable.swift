@@ -201,7 +201,7 @@ extension Operation {
       try DowngradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
     Operation(
-      on: "Task", "Frees the leading unit. Another takes the lead, or the task returns to the queue.",
+      on: "Task", "Frees one unit, by default the leading one. Without another, the task returns to the queue.",
       [reason, unit.optional, lease.optional]
     ) {
       try RejectTask(

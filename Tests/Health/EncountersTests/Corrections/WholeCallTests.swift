@@ -162,4 +162,19 @@ struct WholeCallTests {
     #expect(
       try await ward.perform(BookAppointment(ward.slot(), for: call)).named(by: .orderStands) == [first.reference])
   }
+
+  @Test("A supporting unit is diverted alone, each unit has its time, and the reference finds the task")
+  func diverting() async throws {
+    let task = try await ward.openIncident().task
+    try await ward.dispatch(unit("R1"), to: task)
+    for callsign in ["A1", "A2"] {
+      try await ward.run(AllocateUnit(unit(callsign), to: task, as: .support, lease: nil))
+    }
+    try await ward.run(UpdateUnitStatus(unit("A2"), on: task, .conveying), at: Ward.morning.minutes(9))
+    try await ward.run(RejectTask(task, reason: "diverted", unit: unit("A1")))
+    #expect(
+      try await ward.refusal(of: RejectTask(task, reason: "diverted", unit: unit("A2"))).code == .invalidTransition)
+    #expect(try await ward.store.busyUnits(of: Ward.ambulance).map(\.since) == [Ward.morning.minutes(9), Ward.morning])
+    #expect(try await ward.store.openTask(called: task.radioReference.lowercased(), timeout: .seconds(600)) == task)
+  }
 }

@@ -1,19 +1,30 @@
 // Sends operations. A request keeps its id until it has an answer, so it is never carried out twice.
 import { pause, tell } from "./elements.js";
 import { ask, currentServer, leave, reason } from "./servers.js";
-import { reference } from "./state.js";
+import { reference, state } from "./state.js";
 
 const RESEND_MAX_MS = 30000;
 let underWay = 0;
 
 export const isSending = () => underWay > 0;
 
-async function isNotApplied(answer) {
+async function codesOf(answer) {
   const outcome = await answer.clone().json().catch(() => null);
-  return answer.status === 429 || Boolean(outcome?.issue?.[0].details.coding?.some(({ code }) => code === "notApplied"));
+  return outcome?.issue?.[0].details.coding?.map(({ code }) => code) ?? [];
 }
 
-// Returns `{ results, warnings }`, `{ refusal }` or `{ isUnknown }`. It tries any server for half a minute.
+const withReferences = (text) => text.replace(/Task\/([\w.-]+)/g, (_, task) => `call ${reference(task)}`);
+const warningText = ({ display, extension }) => `${extension ? `${extension[0].valueString}: ` : ""}${withReferences(display)}`;
+
+export const text = (valueString) => ({ valueString });
+export const place = (description) => ({ resource: { resourceType: "Location", description } });
+
+export function scene(code, danger) {
+  const coding = [{ system: "https://fhir.nhs.uk/CodeSystem/scene-safety-codes-bars", code }];
+  return { resource: { resourceType: "Flag", status: "active", code: { coding, text: danger } } };
+}
+
+// Returns `{ results, warnings, codes }`, `{ refusal, codes }` or `{ isUnknown }`. It tries any server for half a minute.
 // An outcome that is unknown has the request's `id`. A caller that passes it in again repeats that very request.
 export async function perform(path, values, unansweredID) {
   const parameter = Object.entries(values).map(([name, value]) => ({ name, ...value }));
@@ -31,14 +42,16 @@ export async function perform(path, values, unansweredID) {
         const answer = await ask(`fhir/R4/${path}`, request);
         if (answer.ok) {
           const results = (await answer.json()).parameter ?? [];
-          return { results, warnings: results.filter(({ name }) => name === "warning").map(({ valueCoding }) => valueCoding.display) };
+          const warnings = results.filter(({ name }) => name === "warning").map(({ valueCoding }) => valueCoding);
+          return { results, warnings: warnings.map(warningText), codes: warnings.map(({ code }) => code) };
         }
         const isFinal = answer.status < 500 && answer.status !== 429;
-        if (!isFinal && !(await isNotApplied(answer))) isUnknown = true;
-        refusal = (await reason(answer)).replace(/\.$/, "").replace(/Task\/([\w.-]+)/g, (_, task) => `call ${reference(task)}`);
+        if (!isFinal && answer.status !== 429 && !(await codesOf(answer)).includes("notApplied")) isUnknown = true;
+        const codes = await codesOf(answer);
+        refusal = withReferences((await reason(answer)).replace(/\.$/, ""));
         // A caller who is not let in learns nothing about an earlier try.
         if (isUnknown && [401, 403].includes(answer.status)) break;
-        if (isFinal || (answer.status === 500 && !isUnknown)) return { refusal, status: answer.status };
+        if (isFinal || (answer.status === 500 && !isUnknown)) return { refusal, status: answer.status, codes };
         await pause(500);
       } catch {
         isUnknown = true;
@@ -48,6 +61,7 @@ export async function perform(path, values, unansweredID) {
     return isUnknown ? { isUnknown, id } : { refusal };
   } finally {
     underWay -= 1;
+    state.answerCount += 1;
   }
 }
 
@@ -55,10 +69,17 @@ export function result(outcome, name) {
   return outcome.results.find((one) => one.name === name);
 }
 
+export const resultID = (outcome, name) => result(outcome, name).valueReference.reference.split("/")[1];
+
+// Returns the warnings of a request that follows another. Its failure is one too.
+export function warningsOf(outcome, failure) {
+  return outcome.warnings ?? [`${failure}: ${outcome.refusal ?? "no answer came"}`];
+}
+
 // Tells how a request has ended. `what` names it, and `done` says that it was carried out. That may be a function of the outcome.
 export function report(outcome, what, done) {
   if (outcome.isUnknown) tell(`✕ ${what}: no answer came, so it may or may not be done. Look at the list before you do it again.`, "refused");
   else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.`, "refused");
-  else tell([...outcome.warnings.map((warning) => `⚠ ${warning}.`), `✓ ${typeof done === "function" ? done(outcome) : done}`].join(" "), outcome.warnings.length ? "warned" : "");
+  else tell([`✓ ${typeof done === "function" ? done(outcome) : done}`, ...outcome.warnings.map((warning) => `⚠ ${warning}.`)].join(" "), outcome.warnings.length ? "warned" : "");
   return outcome.results !== undefined;
 }

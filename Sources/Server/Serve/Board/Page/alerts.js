@@ -1,20 +1,20 @@
 // Tells of changes that a desk must not miss. An alert stays until somebody has seen it.
-import { byID, setText } from "./elements.js";
+import { byID, setDisabled, setText } from "./elements.js";
 import { ask } from "./servers.js";
-import { describe, isStale, reference, service, state } from "./state.js";
+import { describe, isStale, reference, service, state, unmarked } from "./state.js";
 
 const TITLE = "Quartet dispatch board";
 // The first of these is shown first.
-const KINDS = ["left", "moved", "urgent", "claim"];
+const KINDS = ["urgent", "danger", "left", "moved", "amended", "claim"];
+const READING_MS = 1000;
 
 // `{ task, kind, title, text, service }`. The title goes into the tab, so it has no word about the call.
 let alerts = [];
 let audio = null;
+let displacedAt = -Infinity;
 
 const isUrgent = (call) => call?.kind === "dispatch" && call.rank <= 1;
 const onTheirWay = (call) => call.units.filter(({ status }) => !status || status === "mobile");
-// The server marks a place while its nation is away, but the address is the same.
-const unmarked = (place) => place.replace(/^(last known: )+/, "");
 const callsigns = (units) => units.map(({ callsign }) => callsign).join(", ");
 
 function beep() {
@@ -49,15 +49,14 @@ function shownText(alert) {
   return `${alert.title} in ${alert.service}. ${alert.service === service() ? "Its text is shown with the lists." : "Choose that service to read it."}`;
 }
 
-// A new alert goes behind the one that is shown, so that "Seen" cannot dismiss one that nobody has read.
+// If a new alert displaces the one that is shown, "Seen" pauses, so that it cannot dismiss one that nobody has read.
 export function raise(task, kind, title, text) {
-  const isAgain = alerts[0]?.task === task && alerts[0].kind === kind;
+  const shown = alerts[0];
   dismiss(task, kind);
+  // Of the Category 1 calls the newest comes first, because the others have been shown.
   const alert = { task, kind, title, text, service: service() };
-  // A lost claim is the one alert that must not hide a more urgent one.
-  const goesFirst = isAgain || (alerts[0]?.kind === "claim" && kind !== "claim");
-  const [shown, ...rest] = goesFirst ? [alert, ...alerts] : [...alerts, alert];
-  alerts = [shown, ...rest.sort((one, other) => KINDS.indexOf(one.kind) - KINDS.indexOf(other.kind))];
+  alerts = (kind === "urgent" ? [alert, ...alerts] : [...alerts, alert]).sort((one, other) => KINDS.indexOf(one.kind) - KINDS.indexOf(other.kind));
+  if (shown && shown !== alerts[0]) displacedAt = performance.now();
   byID("arrivals").textContent = text();
   beep();
   drawAlerts();
@@ -69,9 +68,7 @@ export const shownAlert = () => alerts[0];
 async function explainLeaving(call, units) {
   const task = await ask(`fhir/R4/Task/${call.task}`).then((answer) => (answer.ok ? answer.json() : null)).catch(() => null);
   const isOpen = ["requested", "received"].includes(task?.status);
-  // A crew that has cleared knows it. The leading unit's clear also frees those that are still on their way.
-  if (task && !isOpen && task.status !== "cancelled" && (task.status !== "completed" || units.some(({ part }) => part === "lead"))) return;
-  const cause = !task ? "has left the list" : isOpen ? "waits for another unit" : task.status === "completed" ? "is cleared" : "is stood down";
+  const cause = !task ? "has left the list" : isOpen ? "waits for another unit" : { completed: "is cleared", cancelled: "is stood down" }[task.status] ?? "goes on with another unit";
   const text = `Tell ${callsigns(units)} not to go on: ${call.priority} ${reference(call.task)} ${cause}. It was at ${call.lastPlace ?? "an unknown place"}.`;
   const sentAgain = () => [...state.calls.values()].flatMap((one) => one.units).filter((one) => units.some(({ callsign }) => callsign === one.callsign));
   const news = () => sentAgain().map((unit) => `${unit.callsign} has since been sent to ${describe(unit.task)}.`).join(" ");
@@ -87,8 +84,14 @@ export function notice(before, after) {
       const change = !old ? "New" : call.rank < old.rank ? "Upgraded" : "Waits again";
       raise(task, "urgent", "Category 1", () => `${change}: ${describe(task)}.`);
     }
-    if (old?.lastPlace && call.place && unmarked(call.place) !== unmarked(old.lastPlace) && (call.units.length > 0 || call.waiting?.claim?.holder === state.holder)) {
-      raise(task, "moved", "New address", () => `New address for ${callsigns((state.calls.get(task) ?? call).units) || "your call"}: ${describe(task)}.`);
+    if (!old || (call.units.length === 0 && call.waiting?.claim?.holder !== state.holder)) continue;
+    const whom = () => callsigns((state.calls.get(task) ?? call).units) || "your call";
+    if (call.danger && call.danger !== old.danger) raise(task, "danger", "Danger", () => `Danger for ${whom()}: ${call.danger}. ${describe(task)}.`);
+    if (call.notes > old.notes || (call.complaint && old.complaint !== undefined && call.complaint !== old.complaint)) {
+      raise(task, "amended", "Amended", () => `New complaint or note for ${whom()}: ${describe(task)}.`);
+    }
+    if (old.lastPlace && call.place && unmarked(call.place) !== unmarked(old.lastPlace)) {
+      raise(task, "moved", "New address", () => `New address for ${whom()}: ${describe(task)}.`);
     }
   }
   for (const old of before.values()) {
@@ -102,8 +105,11 @@ export function notice(before, after) {
 export function drawAlerts() {
   const [shown, ...rest] = alerts;
   const behind = rest.length ? `(${[...new Set(rest.map(({ title }) => title))].join(", ")} next) ` : "";
-  byID("alert").className = shown ? "raised" : "";
-  setText(byID("alert-text"), shown ? `⚠ ${behind}${shownText(shown)}` : state.view ? "No alerts. F2 takes a call, F4 opens an alert's call, and Esc closes a panel." : "");
+  byID("alert").className = shown ? `raised ${shown.kind}` : "";
+  setDisabled(byID("alert-seen"), performance.now() - displacedAt < READING_MS);
+  const urgent = [...state.calls.values()].filter((call) => call.waiting && isUrgent(call)).length;
+  const quiet = `${urgent ? `Category 1 calls waiting: ${urgent}.` : "No alerts."} F2 takes a call, F3 searches, F4 opens an alert's call, and Esc closes a panel.`;
+  setText(byID("alert-text"), shown ? `⚠ ${behind}${shownText(shown)}` : state.view ? quiet : "");
   byID("alert-open").hidden = byID("alert-seen").hidden = !shown || !state.view?.tasks;
   if (!state.view) byID("arrivals").replaceChildren();
   setText(byID("alert-seen"), rest.length ? `Seen (${rest.length} more)` : "Seen");

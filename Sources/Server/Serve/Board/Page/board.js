@@ -2,17 +2,19 @@
 import { isSending } from "./actions.js";
 import { dismiss, drawAlerts, forgetAlerts, notice, shownAlert, toggleSound } from "./alerts.js";
 import { closeCall, drawCall, openCall, openedTask } from "./call.js";
-import { deskName, keepClaims, recallClaims, touch } from "./claims.js";
+import { deskName, keepClaims, recallClaims, releaseAll, touch } from "./claims.js";
 import { drawCluster } from "./cluster.js";
 import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
 import { drawLists } from "./lists.js";
 import "./paper.js";
 import { ask, connectionText, currentServer, isTrusted, learnServers, leave, noteIsolated, reason, survey } from "./servers.js";
-import { SILENCE_MAX_MS, clusterNow, forgetView, isStale, service, state, takeView } from "./state.js";
+import { SILENCE_MAX_MS, clusterNow, forgetView, isFound, isStale, service, state, takeView } from "./state.js";
 import { clearForm, drawForm, hasDraft, openForm } from "./taking.js";
 
 const [desk] = await Promise.all([deskName(), learnServers().then(survey).catch(() => {})]);
+const SEARCH_MAX_MS = 30000;
+let searchTimer = 0;
 let stream = null;
 // `{ service, calls }` of the last lists. They outlast a new sign-in, so that what has changed meanwhile is told.
 let compared = null;
@@ -148,6 +150,7 @@ function show(name) {
 function begin() {
   forgetView();
   recallClaims();
+  clearSearch();
   closeQuestion();
   closeCall();
   byID("sign-out").hidden = !sessionStorage.getItem("token");
@@ -165,6 +168,11 @@ function askForToken(text) {
   byID("sign-in").hidden = false;
   begin();
   byID("token").focus();
+}
+
+function clearSearch() {
+  byID("search").value = "";
+  drawLists();
 }
 
 function takeCall() {
@@ -192,7 +200,9 @@ byID("sign-in").onsubmit = async (event) => {
   begin();
   byID("waiting").focus();
 };
-byID("sign-out").onclick = () => {
+byID("sign-out").onclick = async () => {
+  // Without a server the claims lapse by themselves.
+  await Promise.race([releaseAll(), pause(2000)]);
   clearForm();
   forgetAlerts();
   compared = null;
@@ -208,6 +218,18 @@ byID("skip").onclick = (event) => {
 byID("show-desk").onclick = () => show("desk");
 byID("show-cluster").onclick = () => show("cluster");
 byID("service").onchange = (event) => (location.hash = event.target.value);
+byID("search").oninput = () => {
+  // A search that was forgotten would hide new calls.
+  clearTimeout(searchTimer);
+  searchTimer = setTimeout(clearSearch, SEARCH_MAX_MS);
+  drawLists();
+};
+byID("search").onkeydown = ({ key, target }) => {
+  const found = [...state.calls.keys()].filter((task) => isFound(task, target.value));
+  if (key !== "Enter" || found.length !== 1) return;
+  clearSearch();
+  openCall(found[0]);
+};
 byID("take").onclick = takeCall;
 byID("sound").onclick = toggleSound;
 byID("call-close").onclick = closeCall;
@@ -219,7 +241,7 @@ byID("alert-seen").onclick = () => {
 };
 
 addEventListener("keydown", (event) => {
-  const command = { F2: takeCall, F4: openAlert, Escape: () => [closeCall(), hidePanel("taking")] }[event.key];
+  const command = { F2: takeCall, F3: () => show("desk") && byID("search").select(), F4: openAlert, Escape: () => [clearSearch(), closeCall(), hidePanel("taking")] }[event.key];
   if (!command || event.altKey || event.ctrlKey || byID("question").open) return;
   event.preventDefault();
   command();

@@ -1,7 +1,11 @@
 // The panel of one call: what is known of it, and what a desk can do with it.
+import { askForAmbulance, askForCategory, askToAmend } from "./amending.js";
 import { claim, isMine, runningClaim } from "./claims.js";
 import * as dialogs from "./dialogs.js";
-import { button, byID, category, dateAndTime, dayOf, element, hidePanel, setChildren, setDisabled, showPanel, span, timeOfDay, words } from "./elements.js";
+import { button, byID, category, dayOf, element, hidePanel, setChildren, setDisabled, showPanel, span, words } from "./elements.js";
+import { NEXT_STATUSES, askToComplete, askToDivert, askToJoin, askToStandDown, stepUnit } from "./ending.js";
+import { ENDS, historyLines, when } from "./history.js";
+import { askForPatient, britishDate, candidateText, link } from "./patients.js";
 import { ask, reason } from "./servers.js";
 import { clusterNow, complaintOf, isStale, reference, service, state } from "./state.js";
 
@@ -9,28 +13,31 @@ const REREAD_MS = 3000;
 const MISSING = {
   withheld: "Your role may not read this.", unchecked: "This could not be checked just now.", restricted: "Hidden, because the record is restricted.",
 };
-const WITHHELD = Object.fromEntries(["place", "complaint", "patient", "allergies", "history"].map((name) => [name, { missing: "withheld" }]));
+const WITHHELD = Object.fromEntries(["place", "complaint", "patient", "allergies", "history", "others", "warnings"].map((name) => [name, { missing: "withheld" }]));
 const ALERTS = {
   deceased: "The record says that the patient has died. Such entries can be wrong: check who it is.",
   restricted: "The record is restricted. Read out no details.", inactive: "The record is marked as not in use.",
 };
-const ENDS = { completed: "Completed", cancelled: "Stood down", failed: "Failed", rejected: "Rejected", "entered-in-error": "Entered in error" };
 
-const isFree = (call) => call.waiting && !runningClaim(call.task) && !call.waiting.handed_over;
-const isOurs = (call) => isFree(call) || isMine(call.task);
-const hasUnit = (call) => call.units.length > 0;
+const REPEAT_CALLER = { yes: "Repeat caller: a clinician must assess this patient.", partial: "This may be a repeat caller: ask about calls in the last four days." };
+
+// `call` is missing once the task has left the lists.
+const isFree = (call) => call?.waiting && !runningClaim(call.task) && !call.waiting.handed_over;
+const isOurs = (call) => isFree(call) || isMine(call?.task);
+const isHeld = (call) => isMine(call?.task);
+const isRead = (call, details) => call && details?.call;
+const AMENDING = [["Amend", isRead, askToAmend], ["Patient", isRead, askForPatient]];
 // Each button keeps its place, whether it applies or not.
 const ACTIONS = {
   dispatch: [
-    ["Claim", isFree, (task) => claim(task)], ["Send a unit", isOurs, (task) => dialogs.askToSend(task)],
-    ["Release", (call) => isMine(call.task), (task) => dialogs.release(task)], ["Second unit", hasUnit, (task) => dialogs.askForSecondUnit(task)],
-    ["Upgrade", (call) => dialogs.higherCategories(call).length > 0, (task) => dialogs.askToUpgrade(task)],
-    ["Reject", hasUnit, (task) => dialogs.askToReject(task)], ["Mutual aid", isOurs, (task) => dialogs.askForMutualAid(task)],
-    ["Stand down", () => true, (task) => dialogs.askToStandDown(task)],
+    ["Claim", isFree, claim], ["Send a unit", isOurs, dialogs.askToSend], ["Release", isHeld, dialogs.release],
+    ["Second unit", (call) => call?.units.length, dialogs.askForSecondUnit], ...AMENDING, ["Category", Boolean, askForCategory], ["Duplicate", isOurs, askToJoin],
+    ["Mutual aid", isOurs, dialogs.askForMutualAid], ["Stand down", Boolean, askToStandDown],
+    ["Queue again", (call, details) => !call && details?.call?.is_open && ENDS[details.task.status] && !details.task.successor, askForAmbulance],
   ],
   callback: [
-    ["Claim", isFree, (task) => claim(task)], ["Complete", (call) => isMine(call.task), (task) => dialogs.askToComplete(task)],
-    ["Put back", (call) => isMine(call.task), (task) => dialogs.askToPutBack(task)],
+    ["Claim", isFree, claim], ["Complete", isHeld, askToComplete], ["Put back", isHeld, dialogs.askToPutBack],
+    ["Ambulance", (_, details) => details?.call?.is_open, askForAmbulance], ...AMENDING, ["Stand down", isOurs, askToStandDown],
   ],
 };
 
@@ -39,10 +46,12 @@ let opened = null;
 
 export const openedTask = () => (byID("call").hidden ? undefined : opened?.task);
 
-export function openCall(task) {
-  const actions = ACTIONS[state.calls.get(task)?.kind ?? "dispatch"];
+export function openCall(task, kind = state.calls.get(task)?.kind ?? "dispatch") {
+  const actions = ACTIONS[kind];
+  // The last call's buttons may have the same text.
+  byID("call-facts").replaceChildren();
   opened = { task, actions };
-  byID("call-actions").replaceChildren(...actions.map(([name, , run]) => button(name, () => run(task))));
+  byID("call-actions").replaceChildren(...actions.map(([name, , run]) => button(name, () => run(task, opened.details))));
   showPanel("call");
   drawCall();
   byID("call-title").focus();
@@ -54,11 +63,15 @@ export function closeCall() {
   byID("call-facts").replaceChildren();
 }
 
+export function readDetails(task, headers) {
+  return ask(`board/call?task=${encodeURIComponent(task)}&nation=${service().split("/")[0]}`, { headers });
+}
+
 async function read(own) {
   own.isReading = true;
   try {
     const headers = own.breakGlass ? { "x-break-glass": encodeURIComponent(own.breakGlass) } : {};
-    const answer = await ask(`board/call?task=${encodeURIComponent(own.task)}&nation=${service().split("/")[0]}`, { headers });
+    const answer = await readDetails(own.task, headers);
     if (answer.ok) Object.assign(own, { details: await answer.json(), readAt: performance.now(), problem: "" });
     else if (answer.status === 403) Object.assign(own, { details: WITHHELD, problem: "" });
     else own.problem = await reason(answer);
@@ -99,7 +112,7 @@ function age(born) {
 }
 
 function patientLines({ name, born, gender, number }) {
-  const facts = [born && `Born ${born.split("-").reverse().join("/")}`, number && `Number ${number}`].filter(Boolean);
+  const facts = [born && `Born ${britishDate(born)}`, number && `Number ${number}`].filter(Boolean);
   return [line([name ?? "Name not known", born ? age(born) : "age not known", gender === "unknown" ? "" : gender].filter(Boolean).join(", ")), line(facts.join(". "))];
 }
 
@@ -114,45 +127,46 @@ function emptyLines(what) {
   return [opened.details.patient.number ? line(`No ${what} is on record.`) : doubt("Not known: the patient has no number, so other records may have been missed.")];
 }
 
-function alertLines({ alerts, other_alerts: others, flags = [], allergies }) {
-  const lines = [...alerts.map((alert) => ALERTS[alert] ?? alert), ...others, ...flags].map((text) => line(`⚠ ${text}`, "bad"));
+function alertLines({ alerts = [], other_alerts: others = [], flags = [], allergies, call, scene, candidates = [], has_possible_flags: hasPossibleFlags, patient }) {
+  const danger = scene ? !scene.is_safe && scene.text : state.calls.get(opened.task)?.danger?.replace(/^/, "The scene is unsafe: ");
+  const texts = [danger, ...alerts.map((alert) => ALERTS[alert] ?? alert), ...others, ...flags, REPEAT_CALLER[call?.repeat_caller]];
+  const lines = texts.filter(Boolean).map((text) => line(`⚠ ${text}`, "bad"));
+  if (!patient || patient.missing) return [...lines, ...part(patient)];
+  if (hasPossibleFlags || candidates.some((one) => one.alerts.length)) lines.push(doubt("A record that may be this patient's has an alert: identify the patient."));
   if (allergies.unchecked?.length) return [...lines, doubt("Not all alerts could be checked. The reason is under Allergies.")];
   return lines.length > 0 ? lines : emptyLines("alert");
 }
 
-function allergyLines({ active, unchecked }) {
-  const lines = [...active.map((text) => line(`⚠ ${text}`, "bad")), ...unchecked.map(doubt)];
+function allergyLines({ active, possible = [], unchecked }) {
+  const lines = [...active.map((text) => line(`⚠ ${text}`, "bad")), ...[...possible, ...unchecked].map(doubt)];
   return lines.length > 0 ? lines : emptyLines("allergy");
 }
 
-// Says what distinguishes a version of the task from the one before.
-function changes(old, now) {
-  if (!old) return [opened.details.history.is_whole ? `Joined the queue as ${now.priority}` : "Earlier events are left out"];
-  const added = now.support.filter((unit) => !old.support.includes(unit));
-  const told = [
-    now.priority !== old.priority && `Changed from ${old.priority} to ${now.priority}`,
-    now.moved_to !== old.moved_to && "The address changed",
-    now.service !== old.service && `Moved to the queue of ${now.service}`,
-    now.holder && now.holder !== old.holder && `Claimed by ${now.holder}`,
-    now.lead && now.lead !== old.lead && (old.lead ? `${old.lead} left, and ${now.lead} leads` : `${now.lead} was sent`),
-    old.lead && !now.lead && `${old.lead} was taken off`,
-    old.holder && !now.holder && now.status === "requested" && "Put back in the queue",
-    now.unit_status && now.unit_status !== old.unit_status && `${now.lead} is ${words(now.unit_status)}`,
-    added.length > 0 && `${added.join(", ")} was sent as support`,
-    now.status !== old.status && (now.successor ? `Handed over as ${reference(now.successor)}` : ENDS[now.status]),
-  ].filter(Boolean);
-  const remark = now.outcome ?? (now.reason !== old.reason && now.reason);
-  return told.length && remark ? [`${told.join(". ")}: ${remark}`] : told;
+function unitLine({ task, callsign, status = "allocated" }) {
+  const step = (text, label, run) => Object.assign(button(text, () => !isStale() && run()), { ariaLabel: label });
+  const statuses = [...new Set([...(NEXT_STATUSES[status] ?? []), "clear"])];
+  return element("p", { className: "unit" }, element("span", {}, `${callsign} is ${words(status)}.`),
+    ...statuses.map((next) => step(words(next), `${callsign} is ${words(next)}`, () => stepUnit(task, callsign, next))),
+    step("divert", `Divert ${callsign}`, () => askToDivert(task, callsign)));
 }
 
-function historyLines({ versions }) {
-  const when = (at) => (clusterNow() - at < 12 * 3600000 ? timeOfDay(at) : dateAndTime(at));
-  return versions.flatMap((version, place) => changes(versions[place - 1], version).map((text) => line(`${when(version.at)} ${text}`))).reverse();
+function candidateLine(candidate) {
+  const { task, details } = opened;
+  const text = candidateText(candidate);
+  // Nobody can confirm details that are not shown, so a restricted record must be found by its number.
+  const choose = candidate.alerts.includes("restricted") ? "" : Object.assign(button("It is", () => link(task, details.call, candidate.id)), { ariaLabel: `It is ${text}` });
+  return element("p", { className: "doubt" }, `⚠ May be on record as: ${text} `, choose);
+}
+
+function warningLines(stored) {
+  const own = state.warnings.get(opened.task) ?? [];
+  const others = (stored?.list ?? []).filter(({ text }) => !own.some((one) => one.text.includes(text)));
+  const latest = new Map([...others, ...own].sort((one, other) => one.at - other.at).map(({ at, text }) => [text, at]));
+  return [...[...latest].reverse().map(([text, at]) => doubt(`${when(at)} ${text}`)), ...part(stored, () => [])];
 }
 
 function standing(call, task) {
   if (!call) return task?.successor ? "It was handed over." : `${ENDS[task?.status] ?? "It is not in this board's lists"}.`;
-  if (!call.waiting) return call.units.map(({ callsign, status }) => `${callsign} is ${words(status ?? "allocated")}.`).join(" ");
   const holder = isMine(call.task) ? "You have it." : runningClaim(call.task) ? `It is with ${call.waiting.claim.holder}.` : "No desk has it.";
   return `${call.waiting.start === undefined ? "It waits." : `It has waited ${span(clusterNow() - call.waiting.start)}.`} ${holder}`;
 }
@@ -164,34 +178,42 @@ function facts(call, details = {}) {
   const isPlaceListed = call?.place && (!details.place?.lines || opened.problem);
   const isComplaintListed = details.complaint?.text === undefined && state.view?.complaints?.[opened.task];
   return [
-    ["Now", [line(standing(call, details.task))]],
+    ["Now", call?.units.length ? call.units.map(unitLine) : [line(standing(call, details.task))]],
     ["Place", isPlaceListed ? listed(call.place) : part(details.place, places)],
     ["Complaint", isComplaintListed ? listed(complaintOf(opened.task)) : part(details.complaint, ({ text }) => [line(text || "No complaint is recorded.", "large")])],
-    ...(details.scene ? [["Scene", [details.scene.is_safe ? line(details.scene.text) : line(`⚠ ${details.scene.text}`, "bad")]]] : []),
-    ...(details.notes?.length ? [["Notes", details.notes.map(({ at, text }) => line(`${at ? timeOfDay(at) : ""} ${text}`))]] : []),
-    ["Patient", [...part(details.patient, patientLines), ...glassLines()]],
-    ["Alerts", details.alerts ? alertLines(details) : part(details.patient)],
+    ["Alerts", alertLines(details)],
+    ["Scene", details.scene?.is_safe ? [line(details.scene.text)] : []],
+    ["Patient", [...part(details.patient, patientLines), ...glassLines(), ...(details.candidates ?? []).map(candidateLine)]],
     ["Allergies", part(details.allergies, allergyLines)],
     ["Ring", part(details.patient, phoneLines)],
+    ["Notes", (details.notes ?? []).map(({ at, text }) => line(`${at ? when(at) : ""} ${text}`)).reverse()],
+    ["Triage", details.call?.triage ? [line(details.call.triage)] : []],
+    ["Also", part(details.others, ({ lines, gaps }) => [...lines.map((text) => line(text)), ...gaps.map(doubt)])],
+    ["Warnings", warningLines(details.warnings)],
     ["So far", part(details.history, historyLines)],
-  ];
+    ["Id", details.call ? [line(`Encounter/${details.call.id}`), line(`Task/${opened.task}`)] : []],
+  ].filter(([, lines]) => lines.length > 0);
 }
 
 export function drawCall() {
   if (!openedTask()) return;
   const { task, actions, details, problem } = opened;
   const call = state.calls.get(task);
-  // A change in the lists has the call read again at once.
-  const listed = JSON.stringify(call);
+  // A change in the lists, or a request of this desk, has the call read again at once.
+  const listed = JSON.stringify([call, state.answerCount]);
   if (!opened.isReading && (listed !== opened.listed || !(performance.now() - opened.triedAt < REREAD_MS))) {
     opened.listed = listed;
     read(opened);
   }
   setChildren(byID("call-title"), [category(call ?? details?.task ?? {}), element("span", {}, ` ${reference(task)}`)]);
-  actions.forEach(([, applies], place) => setDisabled(byID("call-actions").children[place], isStale() || !call || !applies(call)));
+  actions.forEach(([, applies], place) => setDisabled(byID("call-actions").children[place], isStale() || !applies(call, details)));
   const rows = facts(call, details);
   if (problem) rows.unshift(["Not live", [line(`⚠ ${problem}.${details ? ` These details are ${span(performance.now() - opened.readAt)} old.` : ""}`, "bad")]]);
   const list = byID("call-facts").firstChild ?? byID("call-facts").appendChild(element("dl"));
-  if (rows.map(([name]) => name).join() !== [...list.querySelectorAll("dt")].map((term) => term.textContent).join()) list.replaceChildren(...rows.flatMap(([name]) => [element("dt", {}, name), element("dd")]));
-  rows.forEach(([, lines], place) => setChildren(list.children[2 * place + 1], lines));
+  // A row that stays keeps its nodes, and so the focus.
+  for (const row of [...list.children]) if (!rows.some(([name]) => name === row.key)) row.remove();
+  rows.forEach(([name, lines], place) => {
+    if (list.children[place]?.key !== name) list.insertBefore(element("div", { key: name }, element("dt", {}, name), element("dd")), list.children[place] ?? null);
+    setChildren(list.children[place].lastChild, lines);
+  });
 }

@@ -2,7 +2,7 @@
 import { perform, report, result } from "./actions.js";
 import { dismiss, raise } from "./alerts.js";
 import { tell } from "./elements.js";
-import { clusterNow, describe, isStale, service, state } from "./state.js";
+import { clusterNow, describe, isStale, keepWarnings, service, state } from "./state.js";
 
 const RENEW_BEFORE_MS = 60000;
 // A claim that nobody has touched for this long is left to lapse, so that an empty desk blocks no call.
@@ -71,7 +71,8 @@ export function claim(task) {
 }
 
 // Runs an operation. With `needsClaim` it is given the claim's newest number, and a free task is claimed first.
-export function act(task, operation, values, { what, done, needsClaim = false }) {
+// `on` is its resource. `next` sends the requests that follow it, and returns their warnings.
+export function act(task, operation, values, { what, done, needsClaim = false, keepsClaim = false, on = `Task/${task}`, next }) {
   if (turns.get(task)?.isAction) return tell("⚠ The last request about this call is still under way. Wait for its answer.", "warned");
   tell(`… ${what}`, "waiting");
   const turn = inTurn(task, async () => {
@@ -81,18 +82,33 @@ export function act(task, operation, values, { what, done, needsClaim = false })
       if (!claimed.results) return report(claimed, what);
     }
     const lease = needsClaim ? { lease: { valueInteger: held.get(task).lease } } : {};
-    const outcome = await perform(`Task/${task}/$${operation}`, { ...values, ...lease });
+    const outcome = await perform(`${on}/$${operation}`, { ...values, ...lease });
     // A desk that may not do this must not keep the call from those that may.
     const isGivenBack = isClaimedForIt && outcome.status === 403 && (await perform(`Task/${task}/$releaseTask`, lease)).results;
-    if ((outcome.results || isGivenBack) && operation !== "upgradePriority" && held.has(task)) {
+    if ((outcome.results || isGivenBack) && !keepsClaim && held.has(task)) {
       ended.set(task, held.get(task).lease);
       held.delete(task);
       remember();
     }
+    if (outcome.results && next) outcome.warnings.push(...(await next(outcome)));
+    keepWarnings(task, outcome.warnings);
     return report(outcome, what, done);
   });
   turn.isAction = true;
   return turn;
+}
+
+// A callback can only be put back, so it keeps the time at which it is due.
+export function releaseAll() {
+  return Promise.all([...held.keys()].map((task) => inTurn(task, () => {
+    const [call, lease] = [state.calls.get(task), { valueInteger: held.get(task)?.lease }];
+    ended.set(task, lease.valueInteger);
+    held.delete(task);
+    remember();
+    if (call?.kind !== "callback") return perform(`Task/${task}/$releaseTask`, { lease });
+    const due = { valueInstant: new Date(call.waiting.deadline ?? clusterNow()).toISOString() };
+    return perform(`Task/${task}/$putBackCallback`, { lease, due, reason: { valueString: "the desk signed out" } });
+  })));
 }
 
 function lossText(task) {

@@ -1,25 +1,29 @@
-// Asks before anything that cannot be taken back. The question names the call by its present values.
-import { result } from "./actions.js";
+// Asks for what a step needs, and before a step that ends something. The question names the call by its present values.
+import { resultID, text } from "./actions.js";
 import { act } from "./claims.js";
-import { byID, element, setDisabled, setText, words } from "./elements.js";
+import { byID, element, setDisabled, setText } from "./elements.js";
 import { clusterNow, complaintOf, describe, isStale, reference, service, state } from "./state.js";
 
 let asked = null;
 
-const text = (valueString) => ({ valueString });
-const unit = (callsign) => text(`${service()}/${callsign}`);
+export const unit = (callsign) => text(`${service()}/${callsign}`);
 const plain = (callsign) => callsign.replace(/\s/g, "").toUpperCase();
-const input = (name, label, properties = {}) =>
+export const input = (name, label, properties = {}) =>
   element("label", {}, label, element("input", { name, required: true, maxLength: 200, pattern: ".*\\S.*", ...properties }));
-const choice = (name, label, options) => element("label", {}, label,
+export const choice = (name, label, options) => element("label", {}, label,
   element("select", { name, required: true }, ...[["", "–"], ...options].map(([value, shown]) => element("option", { value }, shown))));
-const reasonField = () => input("reason", "Reason");
+export const optional = (name, label, value = "") => input(name, label, { required: false, pattern: ".*", maxLength: 1000, value });
+export const option = (type, name, label, properties = {}) => element("label", { className: "option" }, element("input", { type, name, ...properties }), label);
+export const reasonField = () => input("reason", "Reason");
 const callsignField = () => input("callsign", "Callsign", { maxLength: 16 });
 const leadOf = (task) => state.calls.get(task)?.units.find(({ part }) => part === "lead")?.callsign;
 
 // `applies` says whether the question still makes sense. Without a task it always does.
-export function question({ task, title, effect = "", fields = [], confirm, applies = () => true, run }) {
-  asked = { task, applies, run };
+// With `isAskedAgain`, what was typed comes back if `run` fails.
+export function question(asking) {
+  const { title, effect = "", fields = [], confirm, isEnding = false } = asking;
+  asked = { applies: () => true, ...asking };
+  byID("question-confirm").className = isEnding ? "main ending" : "main";
   setText(byID("question-title"), title);
   setText(byID("question-effect"), effect);
   setText(byID("question-confirm"), confirm);
@@ -55,13 +59,14 @@ byID("question").onclose = () => {
   asked = null;
   for (const id of ["question-call", "question-fields"]) byID(id).replaceChildren();
 };
-byID("question-form").onsubmit = (event) => {
+byID("question-form").onsubmit = async (event) => {
   event.preventDefault();
   if (obstacle()) return;
-  const { run } = asked;
+  const asking = asked;
   const answers = Object.fromEntries(new FormData(event.target));
   closeQuestion();
-  run(answers);
+  const isDone = await asking.run(answers);
+  if (!isDone && asking.isAskedAgain && state.view && !byID("question").open) question({ ...asking, effect: byID("notice").textContent });
 };
 
 export function sendUnit(task, callsign) {
@@ -77,16 +82,6 @@ export function askToSend(task) {
   question({ task, title: "Send a unit", fields: [callsignField()], confirm: "Send", applies: (call) => call.waiting, run: ({ callsign }) => sendUnit(task, callsign) });
 }
 
-export function askForStatus(task, callsign, status) {
-  const done = `${callsign} is ${words(status)}`;
-  const effect = status === "clear" && state.calls.get(task)?.units.length === 1 ? "This ends the task for good." : "A unit's status cannot be set back.";
-  question({
-    task, title: `${done}?`, effect, confirm: `Yes, ${words(status)}`,
-    applies: (call) => call.units.some((one) => one.callsign === callsign && one.status !== status),
-    run: () => act(task, "updateUnitStatus", { unit: unit(callsign), status: { valueCode: status } }, { what: `mark ${callsign} as ${words(status)}`, done: `${done}.` }),
-  });
-}
-
 export function askForSecondUnit(task) {
   question({
     task, title: "Send a second unit", fields: [callsignField()], confirm: "Send", applies: () => leadOf(task),
@@ -95,43 +90,9 @@ export function askForSecondUnit(task) {
   });
 }
 
-export function higherCategories(call) {
-  return state.view.categories.filter(({ rank }) => rank < (call.rank ?? Infinity));
-}
-
-export function askToUpgrade(task) {
-  const categories = higherCategories(state.calls.get(task)).map(({ priority }) => [priority, priority]);
-  question({
-    task, title: "Upgrade the call", fields: [choice("priority", "New category", categories), reasonField()], confirm: "Upgrade",
-    run: ({ priority, reason }) => act(task, "upgradePriority", { priority: { valueCode: priority }, reason: text(reason) },
-      { what: `upgrade ${describe(task)}`, done: `It is ${priority} now: ${describe(task).replace(/^\S+ /, "")}.` }),
-  });
-}
-
-export function askToReject(task) {
-  const lead = leadOf(task);
-  const isAlone = state.calls.get(task).units.length === 1;
-  question({
-    task, title: `${lead} cannot go`, effect: isAlone ? "The call returns to its place in the queue." : "The other units stay, and one takes the lead.",
-    fields: [reasonField()], confirm: "Reject", applies: () => leadOf(task) === lead,
-    run: ({ reason }) => act(task, "rejectTask", { reason: text(reason), unit: unit(lead) },
-      { what: `take ${lead} off ${describe(task)}`, done: `${lead} is free, and this ${isAlone ? "waits again" : "goes on"}: ${describe(task)}.` }),
-  });
-}
-
-export function askToStandDown(task) {
-  const unitsOf = (call) => call.units.map(({ callsign }) => callsign).join(", ");
-  const units = unitsOf(state.calls.get(task));
-  question({
-    applies: (call) => unitsOf(call) === units,
-    task, title: "Stand the call down", effect: `${units ? `This frees ${units}.` : "No ambulance will go."} This cannot be taken back.`, fields: [reasonField()], confirm: "Stand down",
-    run: ({ reason }) => act(task, "standDown", { reason: text(reason) }, { what: `stand down ${describe(task)}`, done: `Stood down: ${describe(task)}.` }),
-  });
-}
-
 function handOver(task, to, reason) {
   const call = describe(task);
-  const done = (outcome) => `${to} has ${call}. Its reference there is ${reference(result(outcome, "resource").valueReference.reference.split("/")[1])}.`;
+  const done = (outcome) => `${to} has ${call}. Its reference there is ${reference(resultID(outcome, "resource"))}.`;
   return act(task, "mutualAid", { service: text(to), reason: text(reason) }, { what: `hand ${call} to ${to}`, done });
 }
 
@@ -142,7 +103,7 @@ export function askForMutualAid(task) {
   const list = element("datalist", { id: "services" }, ...known.map(({ value }) => element("option", { value })));
   question({
     task, title: "Ask for mutual aid", effect: "The call leaves this board, and joins the other service's queue. Ring that service too.",
-    fields: [field, reasonField(), list], confirm: "Hand it over", applies: (call) => call.waiting,
+    fields: [field, reasonField(), list], confirm: "Hand it over", isEnding: true, applies: (call) => call.waiting,
     run: ({ to, reason }) => {
       const [nation, code] = to.trim().split("/");
       const name = `${nation.toLowerCase()}/${code.toUpperCase()}`;
@@ -159,14 +120,6 @@ export function askToBreakGlass(run) {
   question({
     title: "Open a restricted record", effect: "Your name and your reason go on the patient's record of reads.",
     fields: [reasonField()], confirm: "Open", run,
-  });
-}
-
-export function askToComplete(task) {
-  question({
-    task, title: "Complete the callback", effect: "It leaves the queue. This cannot be taken back.", fields: [input("outcome", "Outcome")], confirm: "Complete",
-    run: ({ outcome }) => act(task, "completeCallback", { outcome: text(outcome) },
-      { what: `complete ${describe(task)}`, done: `Completed: ${describe(task)}.`, needsClaim: true }),
   });
 }
 

@@ -22,7 +22,10 @@ export function setText(node, text) {
 
 // Nodes whose text is the same stay, so that a selection in them stays too.
 export function setChildren(parent, children) {
-  if (parent.textContent !== children.map((child) => child.textContent).join("")) parent.replaceChildren(...children);
+  if (parent.textContent === children.map((child) => child.textContent).join("")) return;
+  // The focus stays near, but not on a button that the next key would press unseen.
+  if (parent !== document.activeElement && parent.contains(document.activeElement)) parent.closest("[tabindex]")?.focus({ preventScroll: true });
+  parent.replaceChildren(...children);
 }
 
 export function button(text, onclick, className = "") {
@@ -35,7 +38,7 @@ export function setDisabled(control, isDisabled) {
 }
 
 export function category(item) {
-  return element("span", { className: `category rank-${item.rank}${item.priority === "green" ? " green" : ""}` }, item.priority || "?");
+  return element("span", { className: `category rank-${item.rank}` }, item.priority || "?");
 }
 
 // No span is written with a colon, because it would read like a time of day.
@@ -57,6 +60,14 @@ export function dateAndTime(ms) {
 // Returns a date such as 2026-12-31.
 export function dayOf(ms) {
   return new Date(ms).toLocaleDateString("sv-SE", ZONE);
+}
+
+// Reads 31/12/1950 or 1950-12-31, with any separator. It returns the latter, or nothing.
+export function isoDate(text) {
+  const numbers = text.match(/^(\d{1,4})\D+(\d{1,2})\D+(\d{1,4})$/)?.slice(1) ?? [];
+  const [day, month, year] = (numbers[0]?.length === 4 ? numbers.reverse() : numbers).map(Number);
+  const date = new Date(Date.UTC(year, month - 1, day));
+  return year >= 1880 && date.getUTCMonth() === month - 1 && date.getUTCDate() === day ? date.toISOString().slice(0, 10) : undefined;
 }
 
 // The hour that is repeated in October is taken for the earlier one, so that no call loses its place.

@@ -1,16 +1,13 @@
 // Draws the calls, units and callbacks. All rows of a list have one height, and none moves under the pointer or the focus.
 import { openCall } from "./call.js";
 import { claim, isMine, runningClaim } from "./claims.js";
-import { askForStatus, release, sendUnit } from "./dialogs.js";
+import { release, sendUnit } from "./dialogs.js";
 import { button, byID, category, element, setChildren, setDisabled, setText, span, words } from "./elements.js";
-import { clusterNow, complaintOf, describe, isStale, placeOf, reference, service, state } from "./state.js";
-
-const NEXT_STATUSES = {
-  allocated: ["mobile"], mobile: ["on-scene"], "on-scene": ["conveying", "clear"], conveying: ["at-hospital"], "at-hospital": ["clear"],
-};
+import { NEXT_STATUSES, stepUnit } from "./ending.js";
+import { clusterNow, complaintOf, describe, isFound, isStale, placeOf, reference, service, state } from "./state.js";
 
 // No row is higher than this.
-const ROW_HEIGHT_REM = 3.6;
+const ROW_HEIGHT_REM = 2.7;
 const RETURN_TO_TOP_MS = 20000;
 // Rows further than this from the scroll position are out of sight on any screen.
 const ROWS_IN_SIGHT = 60;
@@ -67,7 +64,7 @@ function isDue(row, item, isInSight) {
 
 // A held row stays as a gap when its item has gone. What belongs above it is shown right below it, until the hold ends.
 // Returns the number of such rows.
-function showRows(id, items, keyOf, cellsOf, actionColumn) {
+function showRows(id, items, keyOf, cellsOf) {
   const body = byID(id);
   const itemsByKey = new Map(items.map((item) => [keyOf(item), item]));
   const rows = new Map([...body.rows].map((row) => [row.key, row]));
@@ -87,7 +84,7 @@ function showRows(id, items, keyOf, cellsOf, actionColumn) {
     const className = !item ? "gone" : isMine(item.task) ? "mine" : misplaced.has(key) ? "misplaced" : "";
     if (row.className !== className) row.className = className;
     if (!item) {
-      fillCell(row.cells[actionColumn], { state: "Has left this list" });
+      fillCell(row.lastChild, { state: "Has left this list" });
       // Otherwise a focus that was forgotten here would hold the list all night.
       if (document.activeElement === row) box.focus({ preventScroll: true });
       continue;
@@ -100,26 +97,31 @@ function showRows(id, items, keyOf, cellsOf, actionColumn) {
   return misplaced.size;
 }
 
-function textCell(first, second) {
-  const make = () => [element("span", { className: "clamped" }, first), element("small", { className: "clamped" }, second)];
-  return { state: `${first}\n${second}`, make };
+function textCell(className, text) {
+  return { state: text, className, make: () => element("span", { className: "clamped", title: text }, text) };
+}
+
+function complaintCell({ task, danger, notes }) {
+  const text = `${notes ? "✎ " : ""}${complaintOf(task)}`;
+  const mark = () => element("strong", { className: "bad", title: danger }, "⚠\u00a0UNSAFE\u00a0");
+  return { state: `${danger}\n${text}`, className: "complaint", make: () => [danger ? mark() : "", textCell("", text).make()] };
 }
 
 function timeLeftCell(item) {
-  if (item.deadline === undefined) return { state: "no target" };
+  if (item.deadline === undefined) return { state: "no target", className: "time" };
   const left = item.deadline - clusterNow();
-  return left < 0 ? { state: `▲\u00a0${span(left)} late`, className: "late" } : { state: `${span(left)} left` };
+  return left < 0 ? { state: `▲\u00a0${span(left)} late`, className: "time late" } : { state: `${span(left)} left`, className: "time" };
 }
 
 function openCell({ task }) {
-  return { state: task, make: () => button(reference(task), () => openCall(task), "reference"), labels: [`Open ${describe(task)}`] };
+  return { state: task, className: "open", make: () => button(reference(task), () => openCall(task), "reference"), labels: [`Open ${describe(task)}`] };
 }
 
 // Returns nothing if this desk may work on the item.
 function obstacleCell(item) {
   if (item.damaged) return { state: `⚠ Damaged record ${item.task}`, className: "bad" };
   if (item.handed_over) return { state: "Being handed over" };
-  return runningClaim(item.task) && !isMine(item.task) ? { state: `With ${item.claim.holder}` } : undefined;
+  return runningClaim(item.task) && !isMine(item.task) ? textCell("holder", `With ${item.claim.holder}`) : undefined;
 }
 
 function claimCell(task, onClaim = () => claim(task)) {
@@ -139,28 +141,28 @@ function taskCells(item) {
   const { task } = item;
   const labels = ["Callsign for", "Send a unit to", "Release"].map((verb) => `${verb} ${describe(task)}`);
   return [
-    { state: item.priority, make: () => category(item) }, timeLeftCell(item),
-    { state: item.start === undefined ? "unknown" : span(clusterNow() - item.start) }, textCell(placeOf(task), complaintOf(task)),
-    obstacleCell(item) ?? (isMine(task) ? { state: "mine", make: () => allocationForm(task), labels } : claimCell(task)), openCell(item),
+    { state: item.priority, make: () => category(item), className: "kind" }, textCell("place", placeOf(task)), openCell(item), complaintCell(item),
+    { state: item.start === undefined ? "wait unknown" : `waited ${span(clusterNow() - item.start)}`, className: "waited" }, timeLeftCell(item),
+    obstacleCell(item) ?? (isMine(task) ? { state: "mine", make: () => allocationForm(task), labels } : claimCell(task)),
   ];
 }
 
 function unitCells(unit) {
   const status = unit.status ?? "allocated";
   const steps = NEXT_STATUSES[status] ?? [];
-  const name = () => [element("strong", {}, unit.callsign), element("small", {}, words(status)), element("small", {}, unit.part === "lead" ? "" : unit.part)];
-  const stepButton = (step) => button(`→ ${words(step)}`, () => askForStatus(unit.task, unit.callsign, step));
+  const stepButton = (step) => button(words(step), () => stepUnit(unit.task, unit.callsign, step));
   return [
-    { state: status + unit.part, make: name }, textCell(`${unit.priority ?? "?"} · ${placeOf(unit.task)}`, complaintOf(unit.task)),
-    { state: status, make: () => steps.map(stepButton), labels: steps.map((step) => `${unit.callsign} is ${words(step)}`) }, openCell(unit),
+    textCell("kind callsign", `${unit.callsign}${unit.part === "lead" ? "" : " +"}`), textCell("place", `${unit.priority ?? "?"} · ${placeOf(unit.task)}`), openCell(unit),
+    { state: words(status), className: "status" }, { state: unit.since === undefined ? "" : span(clusterNow() - unit.since), className: "since" }, complaintCell(unit),
+    { state: status, make: () => steps.map(stepButton), labels: steps.map((step) => `${unit.callsign} is ${words(step)}`) },
   ];
 }
 
 function callbackCells(item) {
   const claimAndOpen = async () => (await claim(item.task)) && openCall(item.task);
   return [
-    textCell(words(item.priority || "?"), complaintOf(item.task)), timeLeftCell(item),
-    obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)), openCell(item),
+    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), timeLeftCell(item),
+    obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)),
   ];
 }
 
@@ -180,10 +182,12 @@ function note(id, items, hasMore, none) {
 export function drawLists() {
   const { tasks = [], callbacks = [], units = [], damaged, is_unknown: isUnknown } = state.view ?? {};
   showCounts(tasks);
-  const misplaced = showRows("tasks", tasks, (item) => item.task, taskCells, 4);
-  setText(byID("order"), misplaced ? `⚠ ${misplaced} more urgent below the row you are on` : "");
-  showRows("units", units, (unit) => `${unit.callsign} ${unit.task}`, unitCells, 2);
-  showRows("callbacks", callbacks, (item) => item.task, callbackCells, 2);
+  const search = byID("search").value.trim();
+  const found = (items) => (search ? items.filter(({ task }) => isFound(task, search)) : items);
+  const misplaced = showRows("tasks", found(tasks), (item) => item.task, taskCells);
+  setText(byID("order"), search ? `⚠ The search hides ${tasks.length - found(tasks).length}` : misplaced ? `⚠ ${misplaced} more urgent below your row` : "");
+  showRows("units", found(units), (unit) => `${unit.callsign} ${unit.task}`, unitCells);
+  showRows("callbacks", found(callbacks), (item) => item.task, callbackCells);
   const none = (text) => (isStale() ? "The last list was empty." : text);
   const unknown = `⚠ No call of ${service()} is on record. Check the code in the address, or choose a service from the menu.`;
   note("tasks", tasks, state.view?.more_tasks, isUnknown ? unknown : none("Nobody waits."));
@@ -191,6 +195,6 @@ export function drawLists() {
   note("units", units, false, isUnknown ? "" : none("No unit is on a task."));
   note("callbacks", callbacks, state.view?.more_callbacks, isUnknown ? "" : none("Nobody waits."));
   setText(byID("callbacks-title"), callbacks.length ? `Callbacks (${callbacks.length})` : "Callbacks");
-  setText(byID("units-title"), units.length ? `Units on a task (${units.length})` : "Units on a task");
+  setText(byID("units-title"), units.length ? `Units (${units.length})` : "Units");
   setText(byID("damage"), damaged ? `⚠ Tell an administrator that these rows are damaged: ${damaged.join("; ")}` : "");
 }

@@ -5,6 +5,8 @@ import { clusterNow, complaintOf, isStale, placeOf, reference, service, state } 
 
 const moment = (ms) => (ms === undefined ? "–" : dateAndTime(ms).replace(/\/\d{4},/, "").slice(0, -3));
 const text = (content) => element("td", { className: "text" }, content);
+const place = (task) => text(`${placeOf(task)}${state.calls.get(task).danger?.replace(/^/, ". UNSAFE SCENE: ") ?? ""}`);
+const telephone = (task) => state.view.telephones?.[task] ?? "not shown";
 const holder = (task) => (runningClaim(task) ? `With ${runningClaim(task).holder}` : "");
 
 // A table's head is printed on every page, so each sheet says how old it is.
@@ -26,12 +28,12 @@ function sheets() {
   return [
     element("p", {}, `${stamp} A text that ends with … is cut short: the open call has all of it.`),
     ...(view.damaged ? [element("p", {}, "Some records are damaged, so calls may be missing or incomplete.")] : []),
-    ...list("Waiting for an ambulance", stamp, ["Call", "Category", "Called", "Due", "Place", "Complaint", "Unit, times and notes"],
-      view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), text(placeOf(task)), text(complaintOf(task)), holder(task)]), view.more_tasks),
-    ...list("Units on a task", stamp, ["Unit", "Status", "Call", "Category", "Place", "Complaint", "Times and notes"],
-      view.units.map(({ callsign, status, task, priority }) => [callsign, words(status ?? "allocated"), name(task), priority ?? "?", text(placeOf(task)), text(complaintOf(task)), ""])),
-    ...list("Callbacks", stamp, ["Call", "Urgency", "Due", "Complaint", "Notes"],
-      view.callbacks.map(({ task, priority, deadline }) => [name(task), words(priority), moment(deadline), text(complaintOf(task)), holder(task)]), view.more_callbacks),
+    ...list("Waiting for an ambulance", stamp, ["Call", "Category", "Called", "Due", "Place", "Complaint", "Ring", "Unit, times and notes"],
+      view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), place(task), text(complaintOf(task)), telephone(task), holder(task)]), view.more_tasks),
+    ...list("Units on a task", stamp, ["Unit", "Status", "Call", "Category", "Place", "Complaint", "Ring", "Times and notes"],
+      view.units.map(({ callsign, status, task, priority }) => [callsign, words(status ?? "allocated"), name(task), priority ?? "?", place(task), text(complaintOf(task)), telephone(task), ""])),
+    ...list("Callbacks", stamp, ["Call", "Urgency", "Due", "Complaint", "Ring", "Notes"],
+      view.callbacks.map(({ task, priority, deadline }) => [name(task), words(priority), moment(deadline), text(complaintOf(task)), telephone(task), holder(task)]), view.more_callbacks),
   ];
 }
 

@@ -15,8 +15,12 @@ export const state = {
   refusal: "",
   // The name under which this desk claims.
   holder: "",
-  // Each task of the lists: `{ task, priority, rank, place, kind, waiting, units }`.
+  // Each task of the lists: `{ task, priority, rank, place, danger, encounter, notes, complaint, kind, waiting, units }`.
   calls: new Map(),
+  // The warnings that this desk's own requests have had, by task. The store keeps only some of them.
+  warnings: new Map(),
+  // How many requests of this desk have ended.
+  answerCount: 0,
 };
 
 export function service() {
@@ -33,7 +37,7 @@ export function isStale() {
 }
 
 export function forgetView() {
-  Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), refusal: "" });
+  Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), warnings: new Map(), refusal: "" });
 }
 
 // A server that has lost the cluster may send older lists than the page has, or none.
@@ -46,8 +50,8 @@ export function takeView(next) {
   state.listsAt = listsAt;
   const calls = new Map();
   const add = (item, kind) => {
-    const { task, priority, rank, place, is_place_withheld: isPlaceWithheld } = item;
-    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, isPlaceWithheld, kind, units: [] });
+    const { task, priority, rank, place, danger, encounter, notes, is_place_withheld: isPlaceWithheld } = item;
+    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, danger, encounter, notes, complaint: next.complaints?.[task], isPlaceWithheld, kind, units: [] });
     return calls.get(task);
   };
   for (const item of next.tasks) add(item, "dispatch").waiting = item;
@@ -58,7 +62,7 @@ export function takeView(next) {
   state.calls = calls;
 }
 
-// Every desk derives the same short reference from a task's id, with the hash FNV-1a.
+// Every desk derives the same short reference from a task's id, with the hash FNV-1a. So does `radioReference` in Swift.
 export function reference(task) {
   let hash = 2166136261;
   for (const character of task) hash = Math.imul(hash ^ character.charCodeAt(0), 16777619) >>> 0;
@@ -75,6 +79,33 @@ export function complaintOf(task) {
   const complaint = state.view?.complaints?.[task];
   if (complaint === null) return "You may not read the complaint";
   return complaint === undefined ? "Complaint not read yet" : complaint || "No complaint is recorded";
+}
+
+// The server marks a place while its nation is away, but the address is the same.
+export const unmarked = (place) => place.replace(/^(last known: )+/, "");
+
+const wordsOf = (text) => text.normalize("NFD").toLowerCase().replace(/[\p{M}'’]/gu, "").match(/[\p{L}\p{N}]+/gu) ?? [];
+
+// Every word of the search must stand in the call's reference, address or callsigns. Blanks in those do not count.
+export function isFound(task, search) {
+  const { place = "", units = [] } = state.calls.get(task) ?? {};
+  // A word matches from its start and may run on, because postcodes are typed without their blank.
+  const tails = (text) => wordsOf(text).map((_, at, all) => all.slice(at).join(""));
+  const texts = [reference(task), place, ...units.map(({ callsign }) => callsign)].map(tails);
+  return texts.some((text) => wordsOf(search).every((word) => text.some((tail) => tail.startsWith(word))));
+}
+
+// Two callers seldom give an address alike, so a house number with the next word is enough for a hint.
+export function callsAt(place) {
+  const pairs = (text) => wordsOf(text).flatMap((word, at, all) => (/^\d+[a-z]?$/.test(word) && all[at + 1] ? [`${word} ${all[at + 1]}`] : []));
+  const [typed, houses] = [wordsOf(place), pairs(place)];
+  const isWithin = (some, all) => some.length > 1 && some.every((word) => all.includes(word));
+  return [...state.calls.values()].filter(({ place: other }) => typed.length > 1 && other
+    && (pairs(other).some((house) => houses.includes(house)) || isWithin(typed, wordsOf(other)) || isWithin(wordsOf(other), typed)));
+}
+
+export function keepWarnings(task, warnings = []) {
+  if (warnings.length) state.warnings.set(task, [...(state.warnings.get(task) ?? []), ...warnings.map((text) => ({ at: clusterNow(), text }))]);
 }
 
 // Names a call by its present values.

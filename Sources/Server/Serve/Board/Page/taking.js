@@ -1,12 +1,14 @@
-// Takes a call, or a paper record of one. That is two requests: one opens the encounter, and one asks for the ambulance.
-import { perform, report, result } from "./actions.js";
+// Takes a call, or a paper record of one. One request opens the encounter, and one asks for the ambulance or the callback.
+import { perform, place, report, result, resultID, scene, warningsOf } from "./actions.js";
 import { openCall } from "./call.js";
 import { claim } from "./claims.js";
 import { question } from "./dialogs.js";
-import { byID, dayOf, element, hidePanel, momentOf, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
-import { clusterNow, reference, service, state } from "./state.js";
+import { button, byID, dayOf, element, hidePanel, isoDate, momentOf, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
+import { patientResource } from "./patients.js";
+import { callsAt, clusterNow, describe, keepWarnings, reference, service, state } from "./state.js";
 
 const DAY_MS = 86400000;
+const CALLBACKS = { "callback-20m": "Ring in 20 min", "callback-1h": "Ring in 1 hour", "callback-4h": "Ring in 4 hours" };
 const form = byID("new-call");
 
 // `{ service, at, opening, takenAt, encounter, isUnknown, wasUnanswered, id }`. What may have been stored is not changed any more.
@@ -21,6 +23,7 @@ class Mistake extends Error {
 }
 
 const typed = (name) => form.elements[name].value.trim();
+const isCallback = () => typed("priority") in CALLBACKS;
 
 export const hasDraft = () => [...form.elements].some((field) => field.name && typed(field.name));
 
@@ -42,7 +45,10 @@ export function clearForm() {
 
 export function drawForm() {
   const categories = state.view?.categories?.map(({ priority }) => priority);
-  if (categories) setChildren(form.elements.priority, ["", ...categories].map((value) => element("option", { value }, value || "–")));
+  if (categories) setChildren(form.elements.priority, ["", ...categories, ...Object.keys(CALLBACKS)].map((value) => element("option", { value }, CALLBACKS[value] ?? (value || "–"))));
+  const same = isSending ? [] : callsAt(typed("place"));
+  const hint = ({ task }) => element("p", { className: "doubt" }, button("Open", () => openCall(task)), ` ⚠ Already open: ${describe(task)}`);
+  setChildren(byID("new-hint"), same.slice(0, 3).map(hint));
   byID("new-ambulance").disabled = Boolean(sent?.isUnknown);
   byID("new-encounter").disabled = Boolean(sent?.isUnknown || sent?.encounter);
   setText(byID("taking-title"), `Take a call for ${sent?.service ?? service()}`);
@@ -50,15 +56,11 @@ export function drawForm() {
   for (const id of ["new-send", "new-clear"]) setDisabled(byID(id), isSending);
 }
 
-// Reads 31/12/1950 or 1950-12-31, with any separator. It returns the latter.
-function readDate(name) {
-  const numbers = typed(name).match(/^(\d{1,4})\D+(\d{1,2})\D+(\d{1,4})$/)?.slice(1) ?? [];
-  const [day, month, year] = (numbers[0]?.length === 4 ? numbers.reverse() : numbers).map(Number);
-  const date = new Date(Date.UTC(year, month - 1, day));
-  if (!(year >= 1880) || date.getUTCMonth() !== month - 1 || date.getUTCDate() !== day) throw new Mistake(name, "Write the date as 31/12/1950, or leave it empty.");
-  const text = date.toISOString().slice(0, 10);
-  if (text > dayOf(clusterNow())) throw new Mistake(name, "That date is in the future.");
-  return text;
+function paperDay() {
+  const day = isoDate(typed("day"));
+  if (!day) throw new Mistake("day", "Write the date as 31/12/2026, or leave it empty.");
+  if (day > dayOf(clusterNow())) throw new Mistake("day", "That date is in the future.");
+  return day;
 }
 
 function paperTime() {
@@ -66,40 +68,26 @@ function paperTime() {
   const [, hours, minutes] = typed("time").match(/^([01]?\d|2[0-3])[:. ]?([0-5]\d)$/) ?? [];
   if (!hours) throw new Mistake("time", "Write the time on the paper as 23:40.");
   const now = clusterNow();
-  const days = typed("day") ? [readDate("day")] : [dayOf(now), dayOf(now - DAY_MS)];
+  const days = typed("day") ? [paperDay()] : [dayOf(now), dayOf(now - DAY_MS)];
   const time = days.map((day) => momentOf(day, `${hours.padStart(2, "0")}:${minutes}`)).find((moment) => moment <= now);
   // A time that is a little ahead is far more likely a slip than a call of yesterday.
   if (time === undefined || (!typed("day") && now - time > DAY_MS - 3600000)) throw new Mistake("time", "That time is in the future. If it was yesterday, give the date.");
   return new Date(time).toISOString();
 }
 
-// The first digits tell the scheme: a CHI number begins with a day of the month.
-function identifier() {
-  const value = typed("number").replace(/[\s-]/g, "");
-  if (!/^\d{10}$/.test(value)) throw new Mistake("number", "A patient's number has ten digits. Correct it, or leave it empty.");
-  const scheme = value < "32" ? "chi" : value < "4" ? "hsc" : "nhs";
-  return { system: `https://fhir.nhs.uk/Id/${scheme}-number`, value };
-}
-
 function patient() {
-  const resource = { resourceType: "Patient", active: true };
-  const name = { ...(typed("given") && { given: [typed("given")] }), ...(typed("family") && { family: typed("family") }) };
-  if (name.given || name.family) resource.name = [name];
-  if (typed("gender")) resource.gender = typed("gender");
-  if (typed("born")) resource.birthDate = readDate("born");
-  if (typed("number")) resource.identifier = [identifier()];
-  if (typed("phone")) resource.contact = [{ relationship: [{ text: "caller" }], telecom: [{ system: "phone", value: typed("phone") }] }];
-  return resource;
+  const contact = [{ relationship: [{ text: "caller" }], telecom: [{ system: "phone", value: typed("phone") }] }];
+  return { ...patientResource(Object.fromEntries(new FormData(form))), ...(typed("phone") && { contact }) };
 }
 
 function readForm() {
-  for (const [name, message] of [["place", "Give the place."], ["priority", "Choose a category."], ["complaint", "Give the complaint."]]) {
-    if (!typed(name)) throw new Mistake(name, message);
-  }
+  if (!typed("place") && !isCallback()) throw new Mistake("place", "Give the place.");
+  if (!typed("priority")) throw new Mistake("priority", "Choose a category.");
+  if (isCallback() && !typed("phone") && !sent?.encounter) throw new Mistake("phone", "Give the number to ring.");
   if (sent?.isUnknown || sent?.encounter) return;
   const emergency = { system: "http://terminology.hl7.org/CodeSystem/v3-ActCode", code: "EMER" };
-  const encounter = { resourceType: "Encounter", class: emergency, reasonCode: [{ text: typed("complaint") }] };
-  const opening = { newPatient: { resource: patient() }, encounter: { resource: encounter } };
+  const encounter = { resourceType: "Encounter", class: emergency, ...(typed("complaint") && { reasonCode: [{ text: typed("complaint") }] }) };
+  const opening = { details: { resource: patient() }, encounter: { resource: encounter } };
   const time = paperTime();
   sent = { service: service(), opening, at: time && { at: { valueInstant: time } }, takenAt: new Date(clusterNow()).toISOString(), warnings: [] };
 }
@@ -108,16 +96,17 @@ function readForm() {
 async function send(call) {
   const common = { service: { valueString: call.service }, ...call.at };
   if (!call.encounter) {
-    const opened = await perform("Encounter/$openEncounter", { ...common, ...call.opening }, call.id);
+    const opened = await perform("Encounter/$takeCall", { ...common, ...call.opening }, call.id);
     if (!opened.results) return opened;
     call.encounter = result(opened, "encounter").valueReference.reference;
     call.warnings = opened.warnings;
     call.id = undefined;
   }
-  const location = { resource: { resourceType: "Location", description: typed("place") } };
+  const priority = { valueCode: typed("priority") };
+  if (isCallback()) return perform(`${call.encounter}/$requestCallback`, { provider: common.service, ...call.at, priority }, call.id);
   // A call that is sent again after an outage has waited since its first try.
   const start = !call.at && { clockStart: { valueInstant: call.takenAt } };
-  return perform(`${call.encounter}/$requestAmbulance`, { ...common, ...start, priority: { valueCode: typed("priority") }, location }, call.id);
+  return perform(`${call.encounter}/$requestAmbulance`, { ...common, ...start, priority, location: place(typed("place")) }, call.id);
 }
 
 function problemText(outcome) {
@@ -159,14 +148,25 @@ async function submit(call) {
     setText(byID("new-problem"), problemText(outcome));
     return tell(`✕ ${problemText(outcome)}`, "refused");
   }
-  const task = result(outcome, "task").valueReference.reference.split("/")[1];
+  const task = resultID(outcome, "task");
+  const danger = typed("danger");
+  const facts = { ...(danger && { scene: scene("U", danger) }), ...(isCallback() && typed("place") && { location: place(typed("place")) }) };
+  const kind = isCallback() ? "callback" : "dispatch";
+  const isClaimed = wasOnPaper && !isCallback();
   const isStillHere = !byID("taking").hidden && !byID("question").open;
   clearForm();
-  if (isStillHere) openCall(task);
+  if (isStillHere) openCall(task, kind);
   // A unit may have gone already, so no other desk must send one.
-  if (wasOnPaper && !(await claim(task))) return;
-  const advice = wasOnPaper ? " It is claimed for you. If a unit has gone already, send that one now. If your role sends no units, release it." : "";
-  report({ ...outcome, warnings: [...call.warnings, ...outcome.warnings] }, "", `Call ${reference(task)} is in the queue.${advice}`);
+  const claiming = isClaimed && claim(task);
+  const warnings = [...call.warnings, ...outcome.warnings];
+  // These follow the request for help, so that they cannot hold it up.
+  if (Object.keys(facts).length > 0) {
+    warnings.unshift(...warningsOf(await perform(`${call.encounter}/$amendEncounter`, facts), `amend the call, which may lack ${danger ? `the danger "${danger}"` : "its place"}`));
+  }
+  keepWarnings(task, warnings);
+  if (isClaimed && !(await claiming)) return;
+  const advice = isClaimed ? " It is claimed for you. If a unit has gone already, send that one now. If your role sends no units, release it." : "";
+  report({ ...outcome, warnings }, "", `Call ${reference(task)} is in the queue.${advice}`);
 }
 
 byID("new-clear").onclick = () => hasDraft() && question({

@@ -1,0 +1,106 @@
+// A unit's steps, and the steps that end a task. The call ends with its last task.
+import { perform, resultID, text, warningsOf } from "./actions.js";
+import { readDetails } from "./call.js";
+import { act } from "./claims.js";
+import { choice, input, option, question, reasonField, unit } from "./dialogs.js";
+import { words } from "./elements.js";
+import { callsAt, describe, reference, service, state } from "./state.js";
+
+export const NEXT_STATUSES = {
+  allocated: ["mobile", "on-scene"], mobile: ["on-scene"], "on-scene": ["conveying", "clear"], conveying: ["at-hospital"], "at-hospital": ["clear"],
+};
+
+const crewOf = (call) => call.units.map(({ callsign, status }) => `${callsign} (${words(status ?? "allocated")})`).join(", ");
+const endField = () => option("checkbox", "ends", "End the call too, if it is this service's and nothing else is open for it", { checked: true });
+
+// With an outcome it closes the encounter, and otherwise cancels it. Returns warnings.
+async function endCall(task, { outcome, reason }) {
+  const { call, patient } = await readDetails(task).then((answer) => answer.json()).catch(() => ({}));
+  if (!call) return ["the call could not be read, and stays in the list of open encounters"];
+  if (!call.is_open || call.service !== service().split("/")[1]) return [];
+  const message = patient.practice ? { sendTo: text(patient.practice) } : { suppressed: text("the board knows no practice") };
+  const ended = outcome
+    ? await perform(`Encounter/${call.id}/$closeEncounter`, { outcome: { valueCoding: { system: "https://quartet.example/CodeSystem/call-outcome", code: outcome } }, ...message })
+    : await perform(`Encounter/${call.id}/$cancelEncounter`, { reason: text(reason) });
+  // The store refuses while another task is open.
+  return ended.codes?.includes("invariant") ? [] : warningsOf(ended, "the call stays in the list of open encounters");
+}
+
+function setStatus(task, callsign, status, next) {
+  return act(task, "updateUnitStatus", { unit: unit(callsign), status: { valueCode: status } },
+    { what: `mark ${callsign} as ${words(status)}`, done: `${callsign} is ${words(status)}.`, next });
+}
+
+export function stepUnit(task, callsign, status) {
+  if (status !== "clear") return setStatus(task, callsign, status);
+  const call = state.calls.get(task);
+  const [crew, isLast] = [crewOf(call), call.units.length === 1];
+  // A call that nobody has reached stays open for another ambulance.
+  const next = ({ codes }) => (codes.includes("not-reached") ? [] : endCall(task, { outcome: "crew-cleared" }));
+  question({
+    task, title: `${callsign} is clear?`, confirm: "Yes, clear", isEnding: true, fields: isLast ? [endField()] : [], applies: (now) => crewOf(now) === crew,
+    effect: `On the task: ${crew}. ${isLast ? "This ends it for good, and no other unit will go." : `This frees only ${callsign}.`}`,
+    run: ({ ends }) => setStatus(task, callsign, status, ends && next),
+  });
+}
+
+export function askToDivert(task, callsign) {
+  const call = state.calls.get(task);
+  const [crew, isAlone] = [crewOf(call), call.units.length === 1];
+  question({
+    task, title: `Take ${callsign} off the call`, effect: isAlone ? "The call returns to its place in the queue." : "The other units stay.",
+    fields: [reasonField()], confirm: "Divert", isEnding: true, applies: (now) => crewOf(now) === crew,
+    run: ({ reason }) => act(task, "rejectTask", { reason: text(reason), unit: unit(callsign) },
+      { what: `take ${callsign} off ${describe(task)}`, done: `${callsign} is free, and this ${isAlone ? "waits again" : "goes on"}: ${describe(task)}.` }),
+  });
+}
+
+export function askToStandDown(task) {
+  const call = state.calls.get(task);
+  const [crew, isCallback] = [crewOf(call), call.kind === "callback"];
+  question({
+    task, title: "Stand the call down", confirm: "Stand down", isEnding: true, fields: [reasonField(), endField()], applies: (now) => crewOf(now) === crew,
+    effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go."} This cannot be taken back.`,
+    run: ({ reason, ends }) => act(task, isCallback ? "cancelCallback" : "standDown", { reason: text(reason) },
+      { what: `stand down ${describe(task)}`, done: `Stood down: ${describe(task)}.`, next: ends && (() => endCall(task, { reason })) }),
+  });
+}
+
+export function askToComplete(task) {
+  question({
+    task, title: "Complete the callback", effect: "It leaves the queue. This cannot be taken back.", fields: [input("outcome", "Outcome"), endField()],
+    confirm: "Complete", isEnding: true,
+    run: ({ outcome, ends }) => act(task, "completeCallback", { outcome: text(outcome) }, {
+      what: `complete ${describe(task)}`, done: `Completed: ${describe(task)}.`, needsClaim: true, next: ends && (() => endCall(task, { outcome: "called-back" })),
+    }),
+  });
+}
+
+// The task has been stood down by now. If the call cannot be joined, it must wait again, or nobody might go.
+async function join(call, kept, reason, outcome) {
+  const joined = await perform(`Encounter/${call.encounter}/$cancelEncounter`, { reason, duplicateOf: { valueReference: { reference: `Encounter/${kept.encounter}` } } });
+  outcome.isJoined = Boolean(joined.results);
+  if (joined.results) return joined.warnings;
+  const start = call.waiting.start && { clockStart: { valueInstant: new Date(call.waiting.start).toISOString() } };
+  const again = await perform(`Encounter/${call.encounter}/$requestAmbulance`, { service: text(service()), priority: { valueCode: call.priority }, ...start });
+  const fate = again.results ? `This one waits again as ${reference(resultID(again, "task"))}` : `Check that a unit goes to ${call.place} as ${call.priority}`;
+  return warningsOf(joined, `${fate}, because the calls could not be joined`);
+}
+
+export function askToJoin(task) {
+  const { place = "", encounter } = state.calls.get(task);
+  const others = [...new Set([...callsAt(place), ...state.calls.values()])].filter((call) => call.kind === "dispatch" && call.encounter !== encounter);
+  const field = choice("kept", "The call that is kept", others.map((call) => [call.task, `${reference(call.task)} ${call.priority} ${call.place ?? ""}`]));
+  question({
+    task, title: "Join this call to its duplicate", fields: [field], confirm: "Join them", isEnding: true,
+    effect: "This call ends. The kept one gets its category, if that is higher, and its dangers. Keep the older call, or the one with a unit.",
+    applies: (call) => call.waiting && (!field.control.value || state.calls.has(field.control.value)),
+    run: ({ kept }) => {
+      const [call, other, reason] = [state.calls.get(task), state.calls.get(kept), text(`duplicate of ${reference(kept)}`)];
+      return act(task, "standDown", { reason }, {
+        what: `join ${describe(task)} to ${reference(kept)}`, next: (outcome) => join(call, other, reason, outcome),
+        done: ({ isJoined }) => `${reference(task)} is ${isJoined ? `joined to ${reference(kept)}` : "stood down"}.`,
+      });
+    },
+  });
+}
