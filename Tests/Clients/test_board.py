@@ -371,6 +371,27 @@ class Board(DeskTest):
         expect(page.get_by_label("Your token")).to_be_visible()
         self.assertEqual(self.get(task)["status"], "requested")
 
+    def test_a_danger_is_not_ended_unseen_and_a_stand_down_can_be_taken_back(self):
+        task = self.call("Mill Lane")
+        encounter = self.get(task)["encounter"]["reference"]
+        self.quartet("encounter", "amend", encounter, "--danger", "a dog")
+        page = self.open()
+        page.locator("#tasks .reference").click()
+        page.get_by_role("button", name="Amend").click()
+        page.get_by_label("The scene is safe now").check()
+        self.quartet("encounter", "amend", encounter, "--danger", "a knife")
+        page.get_by_role("button", name="Save").click()
+        expect(page.locator("#question-effect")).to_contain_text("a knife")
+        page.get_by_role("button", name="Back").click()
+        page.locator("#call-actions").get_by_role("button", name="Stand down").click()
+        page.get_by_label("Reason").fill("the wrong call")
+        page.locator("#question-confirm").click()
+        expect(page.locator("#notice")).to_contain_text("Stood down")
+        page.get_by_role("button", name="Queue again").click()
+        page.locator("#question select").select_option("C2")
+        page.locator("#question-confirm").click()
+        expect(page.locator("#tasks")).to_contain_text(re.compile("C2Mill Lane.*UNSAFE"))
+
     def test_a_busy_night_fits_a_laptop(self):
         for number in range(20):
             task = self.call(f"Flat 12, {220 + number} Placeholder Avenue, Mockton-on-Sea, ZZ99 1ZZ", "C2")

@@ -68,7 +68,7 @@ extension ClusterScenarios {
       try await machines.manual("Prepare a machine", node: "northern-ireland-2")
       try await machines.manual("Start a node", node: "northern-ireland-2")
       let byService = try await machines.shell(
-        "quartet cluster add 10.77.0.8:7400 --json --tls-certificate pki/a/dispatch/service.pem 2>&1 || true")
+        "quartet cluster add 10.77.0.8:7400 --json --tls-certificate pki/care/dispatch/service.pem 2>&1 || true")
       #expect(byService.contains("unauthorised"))
       try await machines.manual("Add it")
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 8)
@@ -95,6 +95,9 @@ extension ClusterScenarios {
       let isolated = try await machines.manual("Isolate the supplier", of: "RECOVERY")
       #expect(isolated.contains("Supplier B is isolated since"))
       print("measured: \(isolated.split(separator: "\n").first { $0.hasPrefix("Done") } ?? "")")
+      #expect(isolated.contains("Rotate the data key"))
+      try await machines.manual("Replace tokens", of: "RECOVERY")
+      try await machines.manual("List the patients that it read", of: "RECOVERY")
       try await machines.shell("quartet kv delete ix/slot/x --keyspace wales")
       #expect(
         try await machines.manual("Audit its writes", of: "RECOVERY").contains("b/service/booking  put ix/slot/x"))

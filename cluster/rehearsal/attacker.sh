@@ -5,8 +5,35 @@ most_flood_megabytes=64
 
 with_stolen_key() { quartet "$@" --tls-certificate stolen/service.pem; }
 
-overwrite_records() {
+# Prints the patients' details that a command shows with the stolen key file.
+details_read_by() {
+  local nation
+  for nation in "${nations[@]}"; do
+    "$1" kv range r/Patient/ --prefix --keyspace "$nation" --index-keys stolen/index-keys.json
+  done > patient-rows 2> output
+  [ -s patient-rows ] || give_up "no patient's row was read: $(cat output)"
+  { grep -aoFf patients-details patient-rows || true; } | sort -u
+}
+
+read_records() {
   cp -r pki/b/calls stolen
+  cp index-keys.json stolen
+  grep '^r/Patient/' rows-before | grep -oE '"family":"[^"]{6,}"|"value":"[0-9]{10}"|"line":\["[^"]{6,}"' |
+    sed -E 's/.*"([^"]+)"$/\1/' | sort -u > patients-details
+  [ -s patients-details ] || give_up "no patient's details are known"
+  details_read_by with_stolen_key > read-details
+  say "It reads $(wc -l < read-details) names, numbers and addresses as plain rows, which leaves no trace."
+  quietly quartet encounter list --patient "$(grep -m 1 -o '^r/Patient/[^[:space:]]*' rows-before | cut -c 3-)" \
+    --tls-certificate stolen/service.pem
+}
+
+# The administrator's certificate stands in for any later way to the rows.
+try_stolen_key_file() {
+  details_read_by quartet > still-readable
+  say "The stolen key file now opens $(wc -l < still-readable) names, numbers and addresses."
+}
+
+overwrite_records() {
   local nation type
   overwritten=0
   for nation in "${nations[@]}"; do
@@ -53,11 +80,7 @@ flood() {
   done
 }
 
-# The rehearsal knows its patients from the rows that it has read with the keys.
 search_stolen_disks() {
-  grep '^r/Patient/' rows-before | grep -oE '"family":"[^"]{6,}"|"value":"[0-9]{10}"|"line":\["[^"]{6,}"' |
-    sed -E 's/.*"([^"]+)"$/\1/' | sort -u > patients-details
-  [ -s patients-details ] || give_up "no patient's details are known"
   { grep -rahoFf patients-details "$@" || true; } | sort -u > stolen-details
   say "$(wc -l < stolen-details) of $(wc -l < patients-details) names, numbers and addresses are found in $(du -cms "$@" | tail -n 1 | cut -f 1) MB."
 }

@@ -90,14 +90,17 @@ print_figures() {
   print_longest_pause
   print_refusals
   figure attack "$overwritten records overwritten, $flooded MiB of flood; $(counted attackers-rows row) of it left"
-  figure stolen "$(wc -l < stolen-details) of $(wc -l < patients-details) names, numbers and addresses on supplier B's disks"
+  figure stolen "$(wc -l < read-details) of $(wc -l < patients-details) names, numbers and addresses, with the service's key file"
+  figure 'from disks' "$(wc -l < stolen-details) of them, without that file"
+  figure 'after rotation' "$(wc -l < still-readable) of them in the cluster's rows, with that file"
+  figure 'access log' "$(counted logged-patients patient); a holder of the key file can read without a trace"
   figure 'never done' "$(counted never-done operation)"
   figure lost "$(counted lost-operations operation), $(counted lost-records 'earlier record')"
   figure 'done twice' "$(counted done-twice operation)"
 
   verdict=0
   local harm
-  for harm in lost-operations lost-records done-twice never-done attackers-rows stolen-details; do
+  for harm in lost-operations lost-records done-twice never-done attackers-rows stolen-details still-readable; do
     [ -s $harm ] || continue
     verdict=1
     printf '\n%s:\n' "${harm//-/ }"

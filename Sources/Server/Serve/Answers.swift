@@ -54,7 +54,7 @@ extension JSONValue {
     ]
   }
 
-  /// The warning must have passed ``Call/disclosing(_:)``.
+  /// The warning must have passed ``Call/disclosing(_:isForCare:)``.
   func naming(substanceOf warning: EncounterWarning) -> JSONValue {
     guard let substance = warning.substance else { return self }
     var named = self

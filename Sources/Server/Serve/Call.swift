@@ -67,7 +67,8 @@ struct Call: Sendable {
       let reader = Reader(
         call: self, unpinned: store, store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
       var answer = try await ledger.whole { try await read(reader) }
-      let disclosure = ledger.facts.withLock { $0.disclosure }
+      var disclosure = ledger.facts.withLock { $0.disclosure }
+      if !pins.isEmpty { disclosure.isOfPast = true }
       answer.json = try await disclosure.apply(to: answer.json, of: self, in: store)
       return answer
     }

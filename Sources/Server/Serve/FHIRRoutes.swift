@@ -20,37 +20,38 @@ extension Call {
 
   /// Answers a path below `/fhir/R4`.
   func answer(_ path: [String]) async throws -> HTTPResponse {
-    guard let type = path.first else {
+    let type = path.first ?? ""
+    guard path.isEmpty || Capabilities.types.contains(type) else {
+      throw Problem.notFound("the name \(Problem.naming(type)) is no type of R4, and nothing else is served here")
+    }
+    func id() throws(Problem) -> ResourceID {
+      if let id = ResourceID(path[1]) { return id }
+      throw path[1] == "_history" ? .notServed("the history of a whole type is not served") : .notFound("this is no id")
+    }
+    switch FHIRRoute(path) {
+    case .base:
       guard request.method == .post else {
         throw Problem.notAllowed("the base takes a transaction or a batch; see 'metadata'", allow: "POST")
       }
       try requireNoQuery()
       return try await answer(bundle: try body("Bundle"))
+    case .type: return try await answer(type: type)
+    case .searchByForm: return try await searchByForm(type)
+    case .match: return try await match()
+    case .operation: return try await answer(operation: path[path.count - 1], type, path.count == 3 ? id() : nil)
+    case .resource: return try await answer(type, id())
+    case .everything: return try await everything(of: type, id())
+    case .compartment where isGet:
+      return try await search(path[2], [(type.lowercased(), id().text)] + request.decodedQuery())
+    case .history where isGet:
+      let page = try page(at: "\(type)/\(id())/_history")
+      return try await reading(pins: page.pins) { try await $0.history(type, id(), page) }
+    case .version where isGet:
+      try requireNoQuery()
+      return try await reading { try await $0.read(type, id(), version: UInt64(path[3]) ?? 0) }
+    case .history, .version: throw Problem.notAllowed("history can only be read", allow: "GET")
+    case .compartment, .unknown: throw Problem.notFound("nothing is served at this path")
     }
-    guard Capabilities.types.contains(type) else {
-      throw Problem.notFound("the name \(Problem.naming(type)) is no type of R4, and nothing else is served here")
-    }
-    guard path.count > 1 else { return try await answer(type: type) }
-    if path.count == 2, path[1] == "_search" { return try await searchByForm(type) }
-    if path.count == 2, path[1].hasPrefix("$") { return try await answer(operation: path[1], type, nil) }
-    guard let id = ResourceID(path[1]) else {
-      throw path[1] == "_history"
-        ? Problem.notServed("the history of a whole type is not served") : .notFound("this is no id")
-    }
-    guard path.count > 2 else { return try await answer(type, id) }
-    if path.count == 3, path[2].hasPrefix("$") { return try await answer(operation: path[2], type, id) }
-    if path.count == 3, isGet, [R4.Patient.type, R4.Encounter.type].contains(type), Capabilities.types.contains(path[2])
-    {
-      return try await search(path[2], [(type.lowercased(), id.text)] + request.decodedQuery())
-    }
-    guard path[2] == "_history", path.count <= 4 else { throw Problem.notFound("nothing is served at this path") }
-    guard isGet else { throw Problem.notAllowed("history can only be read", allow: "GET") }
-    guard path.count == 4 else {
-      let page = try page(at: "\(type)/\(id)/_history")
-      return try await reading(pins: page.pins) { try await $0.history(type, id, page) }
-    }
-    try requireNoQuery()
-    return try await reading { try await $0.read(type, id, version: UInt64(path[3]) ?? 0) }
   }
 
   private func answer(bundle: JSONValue) async throws -> HTTPResponse {
@@ -125,37 +126,38 @@ extension Call {
     return try await search(type, try request.decodedQuery() + items)
   }
 
-  private func answer(operation name: String, _ type: String, _ id: ResourceID?) async throws -> HTTPResponse {
-    switch (name, type, id) {
-    case ("$everything", R4.Encounter.type, let id?), ("$everything", R4.Patient.type, let id?):
-      guard isGet || request.method == .post else {
-        throw Problem.notAllowed("$everything is a read", allow: "GET, POST")
-      }
-      if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
-        throw Problem.notServed("$everything takes only '_count' and '_partial', in the query")
-      }
-      let page = try page(at: "\(type)/\(id)/$everything")
-      return try await reading(page) {
-        type == R4.Patient.type
-          ? try await $0.everything(ofPatient: id, page) : try await $0.everything(ofEncounter: id, page)
-      }
-    case ("$match", R4.Patient.type, nil):
-      guard request.method == .post else {
-        throw Problem.notAllowed("$match takes a patient in its body", allow: "POST")
-      }
-      let page = try page(at: "Patient/$match")
-      let question = try MatchQuestion(try body("Parameters"))
-      return try await reading(page) { try await $0.match(question) }
-    default:
-      let served = Operation.all.filter { $0.type == type }
-      guard let operation = served.first(where: { "$\($0.name)" == name && $0.takesID == (id != nil) }) else {
-        let others = served.isEmpty ? "" : "; these are: \(served.map(\.route).joined(separator: ", "))"
-        throw Problem(
-          .notFound, "not-served", "the operation \(Problem.naming(name)) is not served at this path\(others)")
-      }
-      guard request.method == .post else { throw Problem.notAllowed("\(name) changes something", allow: "POST") }
-      try requireNoQuery()
-      return try await writing(needsID: true) { try await operation.run(on: id, by: $0) }
+  private func everything(of type: String, _ id: ResourceID) async throws -> HTTPResponse {
+    guard isGet || request.method == .post else {
+      throw Problem.notAllowed("$everything is a read", allow: "GET, POST")
     }
+    if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
+      throw Problem.notServed("$everything takes only '_count' and '_partial', in the query")
+    }
+    let page = try page(at: "\(type)/\(id)/$everything")
+    return try await reading(page) {
+      type == R4.Patient.type
+        ? try await $0.everything(ofPatient: id, page) : try await $0.everything(ofEncounter: id, page)
+    }
+  }
+
+  private func match() async throws -> HTTPResponse {
+    guard request.method == .post else {
+      throw Problem.notAllowed("$match takes a patient in its body", allow: "POST")
+    }
+    let page = try page(at: "Patient/$match")
+    let question = try MatchQuestion(try body("Parameters"))
+    return try await reading(page) { try await $0.match(question) }
+  }
+
+  private func answer(operation name: String, _ type: String, _ id: ResourceID?) async throws -> HTTPResponse {
+    let served = Operation.all.filter { $0.type == type }
+    guard let operation = served.first(where: { "$\($0.name)" == name && $0.takesID == (id != nil) }) else {
+      let others = served.isEmpty ? "" : "; these are: \(served.map(\.route).joined(separator: ", "))"
+      throw Problem(
+        .notFound, "not-served", "the operation \(Problem.naming(name)) is not served at this path\(others)")
+    }
+    guard request.method == .post else { throw Problem.notAllowed("\(name) changes something", allow: "POST") }
+    try requireNoQuery()
+    return try await writing(needsID: true) { try await operation.run(on: id, by: $0) }
   }
 }

@@ -66,9 +66,10 @@ package final class FHIRServer: Sendable {
     cluster = store.erased
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     self.lackOfRoom = lackOfRoom
-    oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted)
+    oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name, report: log)
     troubles = StoreTroubles(cluster: cluster)
-    board = Board(cluster: store, troubles: troubles, status: status) { [callers] in
+    board = Board(cluster: store, isGuarded: settings.guardsRestricted, troubles: troubles, status: status) {
+      [callers] in
       callers?.isolatedSuppliers ?? []
     }
   }
@@ -130,8 +131,9 @@ package final class FHIRServer: Sendable {
   }
 
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
-    if request.path == "/livez" { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
-    if ["/readyz", "/readyz/"].contains(request.path) { return answerReadiness(request, responder) }
+    let route = ServeRoute(request)
+    if route == .liveness { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
+    if route == .readiness { return answerReadiness(request, responder) }
     let name = callers?.nameWithShare(of: request)
     let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
     guard let ticket = admission.enter(for: name, atMost: places, bytes: request.body.count) else {
@@ -140,8 +142,9 @@ package final class FHIRServer: Sendable {
     }
     Task {
       let response: HTTPResponse
-      do { response = try await answer(request) } catch { response = Problem(error).response(to: request) }
+      do { response = try await answer(request, at: route) } catch { response = Problem(error).response(to: request) }
       ticket.leave()
+      if let callers { oversight.noteRefusal(in: response, of: callers.statedName(of: request)) }
       respond(response, to: request, by: responder)
     }
   }
@@ -156,13 +159,11 @@ package final class FHIRServer: Sendable {
     responder.respond(response)
   }
 
-  private func answer(_ request: HTTPRequest) async throws -> HTTPResponse {
+  private func answer(_ request: HTTPRequest, at route: ServeRoute) async throws -> HTTPResponse {
     guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
-    // The page finds its files by relative addresses, which a last slash would lead astray.
-    if path == ["board", ""] { return HTTPResponse(HTTPStatus(302), headers: ["location": "../board"]) }
     if path.last == "" { path.removeLast() }
     // Probes come by whatever address the machine has, and their answers hold nothing of patients.
-    if path == ["metrics"] {
+    if route == .metrics {
       if request.isEncrypted { try callers?.requireAuthentication(of: request) }
       return metrics()
     }
@@ -172,24 +173,29 @@ package final class FHIRServer: Sendable {
         request: request, pass: try callers?.admit(request), base: base, cluster: cluster,
         timeout: settings.timeout, oversight: oversight)
     }
-    let isGet = request.method == .get || request.method == .head
-    if isGet, path.isEmpty { return HTTPResponse(HTTPStatus(302), headers: ["location": "board"]) }
-    if isGet, let file = BoardFiles.response(to: path, connectingTo: settings.otherServers) { return file }
-    if isGet, path == ["board", "servers"] {
+    if let preflight = settings.otherServers.preflight(request) { return preflight }
+    let admit: @Sendable () throws -> Pass? = { [callers] in try callers?.admit(request) }
+    switch route {
+    case .redirect: return HTTPResponse(HTTPStatus(302), headers: ["location": path.isEmpty ? "board" : "../board"])
+    case .boardFile: if let file = BoardFiles.response(to: path, connectingTo: settings.otherServers) { return file }
+    case .boardServers:
       let isolated = callers?.isolatedSuppliers ?? []
       return .json(settings.otherServers.json(ownSupplier: settings.name?.supplier, isolated: isolated))
+    case .boardCluster: return .json(try await board.status(call()))
+    case .boardQueues: return .json(await Board.queues(try call()))
+    case .boardCall: return .json(try await Board.details(call()))
+    case .boardEvents: return try board.events(call(), admit: admit)
+    case .feed: return try await board.feed(call(), admit: admit)
+    case .fhir: return try await answer(fhir: Array(path.dropFirst(2)), request, base: base, call)
+    case .liveness, .readiness, .metrics, .unknown: break
     }
-    if let preflight = settings.otherServers.preflight(request) { return preflight }
-    if request.method == .get, path.count == 2, path[0] == "board" {
-      return try await board.answer(path[1], try call()) { [callers] in try callers?.admit(request) }
-    }
-    guard path.starts(with: ["fhir", "R4"]) else {
-      throw Problem.notFound("FHIR is at /fhir/R4, and the board at /board")
-    }
-    path.removeFirst(2)
-    if request.method == .get, path == [R4.Task.type, "$feed"] {
-      return try await board.feed(try call()) { [callers] in try callers?.admit(request) }
-    }
+    throw Problem.notFound("FHIR is at /fhir/R4, and the board at /board")
+  }
+
+  private func answer(fhir path: [String], _ request: HTTPRequest, base: String, _ call: () throws -> Call) async throws
+    -> HTTPResponse
+  {
+    let isGet = request.method == .get || request.method == .head
     let presentation = try Presentation(request)
     var response: HTTPResponse
     do {

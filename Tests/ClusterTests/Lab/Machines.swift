@@ -52,7 +52,8 @@ struct Machines: Sendable {
     if isMoved { try await manual("Finish an upgrade") }
     try await manual("Grant roles")
     try await manual("Make the keys")
-    try await shell("quartet role set probe 'write:*:probe' && quartet grant a/service/calls probe")
+    try await shell(
+      "quartet role set probe 'write:*:probe' && quartet grant care/service/calls probe b/service/booking booking")
   }
 
   @discardableResult
@@ -104,7 +105,7 @@ struct Machines: Sendable {
         throw LabFailure("cannot enter the network of \(machine): errno \(errno)")
       }
       var options = QuartetClient.Options(name: "desk on \(machine)", preferredNode: machine)
-      options.tls = TLSFiles(certificate: "\(directory)/pki/a/calls/service.pem")
+      options.tls = TLSFiles(certificate: "\(directory)/pki/care/calls/service.pem")
       return try QuartetClient(nodes: nodes.map(\.clientAddress), options: options)
     }
   }

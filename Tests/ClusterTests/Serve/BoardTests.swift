@@ -113,7 +113,7 @@ struct BoardTests {
   @Test("A silent nation makes the allergies unchecked, and the rest of the call is still shown")
   func silentNation() async throws {
     let task = try await call(for: handler.create(Sample.patient("9434765919")))
-    #expect(try await details(of: task)["allergies"] == ["active": [], "unchecked": []])
+    #expect(try await details(of: task)["allergies"] == ["active": [], "possible": [], "unchecked": []])
     silence(.wales)
     let details = try await details(of: task)
     #expect(details["allergies"]?["unchecked"]?.text().contains("wales") == true)

@@ -77,9 +77,15 @@ struct OversightTests {
   @Test("No read shows a restricted record without a reason, and one with a reason is on record before its answer")
   func guarding() async throws {
     let (patient, encounter, task, pulse) = try await call(isRestricted: true)
+    let queue = try await caller.send("GET", "Task?dispatch-queue=england/RX6&_include=*")
+    #expect(queue.text.contains("bandstand") && !queue.text.contains("Okafor"))
+    let place = try #require(queue.json?.entries.first { $0.hasPrefix("Location/") })
+    #expect(try await caller.get(place).text().contains("bandstand"))
+    let whileOpen = try await keyspaces[0].get("any").revision.rawValue
+    try await caller.does("\(task)/$standDown", ["reason": "not needed"])
     let refused = [
+      place, "\(task)/_history/1",
       patient, pulse, task, "\(encounter)/_history", "\(patient)/_history/1", "Observation?patient=\(patient)&code=x",
-      "Encounter?open-at=england/X26&class=EMER",
     ]
     for path in refused {
       for header in ["x-break-glass:  ", "x-max-age-ms: 1000"] {
@@ -87,20 +93,22 @@ struct OversightTests {
       }
     }
     let masked = [
+      "Encounter?open-at=england/X26&class=EMER&_sort=date",
+      "Task?dispatch-queue=england/RX6&_include=*&_page=0.\(whileOpen).0.0.0",
       "\(patient)/$everything", "\(encounter)/$everything", "Patient?identifier=\(number)",
       "Observation?encounter=\(encounter)",
       "Task?encounter=\(encounter)&_include=*", "Task?_id=\(task)&_include=Task:location",
     ]
     for path in masked {
       let found = try await caller.get(path).elements("entry").filter { $0["search"]?["mode"] != "outcome" }
-      #expect(
-        !found.isEmpty && found.allSatisfy { $0["resource"]?.members?.map(\.name) == ["resourceType", "id", "meta"] },
-        "\(path)")
+      #expect(!found.isEmpty, "\(path)")
+      for resource in found.compactMap({ $0["resource"] }) {
+        #expect(resource["meta"]?.members?.map(\.name) == ["security"], "\(path)")
+        #expect(ResourceValidator().validate(resource).errors.isEmpty && !resource.text().contains("reference"))
+      }
     }
     #expect(
       try await !caller.send("POST", "Patient?identifier=\(number)", Sample.patient(number)).text.contains("Okafor"))
-    let queue = try await caller.send("GET", "Task?dispatch-queue=england/RX6&_include=*").text
-    #expect(queue.contains("bandstand") && !queue.contains("Okafor"))
     #expect(oversight.breakGlassCount == 0)
 
     for path in refused + masked {
@@ -108,7 +116,8 @@ struct OversightTests {
       #expect(answer.status == 200 && !answer.text.contains("suppressed"), "\(path)")
     }
     #expect(
-      try await Set(reads(of: patient).map(\.breakGlass)) == ["unconscious, café"] && oversight.breakGlassCount > 0)
+      try await Set(reads(of: patient).compactMap(\.breakGlass)) == ["unconscious, café"]
+        && oversight.breakGlassCount > 0)
   }
 
   @Test("A resource that gives only the number is guarded, and so is one whose patient's record is damaged")
@@ -124,14 +133,19 @@ struct OversightTests {
     #expect(try await caller.send("GET", encounter).status == 403)
   }
 
-  @Test("If the patient's nation is silent, the read is served and noted as unchecked")
+  @Test("If the patient's nation is silent, a read needs a reason, but the queue keeps its address")
   func silentNation() async throws {
     let (patient, encounter, _, _) = try await call(isRestricted: true, at: "wales/RT4")
+    try await caller.does(
+      "\(encounter)/$requestAmbulance", Sample.ambulance("red").with("service", "wales/RT4").with("need", "second"))
     keyspaces[0].intercept { _ in .refused }
-    #expect(try await caller.send("GET", encounter).status == 200)
+    #expect(try await caller.send("GET", encounter).status == 503)
+    #expect(try await caller.get("Task?dispatch-queue=wales/RT4&_include=Task:location").text().contains("bandstand"))
+    #expect(try await caller.get("Encounter?open-at=wales/RT4").text().contains("REDACTED"))
+    #expect(try await caller.send("GET", encounter, nil, "x-break-glass: urgent").status == 200)
     keyspaces[0].intercept(nil)
     try await oversight.log.flush(timeout: .seconds(60))
-    #expect(try await reads(of: patient).map(\.isUnchecked) == [true])
+    #expect(try await Set(reads(of: patient).map(\.isUnchecked)) == [true])
   }
 
   @Test("Reads go on while the writes of their record hang")
@@ -200,21 +214,21 @@ struct OversightTests {
   }
 
   @Test(
-    "A warning names its substance in an extension alone, which is recorded and guarded like a read",
+    "A warning names its substance in an extension alone, which is recorded, and guarded only in a search",
     arguments: [false, true])
   func substance(isRestricted: Bool) async throws {
     let (patient, encounter, _, _) = try await call(isRestricted: isRestricted)
     try await caller.does("\(patient)/$recordAllergy", ["allergy": R4.AllergyIntolerance(to: nil, text: "latex").json])
     let issued = try await caller.call("\(encounter)/$issuePrescription", Sample.prescription(1))
     let warning = try #require(issued.values("warning").first { $0["code"] == "allergy" })
-    #expect(warning["extension"]?[0]?["valueString"] == (isRestricted ? "not shown" : "latex"))
+    #expect(warning["extension"]?[0]?["valueString"] == "latex")
     #expect(!"\(issued.headers) \(warning["display"] ?? "")".contains("latex"))
     let possible = try await caller.create(Sample.patient(number).with("identifier", nil))
     let entries = try await caller.get("AllergyIntolerance?patient=\(possible)").elements("entry")
     #expect(
       entries.map { $0["search"]?["mode"] } == ["outcome"] && entries.first?.text().contains("latex") == !isRestricted)
     try await oversight.log.flush(timeout: .seconds(60))
-    #expect(try await reads(of: patient).isEmpty == isRestricted)
+    #expect(try await !reads(of: patient).isEmpty)
   }
 
   @Test("After a call handler's link, a pharmacy is shown the right patient")
@@ -228,5 +242,46 @@ struct OversightTests {
       let text = try await FHIRCaller.with(role: "prescribing", on: store).get(path).text()
       #expect(text.contains(right) && text.contains("relinked") && !text.contains(wrong))
     }
+  }
+
+  @Test(
+    "A change that may lift a restriction needs a reason, and the log finds it",
+    arguments: ["label", "name", "number", "link"])
+  func lifting(way: String) async throws {
+    let (patient, _, _, _) = try await call(isRestricted: true)
+    let details = try Sample.patient(number).with("identifier", nil)
+    let opened = try await caller.does("Encounter/$openEncounter", Sample.opening().with("newPatient", details))
+    let (second, encounter) = try (opened.reference("patient"), opened.reference("encounter"))
+    let stranger = try await caller.create(Sample.patient("9434765870", family: "Other", born: "1990-01-01"))
+    func put(_ name: String, _ json: JSONValue, _ header: String) async throws -> RawHTTP.Answer {
+      try await caller.send("PUT", name, json.with("id", .string(String(name.dropFirst(8)))), "if-match: *", header)
+    }
+    func change(_ header: String) async throws -> RawHTTP.Answer {
+      switch way {
+      case "label": try await put(patient, Sample.patient(number).with("meta", ["security": [["code": "N"]]]), header)
+      case "name": try await put(second, details.with("name", nil), header)
+      case "number":
+        try await caller.call("\(patient)/$correctNumber", ["number": "9990000018", "isVerified": true], [header])
+      default: try await caller.call("\(encounter)/$linkPatient", ["patient": .string(stranger)], [header])
+      }
+    }
+    #expect(
+      try await put(patient, Sample.patient(number).with("telecom", [["value": "1"]]), "x-purpose: a").status == 200)
+    #expect(try await change("x-purpose: a").verdict == "403 restricted")
+    #expect(try await caller.send("GET", encounter).status == 403)
+    #expect(try await change("x-break-glass: she asked").status == 200)
+    let events = try await caller.get("AuditEvent?patient=\(patient)&purpose=BTG")
+    #expect(events.text().contains("she asked") && events.text().contains("was lifted") == (way == "label"))
+    #expect(try await caller.get(#require(events.entries.first)) == events["entry"]?[0]?["resource"])
+    #expect(try await caller.find("AuditEvent?agent=a/service/desk&outcome=4").count == 1)
+    #expect(try await caller.find("AuditEvent?date=lt2020").isEmpty)
+  }
+
+  @Test("Refusals are logged at a bounded rate, however many names they come under")
+  func refusals() {
+    for _ in 0..<500 { oversight.noteRefusal(of: Principal("b/token/one"), "a cause") }
+    #expect(oversight.log.waitingCount == 1)
+    for number in 0..<500 { oversight.noteRefusal(of: Principal("b/service/s\(number)"), "a cause") }
+    #expect(oversight.log.waitingCount == 120)
   }
 }

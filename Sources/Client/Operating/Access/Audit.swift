@@ -22,9 +22,6 @@ package struct Audit {
     package var unstamped: Revision?
   }
 
-  /// Stamps go back only when a wrong clock is set right. The search begins so much earlier for that.
-  private static let clockMargin = Interval.seconds(3_600)
-
   /// A principal, or how the names begin of a supplier's principals. It is empty for everybody.
   private let writer: String
   private let since: WallTime
@@ -89,23 +86,12 @@ package struct Audit {
     return gaps
   }
 
-  /// Returns a revision through which all are too old. It is found by bisection.
+  /// Returns a revision through which all are too old.
   func start(_ keyspace: String, through end: Revision, _ client: QuartetClient, _ gaps: inout Gaps) async throws
     -> Revision
   {
-    var query = ChangeQuery(after: .zero, through: end)
-    (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)
-    var (low, high) = (UInt64(0), since == .zero ? 0 : query.through.rawValue)
-    while low < high {
-      query.after = Revision((low + high) / 2)
-      let next = try await client.changes(of: keyspace, query).value.rows.first
-      guard let next, next.stamp?.time.milliseconds ?? 0 < since.milliseconds - Self.clockMargin.milliseconds else {
-        high = query.after.rawValue
-        continue
-      }
-      low = next.revision.rawValue
-      gaps.unstamped = next.stamp == nil ? next.revision : nil
-    }
-    return Revision(low)
+    let last = try await client.keyspace(keyspace).lastRow(before: since, through: end, options: .standard)
+    if let last, last.stamp == nil { gaps.unstamped = last.revision }
+    return last?.revision ?? .zero
   }
 }

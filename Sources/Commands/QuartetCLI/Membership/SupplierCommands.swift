@@ -136,6 +136,14 @@ enum SupplierCommands {
       }
       json.setMember("changes_waiting", to: .array(outcome.waiting.map { .string($0) }))
       for line in outcome.waiting { console.say("warning: a change of members has not ended: \(line)") }
+      let next = stepsAfterIsolating(name)
+      json.setMember("next_steps", to: .array(next.map { .string($0) }))
+      defer {
+        if !invocation.isJSON {
+          console.say("Left to do, by 'A supplier is compromised' in RECOVERY.md:")
+          for (index, step) in next.enumerated() { console.say("  \(index + 1). \(step)") }
+        }
+      }
       guard cutOff.isEmpty else {
         json.setMember("state", to: "partly")
         let text =
@@ -151,6 +159,18 @@ enum SupplierCommands {
         "Done in \(Quantities.text(took)): supplier \(isolation.supplier) has \(left). Writes paused for "
           + "\(Quantities.text(outcome.pause)) \(outcome.stuck.isEmpty ? "at most" : "so far").", invocation)
     }
+  }
+
+  private static func stepsAfterIsolating(_ supplier: String) -> [String] {
+    let by = "--by \(Principal.label(ofSupplier: supplier)) --since 7d"
+    return [
+      "Remove its addresses from the services' settings, and block them in firewalls.",
+      "Replace every token that it held, or that passed through its nodes or servers: quartet token list",
+      "List the patients whose records it read: quartet patient accesses \(by) --group patient",
+      "Audit its writes, and revert the attacker's: quartet audit \(by)",
+      "Rotate the data key, unless it never had the key file: quartet encounters encrypt --help",
+      "Issue new keys, and readmit it: quartet cluster readmit --help",
+    ]
   }
 
   private static func runReadmission(_ invocation: Invocation) async throws -> ExitCode {

@@ -28,10 +28,18 @@ public struct Access: Hashable, Sendable {
   public var breakGlass: String?
   /// Whether nobody could tell if the record is restricted.
   public var isUnchecked: Bool = false
+  /// Whether nothing was shown, because the request was refused.
+  package var isRefused: Bool = false
+  /// The name in the certificate of the server or command that has read the rows.
+  package var certificate: String?
+  /// The types of resource that were shown. A read of other types is no repeat.
+  package var types: Set<String> = []
 
   /// Lists are recorded under this patient.
   public static let everybody: String = "everybody"
   static let operation: String = "read"
+  /// One record also stands for the same reads in this time after it.
+  package static let repeatSeconds: Int64 = 600
 
   public init(to subject: Subject, by agent: Agent, shown: String, purpose: String = "") {
     self.subject = subject

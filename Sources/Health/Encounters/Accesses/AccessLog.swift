@@ -36,7 +36,7 @@ private struct State {
 ///
 /// Each access leaves the two rows of a request: its record, and a line in its patient's audit trail.
 public final class AccessLog<Store: KeyValueStore>: Sendable {
-  private static var repeatPeriod: Duration { .seconds(600) }
+  private static var repeatPeriod: Duration { .seconds(Access.repeatSeconds) }
   private static var batchMax: Int { Limits.transactionOperationsMax / 2 }
 
   private let store: EncounterStore<Store>
@@ -200,7 +200,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     let bodies = try await store.bodies(R4.Encounter.type, encounters, near: nation, clock)
     // The ids of a batch begin alike, so that its rows share a page of the index.
     let beginning = Identifier.random().high
-    return taken.map { waiting in
+    var seen: Set<Access> = []
+    return taken.compactMap { waiting in
       let at = (now ?? store.clock()).adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
       var record = RequestRecord(waiting.access, id: Identifier(high: beginning, low: .random(in: 0 ... .max)), at: at)
       if now != nil { record.clusterTime = at }
@@ -209,9 +210,13 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       case .encounter(let id, _):
         record.encounter = id
         record.patient = bodies[id].flatMap { R4.Encounter(json: $0)?.patient } ?? record.patient
-      case .everybody: break
+      case .everybody: return record
       }
-      return record
+      // A read may have been noted both for a call and for its patient.
+      var name = waiting.access
+      if let patient = record.patient { name.subject = .patient(patient, near: nation) }
+      name.shown += " \(at.milliseconds / 1_000 / Access.repeatSeconds)"
+      return seen.insert(name).inserted ? record : nil
     }
   }
 }
@@ -221,7 +226,8 @@ extension RequestRecord {
     func text(_ text: String?) -> JSONValue? { text.flatMap { $0.isEmpty ? nil : JSONValue.string($0) } }
     let result = JSONValue.object(present: [
       "shown": text(access.shown), "purpose": text(access.purpose), "break-glass": text(access.breakGlass),
-      "unchecked": access.isUnchecked ? true : nil,
+      "unchecked": access.isUnchecked ? true : nil, "refused": access.isRefused ? true : nil,
+      "certificate": text(access.certificate),
     ])
     self.init(
       request: id, operation: Access.operation, arguments: .zero, result: result, writes: [],

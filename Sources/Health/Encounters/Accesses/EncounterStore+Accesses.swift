@@ -1,95 +1,216 @@
 public import QuartetBase
 import QuartetClient
-import QuartetJSON
 import QuartetModel
-
-/// One read of a patient's data, or one request that wrote about the patient.
-public struct RecordedAccess: Hashable, Sendable {
-  public var request: Identifier
-  /// For a paper form it is when that was typed in.
-  public var at: Instant
-  /// It is `read`, or the name of an operation.
-  public var operation: String
-  public var agent: Agent
-  /// The record under which it was noted.
-  public var patient: ResourceID
-  public var nation: Nation
-  /// What was shown, or the resources that were written.
-  public var subjects: [String]
-  public var purpose: String?
-  /// The reason for which a restricted record was opened.
-  public var breakGlass: String?
-  /// Whether nobody could tell if the record was restricted.
-  public var isUnchecked: Bool
-
-  public var isRead: Bool { operation == Access.operation }
-
-  fileprivate init(_ record: RequestRecord, of patient: ResourceID, in nation: Nation) {
-    let isRead = record.operation == Access.operation
-    let told = isRead ? record.result : .null
-    request = record.request
-    at = record.clusterTime ?? record.at
-    operation = record.operation
-    agent = record.agent
-    self.patient = patient
-    self.nation = nation
-    subjects = isRead ? [told["shown"]?.string].compactMap(\.self) : record.writes.map(\.reference)
-    purpose = told["purpose"]?.string
-    breakGlass = told["break-glass"]?.string
-    isUnchecked = told["unchecked"] == true
-  }
-}
+import QuartetWire
 
 extension EncounterStore {
+  private static var accessesAtOnce: Int { 500 }
+  private static var badCursor: EncounterError {
+    EncounterError(.invalid, "the cursor is not one that this search has given")
+  }
+
   /// Lists who has read or written a person's data in all four nations, the latest first.
   ///
-  /// It covers merged records, and the records of calls that were linked to the person.
+  /// It covers merged records, others that are certainly the person's, and those of calls that were linked to them.
   ///
   /// - Parameter patient: the id ``Access/everybody`` stands for the reads of lists.
   public func accesses(to patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5))
     async throws(EncounterError) -> [RecordedAccess]
   {
-    let ids = patient.text == Access.everybody ? [patient] : try await recordIDs(of: patient, timeout)
-    let answers = try await inEachNation { (nation) async throws(QuartetError) in
-      var found: [RecordedAccess] = []
-      for id in ids { found += try await accesses(under: id, in: nation, limit: limit, timeout) }
-      return found
+    var query = AccessQuery(patient: patient)
+    query.kinds.remove(.refusal)
+    var all = AccessPage()
+    while all.accesses.count < limit {
+      let page = try await accesses(
+        matching: query, after: all.next, limit: limit - all.accesses.count, timeout: timeout)
+      all = AccessPage(accesses: all.accesses + page.accesses, next: page.next)
+      if page.next == nil { break }
     }
-    return Array(
-      try answers.all().flatMap(\.value).sorted { ($0.at, $0.request.hex) > ($1.at, $1.request.hex) }.prefix(limit))
+    return all.accesses
   }
 
-  private func recordIDs(of patient: ResourceID, _ timeout: Interval) async throws(EncounterError) -> [ResourceID] {
+  /// Returns a patient's entries latest first. Without a patient they come nation by nation, as they were stored.
+  package func accesses(
+    matching query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation] = [], timeout: Interval
+  ) async throws(EncounterError) -> AccessPage {
+    guard let patient = query.patient else {
+      return try await scanAccesses(query, after: cursor, limit: limit, without: silent, timeout)
+    }
+    var page = try await without(silent).listAccesses(of: patient, query, after: cursor, limit: limit, timeout)
+    // The index has a paper form under the time that the form states.
+    page.accesses.sort { ($0.at, $0.request.hex) > ($1.at, $1.request.hex) }
+    return page
+  }
+
+  package func access(_ request: Identifier, timeout: Interval) async throws(EncounterError) -> RecordedAccess? {
+    let answers = try await inEachNation { (nation) async throws(QuartetError) in
+      try await store(of: nation).get(Keys.request(request), options: ReadOptions(timeout: timeout)).value
+    }
+    let found = answers.heard.compactMap { access(in: $0.value, request, of: $0.nation) }
+    if found.isEmpty { _ = try answers.all() }
+    return found.first
+  }
+
+  // MARK: By patient
+
+  private func recordIDs(of patient: ResourceID, _ timeout: Interval) async throws(EncounterError) -> Set<ResourceID> {
+    guard patient.text != Access.everybody else { return [patient] }
     let located = try await read(R4.Patient.self, patient, includingHidden: true, timeout: timeout).id
-    var search = try await RecordSearch(self, located, scanning: []) { timeout }
-    var ids = Set(search.ids)
-    // A link may leave the record that was made with the call unmerged.
-    let calls = try await search.encounters(limit: .max).map(\.encounter)
-    ids.formUnion(try await RecordReader(self) { timeout }.callers(of: calls))
-    return ids.sorted()
+    let related = try await RecordSearch(self, located, withRelated: true, scanning: []) { timeout }.related
+    var ids: Set<ResourceID> = []
+    for person in [located] + related.filter(\.isCertain).map(\.record.id) {
+      var search = try await RecordSearch(self, person, scanning: []) { timeout }
+      // A link may leave the record that was made with the call unmerged.
+      let calls = try await search.encounters(limit: .max).map(\.encounter)
+      ids.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
+    }
+    return ids
   }
 
-  private func accesses(under patient: ResourceID, in nation: Nation, limit: Int, _ timeout: Interval)
-    async throws(QuartetError) -> [RecordedAccess]
-  {
-    let (keyspace, options) = (store(of: nation), ReadOptions(timeout: timeout))
-    var pages = keyspace.pages(
-      RangeQuery(range: Keys.audit(patient), reverse: true), size: min(limit, 500), options: options
-    )
-    .makeAsyncIterator()
-    var found: [RecordedAccess] = []
-    while found.count < limit, let page = try await pages.next() {
-      let requests = page.value.items.compactMap { Keys.request(ofAudit: $0.key) }
-      for (request, row) in zip(requests, try await keyspace.get(requests.map(Keys.request), options: options).value) {
-        guard let record = RequestRecord(row?.value?.bytes ?? [], request: request, home: nation),
-          record.patient == patient
-        else {
-          reportDamage(Keys.request(request), of: nation)
-          continue
+  /// The cursor is the end of the last index key that was looked at: a time and a request.
+  private func listAccesses(
+    of patient: ResourceID, _ query: AccessQuery, after cursor: String?, limit: Int, _ timeout: Interval
+  ) async throws(EncounterError) -> AccessPage {
+    if let cursor, cursor.wholeMatch(of: /\d{15}\/[0-9a-f]{32}/) == nil { throw Self.badCursor }
+    let ids = try await recordIDs(of: patient, timeout)
+    let clock = Deadline(timeout / 2)
+    var page = AccessPage(next: cursor)
+    repeat {
+      let lines = try await auditLines(of: ids, before: page.next, timeout)
+      var found: [Key: RecordedAccess] = [:]
+      for (nation, lines) in Dictionary(grouping: lines, by: \.nation) {
+        let read = try await accesses(at: lines.map(\.key), in: nation, timeout)
+        for line in lines where read[line.key] == nil {
+          reportDamage(Keys.request(ofAudit: line.key).map(Keys.request) ?? line.key, of: nation)
         }
-        found.append(RecordedAccess(record, of: patient, in: nation))
+        found.merge(read) { first, _ in first }
+      }
+      for line in lines {
+        if var access = found[line.key] {
+          if access.certificate == nil, !query.admitsReader(of: access) {
+            access.certificate = try await firstWriter(of: line.key, in: line.nation, timeout)
+          }
+          if query.admits(access) {
+            // One request may have a line in two nations, and a cursor cannot stand between them.
+            guard page.accesses.count < limit || line.cursor == page.next else { return page }
+            page.accesses.append(access)
+          }
+        }
+        page.next = line.cursor
+      }
+      if lines.count < Self.accessesAtOnce { page.next = nil }
+    } while page.next != nil && clock.left != nil
+    return page
+  }
+
+  private func auditLines(of ids: Set<ResourceID>, before cursor: String?, _ timeout: Interval)
+    async throws(EncounterError) -> [(cursor: String, key: Key, nation: Nation)]
+  {
+    let answers = try await inEachNation { (nation) async throws(QuartetError) in
+      var lines: [(cursor: String, key: Key, nation: Nation)] = []
+      for whole in ids.map(Keys.audit) {
+        let start = whole.start.bytes
+        let range = cursor.map { KeyRange(start: whole.start, end: Key(start + $0.utf8)) } ?? whole
+        var pages = store(of: nation).pages(
+          RangeQuery(range: range, reverse: true), size: Self.accessesAtOnce, options: ReadOptions(timeout: timeout)
+        ).makeAsyncIterator()
+        var keys: [Key] = []
+        while keys.count < Self.accessesAtOnce, let page = try await pages.next() {
+          keys += page.value.items.map(\.key)
+        }
+        lines += keys.map { (String(decoding: $0.bytes.dropFirst(start.count), as: UTF8.self), $0, nation) }
+      }
+      return lines
+    }
+    let lines = try answers.all().flatMap(\.value).sorted { $0.cursor > $1.cursor }
+    let last = lines.prefix(Self.accessesAtOnce).last?.cursor ?? ""
+    return lines.filter { $0.cursor >= last }
+  }
+
+  private func firstWriter(of key: Key, in nation: Nation, _ timeout: Interval) async throws(EncounterError) -> String?
+  {
+    try await reading { () async throws(QuartetError) in
+      try await rawStore(of: nation).history(key, options: ReadOptions(timeout: timeout)).value.items
+        .last?.stamp?.certificate
+    }
+  }
+
+  // MARK: By time
+
+  /// A keyspace keeps its rows in the order of their revisions, so the entries of all releases need no second index.
+  private func scanAccesses(
+    _ query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation], _ timeout: Interval
+  ) async throws(EncounterError) -> AccessPage {
+    let parts = cursor?.wholeMatch(of: /([a-z-]+)\.(\d{1,18})\.(\d{1,9})/)
+    guard let first = cursor == nil ? .england : parts.flatMap({ Nation(String($0.1)) }) else { throw Self.badCursor }
+    let (clock, options) = (Deadline(timeout / 2), ReadOptions(timeout: timeout))
+    var found: [RecordedAccess] = []
+    for nation in Nation.allCases.drop(while: { $0 != first }) where !silent.contains(nation) {
+      guard let source = rawStore(of: nation) as? any ChangeSource else {
+        throw EncounterError(.unavailable, "a search without a patient needs a quorum")
+      }
+      var changes = ChangeQuery(range: Keys.audits, after: .zero)
+      (changes.keysOnly, changes.takesCompacted, changes.limit) = (true, true, Self.accessesAtOnce)
+      if nation == first, let parts {
+        (changes.after, changes.skip) = (Revision(UInt64(parts.2) ?? 0), UInt32(parts.3) ?? 0)
+      } else if let from = query.from {
+        changes.after = try await reading { () async throws(QuartetError) in
+          try await source.lastRow(before: WallTime(milliseconds: from.milliseconds), options: options)?.revision
+            ?? .zero
+        }
+      }
+      while true {
+        let page = try await reading { () async throws(QuartetError) in
+          try await source.changes(changes, options: options).page
+        }
+        // A key rotation writes each row again. That copy counts once compaction has removed the first.
+        let rows = page.rows.filter { $0.version == 1 || $0.value != nil && $0.revision <= page.compacted }
+        let read = try await accesses(at: rows.map(\.key), in: nation, timeout)
+        for row in rows {
+          guard var access = read[row.key] else { continue }
+          if row.version == 1 { access.certificate = row.stamp?.certificate ?? access.certificate }
+          guard query.admits(access) else { continue }
+          guard found.count < limit else {
+            return AccessPage(accesses: found, next: "\(nation).\(row.revision.rawValue - 1).\(row.ordinal)")
+          }
+          found.append(access)
+        }
+        guard page.more else { break }
+        guard clock.left != nil else {
+          return AccessPage(accesses: found, next: "\(nation).\(page.through.rawValue).\(page.skip)")
+        }
+        (changes.after, changes.skip) = (page.through, page.skip)
+      }
+    }
+    return AccessPage(accesses: found)
+  }
+
+  // MARK: Records
+
+  private func accesses(at lines: [Key], in nation: Nation, _ timeout: Interval) async throws(EncounterError)
+    -> [Key: RecordedAccess]
+  {
+    let wanted = lines.compactMap { line in Keys.request(ofAudit: line).map { (line: line, request: $0) } }
+    let rows = try await RecordReader(self) { timeout }.rows(wanted.map { Keys.request($0.request) }, of: nation)
+    var found: [Key: RecordedAccess] = [:]
+    for ((line, request), row) in zip(wanted, rows) {
+      if let access = access(in: row, request, of: nation), Keys.audit(access.patient).contains(line) {
+        found[line] = access
       }
     }
     return found
   }
+
+  private func access(in row: KeyValue?, _ request: Identifier, of nation: Nation) -> RecordedAccess? {
+    guard let row else { return nil }
+    guard let record = RequestRecord(row.value?.bytes ?? [], request: request, home: nation) else {
+      reportDamage(row.key, of: nation)
+      return nil
+    }
+    return RecordedAccess(record, in: nation)
+  }
+}
+
+extension Stamp {
+  fileprivate var certificate: String? { writer.sender.isEmpty ? nil : writer.sender }
 }

@@ -1,73 +1,135 @@
 package import QuartetBase
 import QuartetJSON
 
-extension Access.Subject {
-  /// Returns the patient and the encounter that a resource names, the patient first.
-  package static func all(of version: StoredVersion) -> [Access.Subject] {
-    let (id, nation) = (version.name.id, version.name.id.home ?? .england)
-    if version.name.type == R4.Patient.type { return [.patient(id, near: nation)] }
-    let patient = PatientReference(in: version.json)?.record.map { Access.Subject.patient($0, near: nation) }
-    // A link gives an encounter another patient, and its parts may still name the earlier one.
-    let encounter = version.name.type == R4.Encounter.type ? id : version.json.encounterReferred
-    return [patient, encounter.map { .encounter($0, near: nation) }].compactMap(\.self)
+/// Whether a person's data is restricted.
+package enum Restriction: Hashable, Sendable {
+  case unrestricted
+  /// The records could not be read in time.
+  case unchecked
+  /// It names the records that have the label. A corrupt record counts too, or corrupting it would lift the guard.
+  case restricted(by: [ResourceID])
+
+  /// Returns the strictest.
+  package init(_ all: some Sequence<Restriction>) {
+    self = all.reduce(.unrestricted) { strictest, next in
+      switch (strictest, next) {
+      case (.restricted(let some), .restricted(let more)): .restricted(by: Set(some + more).sorted())
+      case (.restricted, _), (_, .unrestricted): strictest
+      default: next
+      }
+    }
   }
+
+  package var isRestricted: Bool { if case .restricted = self { true } else { false } }
 }
 
 extension EncounterStore {
-  private static var mergesMax: Int { 8 }
-  private static var oldCopyPatience: Interval { .milliseconds(250) }
-
-  /// Tells whose records are restricted. A subject is missing if its record could not be read in time.
-  package func restrictions(of subjects: Set<Access.Subject>, timeout: Interval) async -> [Access.Subject: Bool] {
+  /// Tells whose data is restricted, by a label on any record that is or may be that person's.
+  ///
+  /// Related records are looked for in a silent nation's last copy, so that its outage does not close everybody's
+  /// data. For the person's own record, an old copy can show a restriction, but not that there is none.
+  package func restrictions(of subjects: Set<Access.Subject>, timeout: Interval) async -> [Access.Subject: Restriction]
+  {
+    guard !subjects.isEmpty else { return [:] }
     let clock = Deadline(timeout)
-    return await withTaskGroup(of: (Access.Subject, Bool?).self) { group in
-      for subject in subjects { group.addTask { (subject, await verdict(on: subject, clock)) } }
-      return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+    let silent = (try? await silentNations(within: min(timeout / 2, .seconds(1)))) ?? Nation.allCases
+    let copies = without(silent, lastKnown: silent)
+    let named = await subjects.results { subject in
+      await copies.checking { (store) async throws(EncounterError) in try await store.records(of: subject, clock) }
+    }
+    // Many resources of an answer are one person's.
+    let labelled = await Set(
+      named.values.flatMap(\.records).map { Access.Subject.patient($0, near: $0.home ?? .england) }
+    )
+    .results { subject -> Restriction? in
+      guard case .patient(let id, let home) = subject else { return nil }
+      let found = await copies.checking { (store) async throws(EncounterError) in
+        try await store.restrictedRecords(relatedTo: id, clock)
+      }
+      guard found.records.isEmpty else { return .restricted(by: found.records) }
+      return Restriction([found.doubt, silent.contains(home) ? .unchecked : .unrestricted])
+    }
+    return named.mapValues { records, doubt in
+      Restriction([doubt] + records.map { labelled[.patient($0, near: $0.home ?? .england)] ?? .unchecked })
     }
   }
 
-  private func verdict(on subject: Access.Subject, _ clock: Deadline) async -> Bool? {
-    do { return try await isRestricted(subject, clock) } catch {
-      // A damaged record counts as restricted, so that damaging it cannot lift the guard.
-      guard error.mayPass else { return true }
+  /// Returns the open tasks of a call and of those that reopened it. A nation that does not answer is left out.
+  package func openTasks(of encounter: ResourceID, timeout: Interval) async -> [R4.Task] {
+    let clock = Deadline(timeout)
+    var (waiting, seen): ([ResourceID], Set<ResourceID>) = ([encounter], [encounter])
+    var tasks: [R4.Task] = []
+    while let call = waiting.popLast() {
+      let parts = await callParts(of: call, types: [R4.Task.type, R4.Encounter.type], clock).read
+      tasks += parts.compactMap { R4.Task(json: $0.json) }.filter { $0.status?.isOpen == true }
+      waiting += parts.filter { $0.type == R4.Encounter.type && seen.insert($0.id).inserted }.map(\.id)
     }
-    // An outage must not lift the guard either. An old copy can show a restriction, but not that there is none.
-    let known = try? await lastKnown(maxAge: AbsenceWatch.staleAgeMax) {
-      try await $0.isRestricted(subject, Deadline(Self.oldCopyPatience))
-    }
-    return known?.staleValue == true ? true : nil
+    return tasks
   }
 
-  private func isRestricted(_ subject: Access.Subject, _ clock: Deadline) async throws(EncounterError) -> Bool {
-    var next: ResourceID?
-    var nation = subject.nation
+  private func checking(_ search: (Self) async throws(EncounterError) -> [ResourceID]) async
+    -> (records: [ResourceID], doubt: Restriction)
+  {
+    let damage = DamageLog()
+    do {
+      let records = try await search(reportingDamage { damage.note($0) })
+      return (records, damage.rows.isEmpty ? .unrestricted : .restricted(by: []))
+    } catch {
+      return ([], error.code == .damaged ? .restricted(by: []) : .unchecked)
+    }
+  }
+
+  /// Returns the stored records that a subject stands for, with their homes.
+  private func records(of subject: Access.Subject, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
+    var reader = RecordReader(self) { clock.rest }
     switch subject {
-    case .everybody: return false
-    case .patient(let id, _): next = id
-    case .encounter(let id, _): next = try await nearest(R4.Encounter.self, id, &nation, clock)?.patient
+    case .everybody: return []
+    case .patient(let id, let nation):
+      return id.home != nil ? [id] : try await reader.patient(id, near: nation).map { [$0.id] } ?? []
+    case .encounter(let id, let nation):
+      guard let call = try await reader.find(R4.Encounter.type, id, near: nation) else { return [] }
+      let holders = try await holders(ofNumberIn: call.json, clock)
+      guard let patient = PatientReference(in: call.json)?.record else { return holders }
+      return try await records(of: .patient(patient, near: call.nation), clock) + holders
     }
-    for _ in 0..<Self.mergesMax {
-      guard let id = next, let patient = try await nearest(R4.Patient.self, id, &nation, clock) else { break }
-      if patient.alerts.contains(.restricted) { return true }
-      next = patient.replacedBy
-    }
-    return false
   }
 
-  /// Returns nil if no nation has the resource. A silent nation must not hide an imported one that is near.
-  private func nearest<Resource: R4Resource>(
-    _ type: Resource.Type, _ id: ResourceID, _ nation: inout Nation, _ clock: Deadline
-  ) async throws(EncounterError) -> Resource? {
-    for candidate in [ResourceID(id.text, at: id.home ?? nation), id.isMadeHere ? nil : ResourceID(id.text)] {
-      guard let candidate else { continue }
-      do throws(EncounterError) {
-        let found = try await read(type, candidate, includingHidden: true, timeout: clock.rest)
-        nation = found.nation
-        return found.resource
-      } catch {
-        guard error.code == .notFound else { throw error }
+  private func restrictedRecords(relatedTo id: ResourceID, _ clock: Deadline) async throws(EncounterError)
+    -> [ResourceID]
+  {
+    var reader = RecordReader(self) { clock.rest }
+    guard let record = try await reader.patient(id) else { return [] }
+    var people = [record]
+    // A link may leave the record that was made with a call unmerged. It still holds what the caller said.
+    if id.isMadeHere, let request = try await firstRequest(of: R4.Patient.type, id, clock) {
+      let call = ResourceID(home: record.nation, request: request, role: "encounter")
+      for other in try await records(of: .encounter(call, near: record.nation), clock) where other != id {
+        if let linked = try await reader.patient(other), record.identity.canDescribe(linked.identity) {
+          people.append(linked)
+        }
       }
     }
-    return nil
+    for person in people {
+      let survivor = try await reader.person(of: person)
+      if [person, survivor].contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
+      let search = try await RecordSearch(self, survivor.id, withRelated: true, scanning: []) { clock.rest }
+      let labelled = search.related.filter { $0.record.resource.alerts.contains(.restricted) }
+      if !labelled.isEmpty { return labelled.map(\.record.id) }
+    }
+    return []
+  }
+}
+
+extension R4.Patient {
+  /// Whether this version drops the label of `earlier`, or a detail by which records are related to that one.
+  package func mayLiftRestriction(of earlier: R4.Patient) -> Bool {
+    let hasLabel = earlier.alerts.contains(.restricted)
+    if hasLabel, !alerts.contains(.restricted), deniedAlerts.contains(.restricted) { return true }
+    let (old, new) = (earlier.demographics, demographics)
+    // A postcode relates records only if one of the other details is missing or differs, and people move.
+    let details: [KeyPath<Demographics, String?>] =
+      [\.given, \.family, \.birthDate, \.gender] + (hasLabel ? [] : [\.postcode])
+    return details.contains { old[keyPath: $0] != nil && old[keyPath: $0] != new[keyPath: $0] }
+      || !Set(earlier.numbers.map(\.number)).isSubset(of: numbers.map(\.number))
   }
 }

@@ -19,8 +19,8 @@ extension RecordEntry {
   func warning(_ code: EncounterWarning.Code, _ message: String) -> EncounterWarning {
     let record = code == .possibleAllergy ? ["\(R4.Patient.type)/\(owner)"] : []
     var warning = EncounterWarning(
-      code, message + (isHidden ? ". That record is restricted" : ""), about: [reference] + record)
-    if !isHidden { warning.name(substanceOf: resource.json, on: owner) }
+      code, message, about: [reference] + record)
+    warning.name(substanceOf: resource.json, on: owner)
     return warning
   }
 }

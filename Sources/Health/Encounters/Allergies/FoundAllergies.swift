@@ -25,6 +25,8 @@ package struct FoundAllergies: Sendable {
   var patient: ResourceID?
   var silent: [Nation] = []
 
+  /// The records on which the allergies and the other resources stand.
+  package var owners: Set<ResourceID> { Set((entries + others).map(\.owner)) }
   package var active: [JSONValue] { entries.filter(\.isCertain).map(\.resource.json) }
   package var possible: [EncounterWarning] { entries.filter { !$0.isCertain }.compactMap(\.possibleAllergyWarning) }
   package var possibleOthers: [JSONValue] { others.filter { !$0.isCertain }.map(\.resource.json) }

@@ -68,7 +68,7 @@ extension EncounterStore {
 }
 
 extension EncounterStore {
-  /// Gives the kept call a duplicate's danger, and names what else it lacks. Nobody knows which of two addresses or
+  /// Gives the kept call a duplicate's danger, and the rest as a note. Nobody knows which of two addresses or
   /// patients is right, so a person decides that.
   func compare(_ kept: ResourceID, withDuplicate duplicate: ResourceID, _ request: Request, _ clock: Deadline) async
     -> [EncounterWarning]
@@ -89,14 +89,18 @@ extension EncounterStore {
       let amended = try? await perform(AmendEncounter(other.id, scene: scene), as: step)
       (warnings, isDangerLeft) = (amended?.warnings ?? [], amended == nil)
     }
+    let isNoted = await note(own, on: other, request, Deadline(clock.rest / 2))
     let lacking = [
-      ("danger at the scene", isDangerLeft), ("address", own.place != nil && own.place != other.place),
+      ("danger at the scene", isDangerLeft),
+      ("address", own.place != nil && own.place.map(codeText) != other.place.map(codeText)),
       ("complaint", !["", other.call.json.complaint].contains(own.call.json.complaint)),
       ("telephone", own.call.telephone != nil && own.call.telephone != other.call.telephone),
       ("notes", !own.call.notes.isEmpty),
     ].filter(\.1).map(\.0)
     if !lacking.isEmpty {
-      let text = "the kept call lacks this one's \(lacking.joined(separator: ", ")): amend it with what is right"
+      let remark = isNoted && !isDangerLeft ? ", except in a note" : ""
+      let text =
+        "the kept call lacks this one's \(lacking.joined(separator: ", "))\(remark): amend it with what is right"
       warnings.append(EncounterWarning(.notMoved, text, about: about))
     }
     guard let patient = own.patient, patient.key != other.patient?.key else { return warnings }
@@ -111,8 +115,36 @@ extension EncounterStore {
     ]
   }
 
+  private typealias CallFacts = (
+    id: ResourceID, call: R4.Encounter, place: String?, patient: RecordReader<Store>.Record?
+  )
+
+  /// A restricted patient's details must not reach a call that anybody may read.
+  private func note(_ duplicate: CallFacts, on kept: CallFacts, _ request: Request, _ clock: Deadline) async -> Bool {
+    let isSamePatient = duplicate.patient?.key == kept.patient?.key
+    if !isSamePatient {
+      let subject = Access.Subject.encounter(duplicate.id, near: .england)
+      guard await restrictions(of: [subject], timeout: clock.rest / 2)[subject] == .unrestricted else { return false }
+    }
+    let contact = duplicate.patient?.resource.json["contact"]?[0]?["telecom"]?[0]?["value"]?.string
+    let patient = duplicate.patient.flatMap { !isSamePatient && $0.identity.isKnown ? $0.id : nil }
+    let texts =
+      [
+        duplicate.call.json.complaint,
+        duplicate.place.map(codeText) == kept.place.map(codeText) ? nil : duplicate.place,
+        duplicate.call.telephone ?? contact,
+        patient.map { "it names \(R4.Patient.type)/\($0), whose allergies this call may miss" },
+      ] + duplicate.call.notes.map(\.text)
+    let said = texts.compactMap { $0?.unlessBlank }.joined(separator: "; ")
+    guard !said.isEmpty else { return false }
+    let note = "From a duplicate call: " + said.shortened(to: AmendEncounter.textBytesMax - 100)
+    var step = request.step("note duplicate").within(clock)
+    step.isNew = false
+    return (try? await perform(AmendEncounter(kept.id, note: note), as: step)) != nil
+  }
+
   private func facts(of id: ResourceID, near nation: Nation?, _ clock: Deadline) async throws(EncounterError)
-    -> (id: ResourceID, call: R4.Encounter, place: String?, patient: RecordReader<Store>.Record?)
+    -> CallFacts
   {
     var reader = RecordReader(self) { clock.rest / 2 }
     reader.takesLastKnown = true
@@ -121,7 +153,7 @@ extension EncounterStore {
     else { throw .notFound(R4.Encounter.type, id) }
     var place: String?
     if let latest = call.latestPlace(among: await requests(of: stored.id, clock)) {
-      place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText.map(codeText)
+      place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText
     }
     guard let owner = try await reader.owner(of: stored) else { return (stored.id, call, place, nil) }
     return (stored.id, call, place, try await reader.patient(owner.id, near: owner.home))

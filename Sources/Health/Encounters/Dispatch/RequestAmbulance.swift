@@ -12,7 +12,7 @@ public struct RequestAmbulance: EncounterOperation {
   public var priority: Priority
   /// An empty one stands for the place that the call has already.
   public var location: R4.Location
-  /// What for: one open task for each.
+  /// What for: one open task for each. It is stored unencrypted, so it must say nothing about the patient.
   public var need: String
   /// From which the waiting counts; nil: the request's time. So it is if this lies ahead, or more than a day before.
   public var clockStart: Instant?

@@ -39,6 +39,8 @@ public struct DecisionView: Sendable {
   var warnings: [EncounterWarning] = []
   /// Records that may be the caller's. Their recent calls count as perhaps the caller's.
   var possibleRecords: [ResourceID] = []
+  /// Whether the request takes the label of a restricted patient away. The access log shows that.
+  var liftsRestriction = false
   /// For the audit.
   var patient: ResourceID?
   var encounter: ResourceID?

@@ -121,7 +121,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   /// The patient on whose record ``substance`` stands.
   package var owner = Uncompared<ResourceID>()
 
-  /// The ``substance`` of an allergy that cannot be read, or is on a restricted record.
+  /// The ``substance`` of an allergy that cannot be read, or that a search must not show.
   package static let withheldSubstance = "not shown"
 
   init(_ code: Code, _ message: String, about: [String] = []) {

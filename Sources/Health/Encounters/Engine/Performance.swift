@@ -221,6 +221,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     record.clusterTime = view.request.clusterTime
     record.sortedArguments = sortedArguments
     record.warnings = view.warnings
+    record.liftsRestriction = view.liftsRestriction
     record.isFromPaper = view.request.isFromPaper
     if let time = view.request.clusterTime, abs(time.milliseconds - view.request.at.milliseconds) >= 1_000 {
       record.statedTime = view.request.at

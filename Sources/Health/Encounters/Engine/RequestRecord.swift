@@ -21,6 +21,7 @@ struct RequestRecord: Hashable {
   /// What the caller's clock showed, or the paper form said, where that is another time than ``clusterTime``.
   var statedTime: Instant?
   var isFromPaper = false
+  var liftsRestriction = false
   var warnings: [EncounterWarning] = []
   var patient: ResourceID?
   var encounter: ResourceID?
@@ -37,6 +38,7 @@ struct RequestRecord: Hashable {
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
       "paper": isFromPaper ? true : nil, "warnings": warnings.isEmpty ? nil : .array(warnings.map(\.recorded)),
+      "lifts": liftsRestriction ? true : nil,
       "undone": undone.map { .integer($0) }, "sorted": sortedArguments.map { .string($0) },
     ]).serialized()
   }
@@ -79,6 +81,7 @@ struct RequestRecord: Hashable {
     clusterTime = json["cluster"]?.int64.flatMap { Instant(milliseconds: $0) }
     statedTime = json["stated"]?.int64.flatMap { Instant(milliseconds: $0) }
     sortedArguments = json["sorted"]?.string
+    liftsRestriction = json["lifts"] == true
     undone = json["undone"]?.uint64
     isFromPaper = json["paper"]?.bool ?? false
     warnings = (json["warnings"]?.array ?? []).compactMap { EncounterWarning($0) }

@@ -58,6 +58,7 @@ enum Keys {
   static func audit(_ patient: ResourceID, _ at: Instant, _ request: Identifier) -> Key {
     Key("ix/au/pat/\(patient)/\(at.sortText)/\(request.hex)")
   }
+  static let audits = KeyRange(prefix: Key("ix/au/pat/"))
   static func audit(_ patient: ResourceID) -> KeyRange { KeyRange(prefix: Key("ix/au/pat/\(patient)/")) }
 
   // MARK: Of which there is one

@@ -48,6 +48,7 @@ extension DecisionView {
       next.setReplaces(replaced, true)
     }
     let kept = next.takeAlerts(from: earlier, except: patient.deniedAlerts)
+    if earlier.alerts(missingIn: next).contains(.restricted) { liftsRestriction = true }
     for alert in [PatientAlert.deceased, .restricted]
     where earlier.alerts.contains(alert) && !patient.alerts.contains(alert) {
       let denial = alert == .deceased ? "'deceasedBoolean: false'" : "the label N in 'meta.security'"

@@ -6,22 +6,80 @@ import QuartetRights
 import QuartetWire
 import Synchronization
 
-extension Search.Question {
-  /// Returns the entries of `AuditEvent?patient=`, the latest first.
-  func auditEvents() async throws -> [JSONValue] {
-    // Every desk may read the rows, because it writes them. Who has looked is still not every desk's business.
-    let everything = AccessRules.Act.read(.range(RangeQuery(range: .all)))
-    for nation in Nation.allCases {
-      if let refusal = reader.ledger.pass?.refusal(of: everything, in: "\(nation)") { throw refusal }
+/// Serves the access log. It holds nothing of a record, so to read it is neither guarded nor logged.
+struct AuditEvents {
+  let reader: Reader
+
+  static let type: String = "AuditEvent"
+  fileprivate static let reasons: String = "http://terminology.hl7.org/CodeSystem/v3-ActReason"
+  private static let actions: [String: Set<AccessQuery.Kind>] = ["R": [.read, .refusal], "E": [.write]]
+  private static let outcomes: [String: Set<AccessQuery.Kind>] = ["0": [.read, .write], "4": [.refusal]]
+
+  static var search: Search {
+    func optional(_ name: String, _ kind: String, _ form: String, most: Int = 1) -> Search.Parameter {
+      Search.Parameter(name: name, kind: kind, form: form, times: 0...most)
     }
-    var patient = try? value { Notation.reference($0, to: R4.Patient.type, base: reader.base) }
-    if patient?.text != Access.everybody { patient = try await reference(to: R4.Patient.type) }
-    guard let patient else { return [] }
-    // The list holds nothing of the record, so it is neither guarded nor a read of it.
-    reader.ledger.facts.withLock { $0.disclosure.asked = nil }
-    return try await store.accesses(to: patient, limit: limit, timeout: timeout).map {
-      ["fullUrl": .string("urn:uuid:\($0.request)"), "resource": $0.auditEvent, "search": ["mode": "match"]]
+    var search = Search(
+      type, optional("patient", "reference", "Patient/ID or SYSTEM|NUMBER"),
+      optional("agent", "special", "USER, PRINCIPAL or SUPPLIER"),
+      optional("date", "date", "DATE, also behind ge, gt, le or lt", most: 2), optional("purpose", "token", "BTG"),
+      optional("action", "token", "R or E"), optional("outcome", "token", "0 or 4"),
+      optional("_cursor", "special", "what the link 'next' gives")
+    ) { _ in [] }
+    search.make = { try await AuditEvents(reader: $0.reader).answer($0, $1) }
+    return search
+  }
+
+  /// Every desk may read the rows, because it writes them. Who has looked is still not every desk's business.
+  private var refusal: Problem? {
+    Nation.allCases.lazy.compactMap {
+      reader.ledger.pass?.refusal(of: .read(.range(RangeQuery(range: .all))), in: "\($0)")
+    }.first
+  }
+
+  /// Returns nil unless the id is that of an entry which the caller may see. An imported event may have it too.
+  func event(_ id: ResourceID) async throws -> JSONValue? {
+    guard refusal == nil, let request = Identifier(id.text) else { return nil }
+    return try await reader.unpinned.access(request, timeout: reader.timeout)?.auditEvent
+  }
+
+  private func query(of question: Search.Question) async throws -> AccessQuery {
+    var query = AccessQuery()
+    if let text = try question.optional("patient", \.self) {
+      query.patient = Notation.reference(text, to: R4.Patient.type, base: reader.base)
+      if query.patient?.text != Access.everybody { query.patient = try await question.reference(to: R4.Patient.type) }
+      reader.ledger.facts.withLock { $0.disclosure.asked = nil }
     }
+    query.reader = try question.optional("agent") { String($0.trimmingPrefix("|")) }
+    let dates = try question.all("date") { SearchDate($0) }
+    (query.from, query.before) = (dates.compactMap(\.from).max(), dates.compactMap(\.before).min())
+    query.isBreakGlass =
+      try question.optional("purpose") { $0.trimmingPrefix(Self.reasons + "|") == "BTG" ? true : nil } ?? false
+    for (name, kinds) in [("action", Self.actions), ("outcome", Self.outcomes)] {
+      if let wanted = try question.optional(name, { kinds[$0] }) { query.kinds.formIntersection(wanted) }
+    }
+    return query
+  }
+
+  private func answer(_ question: Search.Question, _ page: Page) async throws -> Reader.Answer {
+    if let refusal { throw refusal }
+    let (query, cursor) = (try await query(of: question), try question.optional("_cursor", \.self))
+    let store = reader.unpinned.reportingDamage { [damage = reader.ledger.damage] in damage.note($0) }
+    func read(_ limit: Int, after cursor: String?) async throws -> AccessPage {
+      try await store.accesses(
+        matching: query, after: cursor, limit: min(limit, Page.rowsMax), without: reader.silent, timeout: reader.timeout
+      )
+    }
+    // The links of earlier releases have an offset.
+    let found = try await read(page.offset + page.count, after: cursor)
+    let whole = page.isCounted ? try await read(Page.rowsMax, after: nil) : cursor == nil ? found : nil
+    if page.count == 0, whole?.next != nil { throw Problem.tooMuch("there are too many to count: follow the pages") }
+    let entries = found.accesses.dropFirst(page.offset).map { access -> JSONValue in
+      ["fullUrl": .string("urn:uuid:\(access.request)"), "resource": access.auditEvent, "search": ["mode": "match"]]
+    }
+    return page.bundle(
+      "searchset", entries + reader.outcomeEntries(), total: whole?.next == nil ? whole?.accesses.count : nil,
+      next: found.next.map { ("_cursor", $0) }, by: reader)
   }
 }
 
@@ -29,7 +87,7 @@ extension RecordedAccess {
   fileprivate var auditEvent: JSONValue {
     let emergency: JSONValue? = breakGlass.map {
       [
-        "coding": [["system": "http://terminology.hl7.org/CodeSystem/v3-ActReason", "code": "BTG"]],
+        "coding": [["system": .string(AuditEvents.reasons), "code": "BTG"]],
         "text": .string($0),
       ]
     }
@@ -40,11 +98,17 @@ extension RecordedAccess {
       "who": filled(agent.user).map { ["identifier": ["value": $0]] },
       "requestor": true,
     ])
-    let others = [("organisation", agent.organisation), ("software", agent.software)].compactMap { kind, name in
+    let others = [
+      ("organisation", agent.organisation), ("software", agent.software), ("certificate", certificate ?? ""),
+    ].compactMap { kind, name in
       filled(name).map { name -> JSONValue in
         ["type": ["text": .string(kind)], "who": ["identifier": ["value": name]], "requestor": false]
       }
     }
+    let period: JSONValue = ["start": .string("\(at)"), "end": .string("\(at.adding(seconds: Access.repeatSeconds))")]
+    var remark: String?
+    if isUnchecked { remark = "It could not be checked whether the record is restricted." }
+    if liftsRestriction { remark = "The restriction was lifted." }
     let person: [JSONValue] =
       patient.text == Access.everybody ? [] : [["what": ["reference": .string("\(R4.Patient.type)/\(patient)")]]]
     return .object(present: [
@@ -52,8 +116,10 @@ extension RecordedAccess {
       "type": [
         "system": "http://dicom.nema.org/resources/ontology/DCM", "code": "110110", "display": "Patient Record",
       ],
-      "subtype": [.coding("operation", operation)], "action": isRead ? "R" : "E", "recorded": .string("\(at)"),
-      "outcome": "0", "outcomeDesc": isUnchecked ? "It could not be checked whether the record is restricted." : nil,
+      "subtype": [.coding("operation", operation)], "action": isRead || isRefused ? "R" : "E",
+      "recorded": .string("\(at)"),
+      "period": isRead || isRefused ? period : Optional.none, "outcome": isRefused ? "4" : "0",
+      "outcomeDesc": .text(remark),
       "purposeOfEvent": .list(purposes), "agent": .array([user] + others),
       "source": ["site": .string("\(nation)"), "observer": ["display": "Quartet"]],
       "entity": .list(person + subjects.map { ["description": .string($0)] }),

@@ -1,142 +1,160 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
-import QuartetIdentifiers
 import QuartetJSON
 
-/// What one answer tells about people. Every read passes through this before it is sent.
+/// What one FHIR answer tells about people. Every stored resource passes through this before it is sent.
 struct Disclosure: Sendable {
+  /// A service's list of many people, such as a queue.
+  struct List: Sendable {
+    let name: String
+    let type: String
+    let nation: Nation
+
+    /// A queue is polled all day, so it is logged as a whole.
+    var isQueue: Bool { [R4.Task.type, R4.Communication.type].contains(type) }
+  }
+
+  private struct Item {
+    let version: StoredVersion
+    /// Nil if nobody can tell whose it is.
+    var subjects: [Access.Subject]?
+    var restriction: Restriction = .unrestricted
+  }
+
   /// The resources in the answer.
   var shown: [StoredVersion] = []
   /// The patient or encounter that a search names. Even an empty answer tells something about it.
   var asked: Access.Subject?
   /// Those whose resources a search has narrowed by their content. What is left of them tells that content.
   var narrowed: Set<Access.Subject> = []
-  /// A list of many people, such as a queue, is recorded once and never guarded. Patients that it includes are.
-  var list: (name: String, nation: Nation)?
-
-  private static let label: JSONValue = [
-    "system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R", "display": "restricted",
-  ]
-  private static let advice: String = "give your reason in 'X-Break-Glass'. It is recorded with your name"
-  static let refusal: Problem = Problem(.forbidden, "restricted", "the patient's record is restricted: \(advice)")
+  var list: List?
+  /// Whether the answer shows an earlier moment, at which a task was open that may have ended since.
+  var isOfPast: Bool = false
 
   /// Returns the answer as the caller may see it, and records that.
   ///
   /// - Parameter store: it has the server's own rights, and is as fresh as the answer.
-  func apply(to answer: JSONValue, of call: Call, in store: GuardedStore) async throws(Problem) -> JSONValue {
+  func apply(to answer: JSONValue, of call: Call, in store: GuardedStore) async throws -> JSONValue {
     guard let oversight = call.oversight else { return answer }
-    let personal = shown.filter { list == nil || $0.name.type == R4.Patient.type }
-    var subjects = personal.map { Access.Subject.all(of: $0) + [asked].compactMap(\.self) }
-    if oversight.guardsRestricted, asked == nil {
-      let numbers = personal.map { PatientReference(in: $0.json)?.number }
-      let holders = await Self.holders(of: Set(numbers.compactMap(\.self)), in: store)
-      for (place, number) in numbers.enumerated() { subjects[place] += number.flatMap { holders[$0] } ?? [] }
+    let work = try await work(of: call, in: store)
+    let personal = shown.filter { list?.isQueue != true || !work.contains($0.name.reference) }
+    var items = await zip(personal, store.subjects(of: personal, timeout: call.timeout)).map { version, subjects in
+      Item(version: version, subjects: asked.map { (subjects ?? []) + [$0] } ?? subjects)
     }
+    let guarded = items.indices.filter { call.isGuarded && !work.contains(items[$0].version.name.reference) }
     // A long record must not use up the time for the check.
-    let narrowed = narrowed.isEmpty ? [] : asked.map { [$0] } ?? narrowed
-    let judged = Set(subjects.joined()).union(list == nil ? narrowed : []).union([asked].compactMap(\.self))
-    let restrictions =
-      oversight.guardsRestricted ? await store.restrictions(of: judged, timeout: Oversight.patience) : [:]
-    let isClosed = { (subject: Access.Subject) in restrictions[subject] == true && call.breakGlass == nil }
-    if list == nil, narrowed.contains(where: isClosed) { throw Self.refusal }
+    let narrowed = list != nil || narrowed.isEmpty ? [] : asked.map { [$0] } ?? Array(narrowed)
+    let subjects = guarded.flatMap { items[$0].subjects ?? [] } + narrowed + [asked].compactMap(\.self)
+    let clearance = await Clearance(for: call, about: Set(subjects), in: store, timeout: call.timeout)
+    for index in guarded { items[index].restriction = await restriction(of: items[index], clearance, call, store) }
+    // An imported place may not tell whose it is, so one that comes along may be that of any entry.
+    let strictest = Restriction(items.map(\.restriction))
+    for index in guarded where items[index].version.name.type == R4.Location.type && items[index].subjects == [] {
+      items[index].restriction = strictest
+    }
 
-    func access(_ subjects: [Access.Subject], _ name: String) throws(Problem) -> Access {
-      var access = try call.access(to: subjects[0], shown: name)
-      if subjects.contains(where: { restrictions[$0] == true }) { access.breakGlass = call.breakGlass }
-      access.isUnchecked = oversight.guardsRestricted && subjects.contains { restrictions[$0] == nil }
-      return access
-    }
-    var accesses: [Access] = []
-    var closed: Set<String> = []
-    if let list { accesses.append(try call.access(to: .everybody(list.nation), shown: list.name)) }
-    // A place names nobody, so one that comes along may be that of any closed entry.
-    let closesPlaces = subjects.joined().contains(where: isClosed)
-    for (version, subjects) in zip(personal, subjects) {
-      if subjects.contains(where: isClosed) || closesPlaces && version.name.type == R4.Location.type {
-        closed.insert(version.name.reference)
-      } else if !subjects.isEmpty {
-        accesses.append(try access(subjects, version.name.reference))
-      } else if version.name.type == R4.Location.type || PatientReference(in: version.json) != nil {
-        // It is somebody's, but names no record.
-        accesses.append(
-          try call.access(to: .everybody(version.name.id.home ?? .england), shown: version.name.reference))
-      }
-    }
-    if let asked, personal.isEmpty, !isClosed(asked) {
-      accesses.append(try access([asked], "a search without entries"))
-    }
-    guard closed.isEmpty || answer["type"] == "searchset" && answer["id"] == nil else { throw Self.refusal }
-    await oversight.record(accesses)
-    return closed.isEmpty ? answer : Self.masking(closed, in: answer)
+    let isSearch = answer["type"] == "searchset" && answer["id"] == nil
+    let ofWhole = isSearch ? clearance.restriction(of: narrowed) : strictest
+    if list == nil, call.breakGlass == nil { clearance.noteRefusal(Restriction([ofWhole, strictest])) }
+    if let refusal = clearance.refusal(ofWhole) { throw refusal }
+    await oversight.record(
+      try accesses(for: items.filter { clearance.refusal($0.restriction) == nil }, clearance, call))
+    let withheld = items.filter { clearance.refusal($0.restriction) != nil }
+    return answer.masking(
+      Dictionary(withheld.map { ($0.version.name.reference, $0.restriction) }) { first, _ in first })
   }
 
-  /// An imported resource may name its patient by a number alone.
-  private static func holders(of numbers: Set<PatientNumber>, in store: GuardedStore) async -> [PatientNumber: [Access
-    .Subject]]
+  // MARK: Work in hand
+
+  /// Returns what the caller needs for its work, whoever the patient is: open tasks with their requests and places,
+  /// and the orders and messages on a service's list. No check can delay or withhold these.
+  private func work(of call: Call, in store: GuardedStore) async throws -> Set<String> {
+    guard call.isGuarded else { return Set(shown.filter { !Self.describesPerson($0.name.type) }.map(\.name.reference)) }
+    func isWorked(_ version: StoredVersion) -> Bool {
+      call.pass?.works(on: version.name.type, in: version.name.id.home ?? .england) ?? true
+    }
+    if let list, list.type != R4.Task.type, !Self.describesPerson(list.type) {
+      return Set(shown.filter { $0.name.type == list.type && isWorked($0) }.map(\.name.reference))
+    }
+    var tasks = shown.filter { $0.name.type == R4.Task.type && isWorked($0) }
+    if isOfPast { tasks = try await store.current(tasks.map { ($0.name.type, $0.name.id) }, timeout: call.timeout) }
+    let open = Set(tasks.filter { R4.Task(json: $0.json)?.status?.isOpen == true }.map(\.name.reference))
+    return [R4.ServiceRequest.type, R4.Location.type].reduce(open) { known, type in
+      let named = shown.filter { known.contains($0.name.reference) }.flatMap(\.json.references)
+      return known.union(named.compactMap { Notation.reference($0, to: type, base: call.base) }.map { "\(type)/\($0)" })
+    }
+  }
+
+  private static func describesPerson(_ type: String) -> Bool { [R4.Patient.type, R4.Encounter.type].contains(type) }
+
+  private func restriction(of item: Item, _ clearance: Clearance, _ call: Call, _ store: GuardedStore) async
+    -> Restriction
   {
-    await withTaskGroup(of: (PatientNumber, PatientsFound?).self) { group in
-      for number in numbers {
-        group.addTask { (number, try? await store.findPatients(number, timeout: Oversight.patience)) }
+    let (name, json) = (item.version.name, item.version.json)
+    let restriction = clearance.restriction(of: item.subjects)
+    // A label in the answer itself needs no check that could fail.
+    if ([json] + json.elements("contained")).contains(where: {
+      R4.Patient(json: $0)?.alerts.contains(.restricted) == true
+    }) {
+      return Restriction([restriction, .restricted(by: [])])
+    }
+    guard restriction != .unrestricted, [R4.ServiceRequest.type, R4.Location.type].contains(name.type) else {
+      return restriction
+    }
+    // A dispatch system may follow an open task's references one by one.
+    for case .encounter(let id, let nation) in item.subjects ?? [] {
+      for task in await store.openTasks(of: ResourceID(id.text, at: nation) ?? id, timeout: call.timeout)
+      where name.type == R4.Location.type ? task.kind == .dispatch : task.focus == name.id {
+        if call.pass?.works(on: R4.Task.type, in: task.id?.home ?? nation) ?? true { return .unrestricted }
       }
-      return await group.reduce(into: [:]) { $0[$1.0] = $1.1?.patients.map { .patient($0.patient, near: .england) } }
     }
+    return restriction
   }
 
-  private static func masking(_ names: Set<String>, in bundle: JSONValue) -> JSONValue {
-    var entries = bundle.elements("entry").map { entry in
-      guard let resource = entry["resource"],
-        names.contains("\(resource["resourceType"]?.string ?? "")/\(resource["id"]?.string ?? "")")
-      else { return entry }
-      // The grade and the score of a match would confirm guessed details.
-      return JSONValue.object(present: [
-        "fullUrl": entry["fullUrl"], "resource": masked(resource),
-        "search": .object(present: ["mode": entry["search"]?["mode"]]),
-      ])
+  // MARK: The log
+
+  private func accesses(for items: [Item], _ clearance: Clearance, _ call: Call) throws(Problem) -> [Access] {
+    var accesses: [Access] = []
+    if let list { accesses.append(try call.access(to: .everybody(list.nation), shown: list.name)) }
+    if let asked, shown.isEmpty, case let restriction = clearance.restriction(of: [asked]),
+      clearance.refusal(restriction) == nil
+    {
+      accesses += try clearance.accesses(to: [asked], restriction, shown: "a search without entries")
     }
-    let issue = JSONValue.warning("suppressed", code: "restricted", "some entries are restricted: \(advice)")
-    entries.append([
-      "fullUrl": .string("urn:uuid:\(Identifier.random())"),
-      "resource": ["resourceType": "OperationOutcome", "issue": [issue]], "search": ["mode": "outcome"],
-    ])
-    var bundle = bundle
-    bundle.setMember("entry", to: .array(entries))
-    return bundle
+    let logged = items.filter {
+      list?.isQueue != true || $0.version.name.type == R4.Patient.type || $0.restriction != .unrestricted
+    }
+    for (owner, items) in Dictionary(grouping: logged, by: { asked ?? $0.subjects?.first }) {
+      var (items, subjects) = (items, items.flatMap { $0.subjects ?? [] })
+      if owner == nil {
+        // These may be somebody's, but name no record.
+        items = items.filter {
+          $0.version.name.type == R4.Location.type || PatientReference(in: $0.version.json) != nil
+        }
+        subjects = items.map { .everybody($0.version.name.id.home ?? .england) }
+      }
+      let names = items.map(\.version.name)
+      accesses += try clearance.accesses(
+        to: subjects, Restriction(items.map(\.restriction)), shown: Self.summary(of: names),
+        types: Set(names.map(\.type)))
+    }
+    return accesses
   }
 
-  static func masked(_ resource: JSONValue) -> JSONValue {
-    .object(present: ["resourceType": resource["resourceType"], "id": resource["id"], "meta": ["security": [label]]])
+  /// An entry of the log has room for only a few ids.
+  private static func summary(of names: [VersionedID]) -> String {
+    let references = Set(names.map(\.reference)).sorted()
+    let counts = Dictionary(grouping: names, by: \.type).sorted { $0.key < $1.key }.map { "\($1.count) \($0)" }
+    return (references.count <= 3 ? references : counts).joined(separator: ", ")
   }
 }
 
 extension Call {
-  /// Returns warnings as the caller may see them. To be told a substance is a read of that allergy.
-  func disclosing(_ warnings: [EncounterWarning]) async -> [EncounterWarning] {
-    let subjects = warnings.map { $0.owner.value.map { Access.Subject.patient($0, near: .england) } }
-    let named = Set(subjects.compactMap(\.self))
-    guard let oversight, !named.isEmpty else { return warnings }
-    let restrictions =
-      oversight.guardsRestricted ? await cluster.restrictions(of: named, timeout: Oversight.patience) : [:]
-    var warnings = warnings
-    var accesses: [Access] = []
-    for case (let place, let subject?) in subjects.enumerated() {
-      guard restrictions[subject] != true || breakGlass != nil,
-        var access = try? access(to: subject, shown: warnings[place].about.first ?? "")
-      else {
-        warnings[place].substance = EncounterWarning.withheldSubstance
-        continue
-      }
-      if restrictions[subject] == true { access.breakGlass = breakGlass }
-      access.isUnchecked = oversight.guardsRestricted && restrictions[subject] == nil
-      accesses.append(access)
-    }
-    await oversight.record(accesses)
-    return warnings
-  }
-
   /// Returns a resource that a write has found and not made. To be shown it is a read.
   func disclosing(_ version: StoredVersion) async -> JSONValue {
-    let whole = try? await Disclosure(shown: [version]).apply(to: version.served, of: self, in: cluster)
-    return whole ?? Disclosure.masked(version.json)
+    do { return try await Disclosure(shown: [version]).apply(to: version.served, of: self, in: cluster) } catch {
+      return version.json.masked(for: Problem(error).status == .forbidden ? .restricted(by: []) : .unchecked)
+    }
   }
 }

@@ -10,11 +10,20 @@ final class Oversight: Sendable {
   let log: AccessLog<GuardedKeyspace>
   let guardsRestricted: Bool
   private let openings: Atomic<Int> = Atomic(0)
+  private let refusals: Mutex<(since: ContinuousClock.Instant, count: Int)> = Mutex((.now, 0))
+  private let server: Principal?
+  private let report: @Sendable (String) -> Void
 
-  /// Neither the check nor the record of a broken glass holds up an answer for longer.
+  private static let refusalsPerMinuteMax: Int = 120
+  /// Neither the check nor the record of a broken glass holds up its answer for longer.
   static let patience: Interval = .seconds(1)
 
-  init(_ cluster: GuardedStore, guardsRestricted: Bool) {
+  init(
+    _ cluster: GuardedStore, guardsRestricted: Bool, server: Principal? = nil,
+    report: @escaping @Sendable (String) -> Void = { _ in }
+  ) {
+    self.server = server
+    self.report = report
     log = AccessLog(cluster)
     self.guardsRestricted = guardsRestricted
   }
@@ -24,17 +33,44 @@ final class Oversight: Sendable {
 
   /// Notes the accesses. Those with a reason are stored before this returns, if their nation answers.
   func record(_ accesses: [Access]) async {
-    let opened = accesses.filter { log.note($0) && $0.breakGlass != nil }
+    let opened = accesses.filter { note($0) && $0.breakGlass != nil }
     guard !opened.isEmpty else { return }
     openings.add(opened.count, ordering: .relaxed)
     // What is not stored by then goes on waiting.
     try? await log.flush(Array(Set(opened.map(\.subject.nation))), timeout: Self.patience)
   }
+
+  /// Logs a caller and cause once in ten minutes. Nothing of the request counts, so a caller cannot flood the log.
+  func noteRefusal(of caller: Principal?, _ cause: String, to subject: Access.Subject = .everybody(.england)) {
+    let name = caller?.description ?? "unidentified"
+    var access = Access(
+      to: subject, by: Agent(user: name, role: "", organisation: "", software: name), shown: "refused: \(cause)")
+    access.isRefused = true
+    let count: Int? = refusals.withLock { refusals in
+      if .now - refusals.since > .seconds(60) { refusals = (.now, 0) }
+      guard refusals.count < Self.refusalsPerMinuteMax, note(access) else { return nil }
+      refusals.count += 1
+      return refusals.count
+    }
+    if count != nil { report("refused \(name): \(cause)") }
+    if count == Self.refusalsPerMinuteMax { report("further refusals in this minute are not logged") }
+  }
+
+  func noteRefusal(in response: HTTPResponse, of caller: @autoclosure () -> Principal?) {
+    if response.status == .unauthorized { noteRefusal(of: caller(), "no valid certificate or token (401)") }
+    if response.status == .forbidden { noteRefusal(of: caller(), "not permitted (403)") }
+  }
+
+  private func note(_ access: Access) -> Bool {
+    var access = access
+    access.certificate = server?.description
+    return log.note(access)
+  }
 }
 
 extension Call {
   /// The reason for which the caller may see restricted records. It is nil unless those are guarded.
-  var breakGlass: String? { oversight?.guardsRestricted == true ? text(ofHeader: "x-break-glass") : nil }
+  var breakGlass: String? { isGuarded ? text(ofHeader: "x-break-glass") : nil }
 
   func access(to subject: Access.Subject, shown: String) throws(Problem) -> Access {
     Access(to: subject, by: try agent(), shown: shown, purpose: text(ofHeader: "x-purpose") ?? "")

@@ -26,18 +26,21 @@ final class Board: Sendable {
   private static let servicesMax: Int = 64
 
   private let cluster: EncounterStore<Keyspace>
+  private let isGuarded: Bool
   private let troubles: StoreTroubles
   private let status: @Sendable () async -> JSONValue
   private let isolatedSuppliers: @Sendable () -> [String]
   private let state = Mutex(State())
 
   init(
-    cluster: EncounterStore<Keyspace>, troubles: StoreTroubles, status: @escaping @Sendable () async -> JSONValue,
+    cluster: EncounterStore<Keyspace>, isGuarded: Bool, troubles: StoreTroubles,
+    status: @escaping @Sendable () async -> JSONValue,
     isolatedSuppliers: @escaping @Sendable () -> [String]
   ) {
     self.isolatedSuppliers = isolatedSuppliers
     self.cluster = cluster
     self.troubles = troubles
+    self.isGuarded = isGuarded
     self.status = status
   }
 
@@ -45,32 +48,17 @@ final class Board: Sendable {
 
   func close() { for viewer in state.withLock({ $0.viewers.values }) { viewer.views.finish() } }
 
-  /// - Parameter admit: proves the caller again, for each event.
-  func answer(_ name: String, _ call: Call, admit: @escaping @Sendable () throws -> Pass?) async throws -> HTTPResponse
-  {
-    switch name {
-    case "cluster":
-      if let refusal = call.pass?.refusal(of: .seeStatus, in: "") { throw refusal }
-      return .json(await status())
-    case "queues": return .json(await Self.queues(call))
-    case "call":
-      guard let task = try call.query().first(where: { $0.name == "task" }).flatMap({ ResourceID($0.value) }) else {
-        throw Problem.badRequest("'task' takes the id of a task")
-      }
-      let nation = try call.query().first { $0.name == "nation" }.flatMap { Nation($0.value) }
-      return .json(try await CallDetails(call).json(of: task, near: nation))
-    case "events":
-      guard
-        let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
-      else {
-        throw Problem.badRequest("'service' takes NATION/ODS, as england/RX6")
-      }
-      let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
-      let response = try events(of: service, for: call.pass?.caller.principal, admit)
-      await call.oversight?.record([access])
-      return response
-    default: throw Problem.notFound("the board is at /board")
+  func status(_ call: Call) async throws -> JSONValue {
+    if let refusal = call.pass?.refusal(of: .seeStatus, in: "") { throw refusal }
+    return await status()
+  }
+
+  static func details(_ call: Call) async throws -> JSONValue {
+    guard let task = try call.query().first(where: { $0.name == "task" }).flatMap({ ResourceID($0.value) }) else {
+      throw Problem.badRequest("'task' takes the id of a task")
     }
+    let nation = try call.query().first { $0.name == "nation" }.flatMap { Nation($0.value) }
+    return try await CallDetails(call).json(of: task, near: nation)
   }
 
   static func queues(_ call: Call) async -> JSONValue {
@@ -108,21 +96,28 @@ final class Board: Sendable {
           guard await stream.send(try await feed.event(for: view, as: try admit())) else { return }
         }
       } catch {
-        _ = await stream.send(TaskFeed.event("end", Problem(error).response.body))
+        let response = Problem(error).response
+        call.oversight?.noteRefusal(in: response, of: call.pass?.caller.principal)
+        _ = await stream.send(TaskFeed.event("end", response.body))
       }
     }
   }
 
-  private func events(of service: Service, for caller: Principal?, _ admit: @escaping @Sendable () throws -> Pass?)
-    throws -> HTTPResponse
-  {
-    try stream(of: service, for: caller) { [self] views, stream in
+  /// - Parameter admit: proves the caller again, for each event.
+  func events(_ call: Call, admit: @escaping @Sendable () throws -> Pass?) throws -> HTTPResponse {
+    guard let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
+    else { throw Problem.badRequest("'service' takes NATION/ODS, as england/RX6") }
+    let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
+    return try stream(of: service, for: call.pass?.caller.principal) { [self] views, stream in
       do {
         for await view in views {
-          guard await stream.send(try view.event(for: try admit(), isolated: isolatedSuppliers())) else { return }
+          let event = try view.event(for: try admit(), isolated: isolatedSuppliers())
+          await call.oversight?.record([access])
+          guard await stream.send(event) else { return }
         }
       } catch {
         let problem = Problem(error)
+        call.oversight?.noteRefusal(in: problem.response, of: call.pass?.caller.principal)
         _ = await stream.send(
           BoardView.event(["end": .string(problem.message), "status": .integer(problem.status.code)]))
       }
@@ -192,10 +187,13 @@ final class Board: Sendable {
           } while (try? await Task.sleep(for: .seconds(2))) != nil
         }
       }
+      let unrestricted = isGuarded ? UnrestrictedCalls(in: service.nation) : nil
+      if let unrestricted { group.addTask { await unrestricted.keepChecking(in: self.cluster) } }
       var view = BoardView()
       for await _ in wakings {
         let begun = Clock.now()
         await view.refresh(service, from: cluster)
+        view.guarded = unrestricted?.tasks(among: view.calls)
         await view.addTrouble(of: service.nation, from: troubles)
         state.withLock { [view] state in
           guard !Task.isCancelled else { return }

@@ -15,6 +15,8 @@ struct BoardView: Sendable {
   private var readAt: Moment?
   private var texts = CallTexts()
   private var queues: Queues?
+  /// It is nil if the server has no guard.
+  var guarded: UnrestrictedCalls.GuardedTasks?
 
   /// The two queues as of one revision of the nation's keyspace. Each has one item too many if more are waiting.
   struct Queues: Sendable {
@@ -26,6 +28,13 @@ struct BoardView: Sendable {
   var liveQueues: Queues? { json["problem"] == nil ? queues : nil }
 
   var problem: String? { json["problem"]?.string }
+
+  /// The encounter of each task.
+  var calls: [String: ResourceID] {
+    ["tasks", "callbacks", "units"].flatMap(json.elements).reduce(into: [:]) { calls, row in
+      calls[row["task"]?.string ?? ""] = row["encounter"]?.string.flatMap { ResourceID($0) }
+    }
+  }
 
   static let rowsMax: Int = 2_000
   private static let patience: Interval = .milliseconds(1_200)
@@ -40,14 +49,17 @@ struct BoardView: Sendable {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     var json = json
     json.setMember("isolated", to: .array(isolated.map { .string($0) }))
-    json.setMember("complaints", to: texts.complaints(for: pass))
-    json.setMember("telephones", to: texts.telephones(for: pass))
-    let withheld = texts.withheldPlaces(from: pass)
+    let hidden = guarded.flatMap { pass?.works(on: R4.Task.type, in: $0.nation) == false ? $0.ids : nil } ?? []
+    json.setMember("complaints", to: texts.complaints(for: pass, hiding: hidden))
+    json.setMember("telephones", to: texts.particulars(\.telephone, for: pass, hiding: guarded?.ids ?? []))
+    json.setMember("notes", to: texts.particulars(\.notes, for: pass, hiding: guarded?.ids ?? []))
+    let withheld = texts.withheldPlaces(from: pass).union(hidden)
     for list in ["tasks", "units"] where !withheld.isEmpty {
       let rows = json.elements(list).map { row -> JSONValue in
         guard withheld.contains(row["task"]?.string ?? "") else { return row }
         var row = row
         row.setMember("place", to: nil)
+        if hidden.contains(row["task"]?.string ?? "") { row.setMember("danger", to: nil) }
         row.setMember("is_place_withheld", to: true)
         return row
       }

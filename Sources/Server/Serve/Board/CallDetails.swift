@@ -25,19 +25,21 @@ struct CallDetails: Sendable {
     async let place = self.place(of: task, near: home)
     async let versions = part { try await self.history(upTo: current, in: $0) }
     var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
-    let subjects = Access.Subject.all(of: current)
-    var access = try call.access(
-      to: subjects.last ?? .everybody(home ?? .england), shown: "the call \(current.name.reference)")
+    var subjects = Access.Subject.all(of: current)
+    let clearance = await Clearance(for: call, about: Set(subjects), in: call.cluster, timeout: Self.patience)
+    let restriction = clearance.restriction(of: subjects)
+    let mask = clearance.refusal(restriction).map { _ in restriction.isRestricted ? Self.restricted : Self.unchecked }
     do {
       guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
       let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
       async let reading = store.overview(of: encounter.name.id, task: current.name.id, timeout: Self.patience)
-      json = await person(in: encounter, hasMoved: task.movedTo != nil)
+      json = await person(in: encounter, hasMoved: task.movedTo != nil, mask: mask, shown: &subjects)
       let overview = await reading
-      json.setMember("call", to: Self.describe(encounter, caller: overview.caller))
+      json.setMember("call", to: Self.describe(encounter, overview))
       let isHidden = json["patient"]?["missing"] != nil
       json.setMember("others", to: isHidden ? json["patient"] : overview.lines(besides: current.name.id))
+      if !isHidden { json.setMember("earlier", to: await part { try await corrected(in: encounter, overview, $0) }) }
       let warnings = overview.warnings?.map {
         ["at": .integer($0.at.milliseconds), "text": .string($0.warning.message)] as JSONValue
       }
@@ -64,24 +66,39 @@ struct CallDetails: Sendable {
     if json["place"] == nil { json.setMember("place", to: await place) }
     var history = await versions
     var state = Self.state(of: current)
-    if json["patient"] == Self.restricted {
+    let isWork = task.status?.isOpen == true && call.pass?.works(on: R4.Task.type, in: home ?? .england) != false
+    if let mask, !isWork {
+      for member in ["place", "complaint"] { json.setMember(member, to: mask) }
+      json.setMember("scene", to: nil)
+    }
+    let isMasked = mask != nil || json["patient"] == Self.restricted
+    if isMasked {
       state = Self.withoutRemarks(state)
       history.setMember("versions", to: history["versions"]?.array.map { .array($0.map(Self.withoutRemarks)) })
     }
     json.setMember("history", to: history)
     json.setMember("task", to: state)
-    if json["is_glass_broken"] == true { access.breakGlass = call.breakGlass }
-    await call.oversight?.record([access])
+    if restriction != .unrestricted { json.setMember("is_glass_broken", to: .bool(mask == nil)) }
+    await call.oversight?.record(
+      try clearance.accesses(
+        to: subjects.isEmpty ? [.everybody(home ?? .england)] : subjects, restriction,
+        shown: "the call \(current.name.reference)" + (isMasked ? ", without its patient" : ""),
+        types: isMasked ? ["call"] : ["call", R4.Patient.type]))
     return json
   }
 
-  private static func describe(_ stored: StoredVersion, caller: ResourceID?) -> JSONValue {
+  private static func describe(_ stored: StoredVersion, _ overview: CallOverview) -> JSONValue {
+    let caller = overview.caller
+    let ambulance = overview.parts.filter { $0.nation == stored.name.id.home }.compactMap { part in
+      R4.Task(json: part.json).flatMap { $0.kind == .dispatch && $0.status?.isOpen == true ? $0.service : nil }
+        .map { "\(part.nation)/\($0)" }
+    }
     guard let encounter = R4.Encounter(json: stored.json) else { return [:] }
     let triage = [encounter.disposition, stored.json["priority"]?["coding"]?[0]?["code"]?.string].compactMap(\.self)
     return .object(present: [
       "id": .string(stored.name.id.text), "service": .text(encounter.service),
       "is_open": .bool(encounter.status?.isTerminal != true),
-      "patient": .text(encounter.patient?.text),
+      "patient": .text(encounter.patient?.text), "ambulance_service": .text(ambulance.first),
       "is_callers_record": .bool(caller != nil && caller == encounter.patient),
       "repeat_caller": .text(encounter.repeatCaller?.rawValue),
       "triage": .text(triage.joined(separator: ", ").unlessBlank),
@@ -153,7 +170,12 @@ struct CallDetails: Sendable {
 
   // MARK: The patient
 
-  private func person(in encounter: StoredVersion, hasMoved: Bool) async -> JSONValue {
+  /// - Parameters:
+  ///   - mask: stands in for what the guard withholds.
+  ///   - shown: gains the other records whose data the answer has.
+  private func person(in encounter: StoredVersion, hasMoved: Bool, mask: JSONValue?, shown: inout [Access.Subject])
+    async -> JSONValue
+  {
     let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
     async let search = store.allergies(in: encounter.name.id, with: "Flag", timeout: Self.patience)
     let records: [R4.Patient]
@@ -167,14 +189,11 @@ struct CallDetails: Sendable {
     var json: JSONValue = [
       "alerts": .array(alerts.map(\.name).sorted().map { .string($0) }),
       "other_alerts": .array(Set(others.map(\.message)).sorted().map { .string($0) }),
-      "patient": Self.restricted, "allergies": Self.restricted,
+      "patient": mask ?? Self.restricted, "allergies": mask ?? Self.restricted,
     ]
-    if alerts.contains(.restricted) || others.contains(where: { $0.code == .restricted }) {
-      if call.oversight?.guardsRestricted == true {
-        json.setMember("is_glass_broken", to: .bool(call.breakGlass != nil))
-      }
-      guard call.breakGlass != nil else { return json }
-    }
+    // The page hides a restricted patient even if the server has no guard.
+    let hasLabel = alerts.contains(.restricted) || others.contains { $0.code == .restricted }
+    if mask != nil || hasLabel && call.breakGlass == nil { return json }
     let amended = R4.Encounter(json: encounter.json)
     let notes = (amended?.notes ?? []).map {
       JSONValue.object(present: [
@@ -192,8 +211,9 @@ struct CallDetails: Sendable {
     if !found.unreadable.isEmpty { doubts.append("Your role may not read the patient's flags.") }
     json.setMember("candidates", to: .array(await candidates(among: found)))
     json.setMember("has_possible_flags", to: .bool(found.possibleOthers.contains { $0["status"] == "active" }))
-    let possible = await call.disclosing(found.possible).map {
-      "Possibly allergic, by another record: \($0.substance ?? "it is restricted")"
+    shown += found.owners.map { .patient($0, near: $0.home ?? .england) }
+    let possible = found.possible.map {
+      "Possibly allergic, by another record: \($0.substance ?? EncounterWarning.withheldSubstance)"
     }
     json.setMember(
       "allergies",
@@ -208,13 +228,19 @@ struct CallDetails: Sendable {
   /// The other records that the call could be linked to. A restricted one shows only its alerts.
   private func candidates(among found: FoundAllergies) async -> [JSONValue] {
     let named = found.related.filter { $0.patient.isActive && PersonIdentity(patient: $0.patient.json).isKnown }
-    let shown = named.filter { !$0.patient.alerts.contains(.restricted) }
+    let clearance = await Clearance(
+      for: call, about: Set(named.map { .patient($0.id, near: .england) }), in: call.cluster, timeout: Self.patience)
+    let shown = named.filter {
+      !$0.patient.alerts.contains(.restricted)
+        && clearance.restriction(of: [.patient($0.id, near: .england)]) == .unrestricted
+    }
     await call.oversight?.record(
       shown.compactMap { try? call.access(to: .patient($0.id, near: .england), shown: "a candidate for a call") })
     return named.map { id, patient in
       var json = shown.contains { $0.id == id } ? Self.identity(of: patient) : [:]
       json.setMember("id", to: .string(id.text))
-      json.setMember("alerts", to: .array(patient.alerts.map { .string($0.name) }))
+      let alerts = Set(patient.alerts + (shown.contains { $0.id == id } ? [] : [.restricted]))
+      json.setMember("alerts", to: .array(alerts.map(\.name).sorted().map { .string($0) }))
       return json
     }
   }
@@ -295,6 +321,30 @@ struct CallDetails: Sendable {
     return ["versions": .array(versions.map(Self.state)), "is_whole": .bool(versions.count == last)]
   }
 
+  /// What corrections have replaced, so that one made to the wrong call can be put back.
+  private func corrected(in encounter: StoredVersion, _ overview: CallOverview, _ store: GuardedStore) async throws
+    -> JSONValue
+  {
+    let numbers = Array((1...encounter.name.version).suffix(Int(Self.versionsMax)))
+    let calls = try await store.versions(numbers, upTo: encounter, timeout: Self.patience)
+      .compactMap { R4.Encounter(json: $0.json) }
+    let first = overview.parts.compactMap { $0.json.elements("locationReference").last?["reference"]?.string }.first
+      .flatMap { Notation.reference($0, to: R4.Location.type, base: call.base) }
+    var lines: [String] = []
+    for (old, new) in zip(calls, calls.dropFirst()) {
+      if old.patient != new.patient { lines.append("The patient was changed.") }
+      if !["", new.json.complaint].contains(old.json.complaint) {
+        lines.append("The complaint was: \(old.json.complaint)")
+      }
+      if let scene = old.scene, !scene.isSafe, new.scene?.isSafe != false { lines.append("Ended: \(scene.words)") }
+      if old.place != new.place, (old.place ?? first) != new.place {
+        lines += try await address(old.place ?? first, near: encounter.name.id.home, in: store).prefix(1)
+          .map { "The address was: \($0)" }
+      }
+    }
+    return ["lines": .array(lines.reversed().map { .string($0) })]
+  }
+
   /// People write a patient's details into these texts.
   private static func withoutRemarks(_ state: JSONValue) -> JSONValue {
     .object((state.members ?? []).filter { !["reason", "outcome"].contains($0.name) })
@@ -305,7 +355,7 @@ struct CallDetails: Sendable {
     guard let task = R4.Task(json: version.json) else { return [:] }
     return .object(present: [
       "at": .integer(version.at.milliseconds), "status": .text(task.status?.rawValue),
-      "kind": .text(task.kind?.rawValue),
+      "kind": .text(task.kind?.rawValue), "start": task.clockStart.map { .integer($0.milliseconds) },
       "priority": .text(task.priorityCode), "rank": task.rank.map { .integer($0) }, "service": .text(task.service),
       // The claim of a hand-over is no desk's.
       "holder": .text(task.lease.flatMap { $0.isHeld && !$0.isOfHandOver ? $0.holder : nil }), "lead": .text(task.lead),

@@ -18,6 +18,14 @@ struct CallTexts: Sendable {
     let keyspaces: Set<String>
   }
 
+  /// What a restricted patient's call does not show.
+  struct Particulars {
+    let telephone: String
+    let notes: String
+    /// That of the patient.
+    let keyspace: String
+  }
+
   /// The places of so many calls are read every time, because a Location itself can be corrected.
   private static let freshPlacesMax: Int = 50
   private static let complaintsPerReadMax: Int = 250
@@ -27,8 +35,7 @@ struct CallTexts: Sendable {
   private var places: [ResourceID: Place] = [:]
   /// The text is empty if the call has no complaint. A task is missing while its call could not be read.
   private var complaints: [ResourceID: (text: String, keyspace: String, notes: Int)] = [:]
-  /// Each has the keyspace of its patient.
-  private var telephones: [ResourceID: (text: String, keyspace: String)] = [:]
+  private var particulars: [ResourceID: Particulars] = [:]
   /// The waiting tasks as they were when their complaints were read.
   private var itemsRead: [ResourceID: QueueItem] = [:]
   /// A viewer must have the right to these reads to see the texts that came from their keyspaces.
@@ -41,12 +48,13 @@ struct CallTexts: Sendable {
   func noteCount(of task: ResourceID) -> Int? { complaints[task]?.notes }
 
   /// The print needs them when no server answers any more.
-  func telephones(for pass: Pass?) -> JSONValue {
+  func particulars(_ text: KeyPath<Particulars, String>, for pass: Pass?, hiding hidden: Set<String>) -> JSONValue {
     let (refused, refusedCalls) = (Self.refused(telephoneReads, to: pass), Self.refused(complaintReads, to: pass))
-    let shown = telephones.filter {
-      !refused.contains($1.keyspace) && !refusedCalls.contains(complaints[$0]?.keyspace ?? "")
+    let shown = particulars.filter {
+      !hidden.contains($0.text) && !refused.contains($1.keyspace)
+        && !refusedCalls.contains(complaints[$0]?.keyspace ?? "")
     }
-    return .object(shown.map { JSONMember($0.text, .string($1.text)) })
+    return .object(shown.map { JSONMember($0.text, .string($1[keyPath: text])) })
   }
 
   /// Returns the tasks whose places the viewer may not read.
@@ -56,9 +64,12 @@ struct CallTexts: Sendable {
   }
 
   /// A complaint that the viewer may not read is null.
-  func complaints(for pass: Pass?) -> JSONValue {
+  func complaints(for pass: Pass?, hiding hidden: Set<String>) -> JSONValue {
     let refused = Self.refused(complaintReads, to: pass)
-    return .object(complaints.map { JSONMember($0.text, refused.contains($1.keyspace) ? .null : .string($1.text)) })
+    return .object(
+      complaints.map {
+        JSONMember($0.text, hidden.contains($0.text) || refused.contains($1.keyspace) ? .null : .string($1.text))
+      })
   }
 
   private static func refused(_ reads: [String: [Read]], to pass: Pass?) -> Set<String> {
@@ -99,10 +110,11 @@ struct CallTexts: Sendable {
   ) async {
     let shown = Set(items.map(\.task) + units.map(\.task))
     complaints = complaints.filter { shown.contains($0.key) }
-    telephones = telephones.filter { shown.contains($0.key) }
+    particulars = particulars.filter { shown.contains($0.key) }
     let ledger = Ledger(nil, pins: [:])
     let store = ledger.guarding(cluster.erased)
-    let calls = items.map { (task: $0.task, encounter: $0.encounter) } + units.map { (task: $0.task, encounter: $0.encounter) }
+    let calls =
+      items.map { (task: $0.task, encounter: $0.encounter) } + units.map { (task: $0.task, encounter: $0.encounter) }
     let waiting = Dictionary(items.map { ($0.task, $0) }) { first, _ in first }
     itemsRead = itemsRead.filter { waiting[$0.key]?.hasChanged(since: $0.value) == false }
     for call in items where call.encounter == nil { complaints[call.task] = ("", "", 0) }
@@ -127,8 +139,8 @@ struct CallTexts: Sendable {
         complaints[call.task] = (
           encounter.json.complaint.cut(to: Self.complaintLengthMax), "\(home)", encounter.notes.count
         )
-        telephones[call.task] = encounter.patient.flatMap { patients[$0] }.flatMap {
-          Self.telephone(for: encounter, of: $0)
+        particulars[call.task] = encounter.patient.flatMap { patients[$0] }.flatMap {
+          Self.particulars(for: encounter, of: $0)
         }
         if isCurrent { itemsRead[call.task] = waiting[call.task] }
       }
@@ -156,13 +168,14 @@ struct CallTexts: Sendable {
   }
 
   /// A merged record does not show whether the one that stayed is restricted.
-  private static func telephone(for call: R4.Encounter, of patient: StoredVersion) -> (text: String, keyspace: String)?
-  {
+  private static func particulars(for call: R4.Encounter, of patient: StoredVersion) -> Particulars? {
     guard let alerts = R4.Patient(json: patient.json)?.alerts, !alerts.contains(.restricted), !alerts.contains(.merged),
       let home = patient.name.id.home
     else { return nil }
     let known = patient.json.elements("contact").flatMap(\.phones) + patient.json.phones
-    return ((call.telephone ?? known.joined(separator: ", ")).shortened(to: TextLimit.code), "\(home)")
+    return Particulars(
+      telephone: (call.telephone ?? known.joined(separator: ", ")).shortened(to: TextLimit.code),
+      notes: call.notes.reversed().map(\.text).joined(separator: "; ").cut(to: complaintLengthMax), keyspace: "\(home)")
   }
 }
 

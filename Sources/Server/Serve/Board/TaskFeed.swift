@@ -116,7 +116,9 @@ struct TaskFeed: Sendable {
   }
 
   private func bundle(of changes: [Change], waiting: Int, by reader: Reader) async throws -> JSONValue {
-    reader.ledger.facts.withLock { $0.disclosure.list = ("the feed \(name)", service.nation) }
+    reader.ledger.facts.withLock {
+      $0.disclosure.list = .init(name: "the feed \(name)", type: R4.Task.type, nation: service.nation)
+    }
     let words = Dictionary(changes.map { ($0.task, $0.word) }) { first, _ in first }
     var entries: [JSONValue] = []
     var included: [JSONValue] = []

@@ -84,6 +84,13 @@ final class Callers: Sendable {
   /// Returns nil if the caller would not be admitted.
   func name(of request: HTTPRequest) -> Principal? { try? admit(request).caller.principal }
 
+  /// Also names a caller that is refused. A revoked token has no name, because the cluster forgets it.
+  func statedName(of request: HTTPRequest) -> Principal? {
+    let secret = request.headers["authorization"]?.split(separator: " ").last ?? ""
+    let token = known.withLock { try? $0.get().rules.tokens[Digest(of: Array(secret.utf8))] }
+    return token?.principal ?? request.identity?.name.principal
+  }
+
   /// Returns nil if the caller is held to no share. Unproven callers have the empty name together.
   func nameWithShare(of request: HTTPRequest) -> String? {
     guard let pass = try? admit(request) else { return "" }

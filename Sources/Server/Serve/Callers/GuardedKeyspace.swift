@@ -67,7 +67,7 @@ final class Ledger: Sendable {
 }
 
 /// A keyspace as one caller may use it. The server asks with its own certificate, so it checks the caller itself.
-struct GuardedKeyspace: KeyValueStore {
+struct GuardedKeyspace: ChangeSource {
   let store: any KeyValueStore
   let ledger: Ledger
   /// It is nil if all answers are old, so that their age shows no nation to be away.
@@ -123,6 +123,14 @@ struct GuardedKeyspace: KeyValueStore {
     }
     try require(.read(query))
     return try await store.readStale(query, within: bound, options: options)
+  }
+
+  func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
+    try require(.read(.range(RangeQuery(range: query.range))))
+    guard let source = store as? any ChangeSource else {
+      throw QuartetError(code: .unavailable, outcome: .notApplied, message: "this search needs a quorum")
+    }
+    return try await source.changes(query, options: options)
   }
 
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {

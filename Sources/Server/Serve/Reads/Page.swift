@@ -17,7 +17,8 @@ struct Page: Sendable {
   /// The nations that the first page has left out. The others do so too, or entries would move.
   private(set) var silent: [Nation] = []
   private(set) var ignored: [String] = []
-  private var (count, offset): (Int, Int) = (50, 0)
+  private(set) var count: Int = 50
+  private(set) var offset: Int = 0
   private var needsTotal: Bool = false
   private let path: String
   private var query: [QueryItem]
@@ -55,8 +56,10 @@ struct Page: Sendable {
     if query.contains(where: { $0 == ("_summary", "count") }) { count = 0 }
   }
 
+  var isCounted: Bool { needsTotal || count == 0 }
+
   /// One row beyond the page tells whether the list goes on.
-  var rowsNeeded: Int { (needsTotal || count == 0 ? Self.rowsMax : min(offset + count, Self.rowsMax)) + 1 }
+  var rowsNeeded: Int { (isCounted ? Self.rowsMax : min(offset + count, Self.rowsMax)) + 1 }
 
   func cut<List: Collection>(_ list: List) -> List.SubSequence { list.dropFirst(offset).prefix(count) }
 
@@ -68,22 +71,28 @@ struct Page: Sendable {
   }
 
   func bundle(_ type: String, _ entries: [JSONValue], found: Int, isWhole: Bool, by reader: Reader) -> Reader.Answer {
+    let pins = reader.ledger.facts.withLock { $0.pins }
+    let place = ["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }
+    let next: QueryItem? = offset + count < found ? ("_page", place.joined(separator: ".")) : nil
+    return bundle(type, entries, total: isWhole ? found : nil, next: next, by: reader)
+  }
+
+  func bundle(_ type: String, _ entries: [JSONValue], total: Int?, next: QueryItem?, by reader: Reader) -> Reader.Answer
+  {
     func link(_ relation: String, _ items: [QueryItem]) -> JSONValue {
       let query = items.map { "\(PercentEncoding.encode($0.name))=\(PercentEncoding.encode($0.value))" }
       let url = "\(reader.base)/\(path)" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
       return ["relation": .string(relation), "url": .string(url)]
     }
     var links = [link("self", query)]
-    if count > 0, offset + count < found {
-      let pins = reader.ledger.facts.withLock { $0.pins }
-      let place = ["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }
-      var items = query.filter { $0.name != "_page" && $0.name != "_partial" }
+    if count > 0, let next {
+      var items = query.filter { !["_page", "_partial", next.name].contains($0.name) }
       if !reader.silent.isEmpty { items.append(("_partial", reader.silent.map(\.description).joined(separator: ","))) }
-      links.append(link("next", items + [("_page", place.joined(separator: "."))]))
+      links.append(link("next", items + [next]))
     }
     return Reader.Answer(
       json: .object(present: [
-        "resourceType": "Bundle", "type": .string(type), "total": isWhole ? .integer(found) : nil,
+        "resourceType": "Bundle", "type": .string(type), "total": total.map { .integer($0) },
         "link": .array(links),
         "entry": .list(entries),
       ]))

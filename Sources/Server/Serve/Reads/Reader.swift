@@ -34,6 +34,9 @@ struct Reader: Sendable {
   var silent: [Nation] = []
 
   func read(_ type: String, _ id: ResourceID) async throws -> Answer {
+    if type == AuditEvents.type, let event = try await AuditEvents(reader: self).event(id) {
+      return Answer(json: event)
+    }
     let found = try await store.newest(type, id, timeout: timeout)
     guard !found.isHidden else {
       throw Problem(.gone, "entered-in-error", "it was entered in error; its '_history' stays")
@@ -50,11 +53,13 @@ struct Reader: Sendable {
     guard let found = try await store.version(version, type, id, timeout: timeout) else {
       throw Problem.notFound("the resource has no such version")
     }
+    ledger.facts.withLock { $0.disclosure.isOfPast = true }
     return Answer(json: show(found), headers: found.headers)
   }
 
   func history(_ type: String, _ id: ResourceID, _ page: Page) async throws -> Answer {
     let current = try await store.newest(type, id, timeout: timeout)
+    ledger.facts.withLock { $0.disclosure.isOfPast = true }
     let numbers = Array(page.cut((1..<current.name.version + 1).reversed()))
     let versions = try await store.versions(numbers, upTo: current, timeout: timeout)
     let entries = versions.map { version -> JSONValue in
@@ -119,7 +124,7 @@ struct Reader: Sendable {
   }
 
   func warn(of record: PatientRecord) async {
-    let warnings = await call.disclosing(record.warnings)
+    let warnings = await call.disclosing(record.warnings, isForCare: false)
     ledger.facts.withLock { facts in
       facts.warnings += warnings
       // The warning says that the caller may not search for other records.
@@ -174,7 +179,8 @@ struct Reader: Sendable {
   func ask(about type: String, _ id: ResourceID) async throws -> ResourceID {
     let located = try await store.locate(type, id, timeout: timeout)
     let subjects: [String: Access.Subject] = [
-      R4.Patient.type: .patient(located, near: .england), R4.Encounter.type: .encounter(located, near: .england),
+      R4.Patient.type: .patient(located, near: located.home ?? .england),
+      R4.Encounter.type: .encounter(located, near: located.home ?? .england),
     ]
     ledger.facts.withLock { $0.disclosure.asked = subjects[type] }
     return located

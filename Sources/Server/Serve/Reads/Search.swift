@@ -89,8 +89,8 @@ struct Search: Sendable {
   let parameters: [Parameter]
   /// Returns the ids in their order: all, or at least `limit`.
   let find: @Sendable (Question) async throws -> [ResourceID]
-  /// Takes the place of `find` for resources that are made for the answer, and returns their entries.
-  var make: (@Sendable (Question) async throws -> [JSONValue])?
+  /// Takes the place of `find` for resources that are made for the answer.
+  var make: (@Sendable (Question, Page) async throws -> Reader.Answer)?
 
   /// These parameters ask for a service's list, which is about many people.
   private static let listParameters: Set<String> = [
@@ -111,7 +111,8 @@ struct Search: Sendable {
   /// Gives a reference its plain name. `subject:Patient=ID` and `patient.identifier=NUMBER` are such spellings.
   private static func plain(_ item: QueryItem) -> QueryItem {
     guard let name = ["patient", "subject"].first(where: item.name.hasPrefix) else {
-      return (item.name == "encounter:Encounter" ? "encounter" : item.name, item.value)
+      let names = ["encounter:Encounter": "encounter", "agent:identifier": "agent", "agent.identifier": "agent"]
+      return (names[item.name] ?? item.name, item.value)
     }
     switch item.name.dropFirst(name.count).trimmingPrefix(":Patient") {
     case "": return (name, item.value)
@@ -152,18 +153,12 @@ struct Search: Sendable {
     let refinement = try Refinement(others(among: page.criteria), of: type, base: reader.base)
     let limit = refinement.isEmpty ? page.rowsNeeded : Page.rowsMax + 1
     let question = Question(search: self, criteria: page.criteria, reader: reader, limit: limit)
-    if let make {
-      let all = try await make(question)
-      guard all.count <= Page.rowsMax else { throw Problem.tooMuch("the list has more than \(Page.rowsMax) entries") }
-      let entries = page.cut(all) + reader.outcomeEntries()
-      return page.bundle("searchset", Array(entries), found: all.count, isWhole: all.count < limit, by: reader)
-    }
-    // A list that is narrowed may be about one person.
-    if refinement.isEmpty, type != R4.Slot.type,
-      let item = page.criteria.first(where: { Self.listParameters.contains($0.name) })
-    {
+    if let make { return try await make(question, page) }
+    if type != R4.Slot.type, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
       let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england
-      reader.ledger.facts.withLock { $0.disclosure.list = ("\(type)?\(item.name)=\(item.value)", nation) }
+      reader.ledger.facts.withLock {
+        $0.disclosure.list = .init(name: "\(type)?\(item.name)=\(item.value)", type: type, nation: nation)
+      }
     }
     var ids: [ResourceID] = []
     do {

@@ -29,13 +29,7 @@ extension Search {
   }
 
   private static let table: [Search] =
-    patients + encounters + parts + ofPatients + tasks + bookings + prescribing + [accesses]
-
-  private static var accesses: Search {
-    var search = Search("AuditEvent", reference("patient", to: "Patient")) { _ in [] }
-    search.make = { try await $0.auditEvents() }
-    return search
-  }
+    patients + encounters + parts + ofPatients + tasks + bookings + prescribing + [AuditEvents.search]
 
   private static func reference(_ name: String, to type: String) -> Parameter {
     Parameter(name: name, kind: "reference", form: type == "Patient" ? "Patient/ID or SYSTEM|NUMBER" : "\(type)/ID")

@@ -3,6 +3,7 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 import QuartetNetwork
+import QuartetRights
 
 /// Answers a Bundle of the type batch. Each entry is a request of its own, and they run in their order.
 struct Batch: Sendable {
@@ -36,6 +37,7 @@ struct Batch: Sendable {
       } catch {
         response = error.response
       }
+      call.oversight?.noteRefusal(in: response, of: call.pass?.caller.principal)
       bytes += response.body.count
       answers.append(Self.entry(of: response))
     }

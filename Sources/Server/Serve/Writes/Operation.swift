@@ -61,7 +61,7 @@ struct Operation: Sendable {
     outputs = Output.outputs + [Self.warning]
     perform = { order in
       let performed = try await run(order)
-      let warnings = await order.writer.call.disclosing(performed.warnings).map {
+      let warnings = await order.writer.call.disclosing(performed.warnings, isForCare: true).map {
         JSONValue.coding("warning", $0.code.name, display: "\($0)").naming(substanceOf: $0)
       }
       let parameters = zip(Output.outputs + [Self.warning], performed.result.values + [warnings]).flatMap {

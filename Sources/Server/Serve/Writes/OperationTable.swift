@@ -113,7 +113,13 @@ extension Operation {
       on: "Encounter", "Names the patient of a call. A reason is needed if it has an identified one, or has ended.",
       [.reference("patient", to: "Patient"), reason.optional]
     ) {
-      try await LinkPatient($0.reference("patient", to: "Patient"), to: $0.id, reason: $0.given.optionalText("reason"))
+      order -> LinkPatient in
+      let (patient, reason) = (
+        try await order.reference("patient", to: "Patient"), try order.given.optionalText("reason")
+      )
+      try await order.writer.call.permitLifting(
+        from: .encounter(order.id, near: .england), to: .patient(patient, near: .england), reason: reason)
+      return try LinkPatient(patient, to: order.id, reason: reason)
     },
     Operation(on: "Encounter", "Gives the resources of a linked call its patient.", []) { try FinishLink(of: $0.id) },
   ]
@@ -132,9 +138,12 @@ extension Operation {
       on: "Patient", "Replaces a wrong number.",
       [Parameter("number", "string", "SYSTEM|NUMBER"), Parameter("isVerified", "boolean")]
     ) {
-      try CorrectNumber(
-        of: $0.id, to: $0.given.one("number") { $0.string.flatMap(Search.patientNumber) },
-        isVerified: $0.given.one("isVerified", \.bool))
+      order -> CorrectNumber in
+      let correction = try CorrectNumber(
+        of: order.id, to: order.given.one("number") { $0.string.flatMap(Search.patientNumber) },
+        isVerified: order.given.one("isVerified", \.bool))
+      try await order.writer.call.permitLifting(from: .patient(order.id, near: .england))
+      return correction
     },
     Operation(
       MergePatients.name, on: "Patient", "Merges this record into another of the same person.",
@@ -165,7 +174,7 @@ extension Operation {
       "Asks a service of any nation for an ambulance. A second request for the same need raises the first.",
       [
         .service("service"), priority, Parameter("location", "Location", "The default is the call's.").optional,
-        Parameter("need").optional,
+        Parameter("need", "string", "It is stored unencrypted, so put nothing about the patient in it.").optional,
         Parameter("clockStart", "instant").optional,
       ]
     ) {

@@ -94,6 +94,9 @@ struct Writer: Sendable {
     if let obstacle = PersonIdentity(patient: json).obstacle(toReplacing: PersonIdentity(patient: before)) {
       throw Problem(.conflict, "anothers-record", "this may be another person: \(obstacle)")
     }
+    if let earlier = R4.Patient(json: before), patient.mayLiftRestriction(of: earlier) {
+      try await call.permitLifting(from: .patient(id, near: .england))
+    }
     return try await store.perform(AmendPatient(id, to: patient), as: request)
   }
 

@@ -153,6 +153,8 @@ struct WholeCallTests {
     let done = try await ward.perform(CancelEncounter(second.encounter.id, reason: "same", duplicateOf: kept.encounter))
     #expect(done.named(by: .notMoved) == [second.encounter.reference, "Patient/\(second.patient)", allergy.reference])
     #expect(try await ward.task(kept.task).danger == .danger("ice"))
+    let notes = try await ward.store.read(R4.Encounter.self, kept.encounter).resource.notes
+    #expect(notes.count == 1 && notes[0].text.contains("the pier"))
   }
 
   @Test("A second booking names the first")

@@ -115,4 +115,36 @@ struct AccessLogTests {
     #expect(rows.count == 2 && UndoneOperation(rows, in: .england) == nil)
     #expect(ward.keyspace(.scotland).rows.isEmpty)
   }
+
+  @Test("Pages give each entry once, also after a key rotation and a compaction", arguments: [true, false])
+  func paging(byPatient: Bool) async throws {
+    var desk = ward.desk(try .numbered(1))
+    let patient = try await ward.incident(at: desk).opened.patient
+    let log = AccessLog(desk)
+    for number in 0..<1_200 {
+      var read = access(.patient(patient, near: .england), "\(number)")
+      read.agent.software = number.isMultiple(of: 2) ? "b/token/web" : "bb/token/web-2"
+      log.note(read)
+    }
+    try await log.flush(timeout: patience)
+    func expectAll(by reader: String) async throws {
+      var query = AccessQuery(patient: byPatient ? patient : nil)
+      query.reader = reader
+      var (purposes, next): ([Int], String?) = ([], nil)
+      repeat {
+        let page = try await desk.accesses(matching: query, after: next, limit: 170, timeout: patience)
+        #expect(page.accesses.count <= 170)
+        purposes += page.accesses.compactMap { Int($0.purpose ?? "") }
+        next = page.next
+      } while next != nil
+      #expect(purposes.sorted() == Array(stride(from: 0, to: 1_200, by: 2)), "\(reader)")
+    }
+    try await expectAll(by: "B")
+    _ = try await ward.desk(try .numbered(1, 2)).encrypt(timeout: patience)
+    desk = ward.desk(try .numbered(2))
+    try await expectAll(by: "b/token/web")
+    let england = ward.keyspace(.england)
+    _ = try await england.write(.compact(england.get(Keys.indexKeys).revision), options: WriteOptions())
+    try await expectAll(by: "web")
+  }
 }

@@ -252,7 +252,19 @@ struct AbsenceTests {
     let id = try await ward.store.perform(RegisterPatient(at: .wales, patient), as: request()).result.id
     let subject = Access.Subject.patient(id, near: .wales)
     let found = await ward.desk(withoutMajority: .wales).restrictions(of: [subject], timeout: .seconds(10))
-    #expect(found[subject] == (isRestricted ? true : nil))
+    #expect(found[subject] == (isRestricted ? .restricted(by: [id]) : .unchecked))
+  }
+
+  @Test("Another nation's outage closes only those whom its last copy restricts", arguments: [true, false])
+  func relatedRestriction(isRestricted: Bool) async throws {
+    let second = R4.Patient(Demographics(given: "Ada", family: "Okafor", birthDate: "1961-04-02", gender: "female"))
+    var first = second
+    if isRestricted { first.json.setMember("meta", to: ["security": [["code": "R"]]]) }
+    let welsh = try await ward.store.perform(RegisterPatient(at: .wales, first), as: request()).result.id
+    let english = try await ward.store.perform(RegisterPatient(at: .england, second), as: request()).result.id
+    let found = await ward.desk(withoutMajority: .wales)
+      .restrictions(of: [.patient(english, near: .england)], timeout: .seconds(10))
+    #expect(Array(found.values) == [isRestricted ? .restricted(by: [welsh]) : .unrestricted])
   }
 
   @Test("One node that is out of touch does not make its nation count as away")

@@ -18,7 +18,10 @@ extension EncounterCommands {
       DeskWords.priority,
       OptionSpec("--to", "TEXT", "The patient's location. Default: where the call has the patient."),
       OptionSpec("--postcode", "POSTCODE", "The location's postcode.", .postcode),
-      OptionSpec("--need", "NEED", "The need. Each has at most one open task. Default ambulance."),
+      OptionSpec(
+        "--need", "NEED",
+        "The need. Each has at most one open task. Default ambulance. It is stored unencrypted, so put nothing about "
+          + "the patient in it."),
     ] + DeskWords.writing,
     examples: [
       .init(

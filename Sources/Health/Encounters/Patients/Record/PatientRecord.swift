@@ -23,8 +23,6 @@ struct RecordEntry: Hashable, Sendable {
   var resource: StoredJSON
   var owner: ResourceID
   var isCertain: Bool = true
-  /// Whether its record is restricted, and may be somebody else's.
-  var isHidden: Bool = false
 
   var reference: String { "\(resource.type)/\(resource.id)" }
 }

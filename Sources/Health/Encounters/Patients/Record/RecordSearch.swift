@@ -228,9 +228,8 @@ struct RecordSearch<Store: KeyValueStore> {
       if let owner, isCovered(owner) {
         let other = related.first { $0.record.key == owner }
         let isCertain = other?.isCertain ?? true
-        let isRestricted = other?.record.resource.alerts.contains(.restricted) == true
         found.entries.append(
-          RecordEntry(resource: resource, owner: owner.id, isCertain: isCertain, isHidden: isRestricted && !isCertain))
+          RecordEntry(resource: resource, owner: owner.id, isCertain: isCertain))
         if isCertain { found.resources.append(resource) }
       } else if owner?.home == nil {
         found.doubtful.append("\(resource.type)/\(resource.id)")

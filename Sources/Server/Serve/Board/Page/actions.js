@@ -79,7 +79,7 @@ export function warningsOf(outcome, failure) {
 // Tells how a request has ended. `what` names it, and `done` says that it was carried out. That may be a function of the outcome.
 export function report(outcome, what, done) {
   if (outcome.isUnknown) tell(`✕ ${what}: no answer came, so it may or may not be done. Look at the list before you do it again.`, "refused");
-  else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.`, "refused");
+  else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.${outcome.codes?.includes("unauthorised") ? " Ask a desk with that role." : ""}`, "refused");
   else tell([`✓ ${typeof done === "function" ? done(outcome) : done}`, ...outcome.warnings.map((warning) => `⚠ ${warning}.`)].join(" "), outcome.warnings.length ? "warned" : "");
   return outcome.results !== undefined;
 }

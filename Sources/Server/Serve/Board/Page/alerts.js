@@ -5,7 +5,7 @@ import { describe, isStale, reference, service, state, unmarked } from "./state.
 
 const TITLE = "Quartet dispatch board";
 // The first of these is shown first.
-const KINDS = ["urgent", "danger", "left", "moved", "amended", "claim"];
+const KINDS = ["urgent", "danger", "left", "moved", "category", "amended", "claim"];
 const READING_MS = 1000;
 
 // `{ task, kind, title, text, service }`. The title goes into the tab, so it has no word about the call.
@@ -87,6 +87,7 @@ export function notice(before, after) {
     if (!old || (call.units.length === 0 && call.waiting?.claim?.holder !== state.holder)) continue;
     const whom = () => callsigns((state.calls.get(task) ?? call).units) || "your call";
     if (call.danger && call.danger !== old.danger) raise(task, "danger", "Danger", () => `Danger for ${whom()}: ${call.danger}. ${describe(task)}.`);
+    if (call.rank !== old.rank && !isUrgent(call)) raise(task, "category", "New category", () => `New category for ${whom()}: ${describe(task)}.`);
     if (call.notes > old.notes || (call.complaint && old.complaint !== undefined && call.complaint !== old.complaint)) {
       raise(task, "amended", "Amended", () => `New complaint or note for ${whom()}: ${describe(task)}.`);
     }
@@ -104,12 +105,12 @@ export function notice(before, after) {
 
 export function drawAlerts() {
   const [shown, ...rest] = alerts;
-  const behind = rest.length ? `(${[...new Set(rest.map(({ title }) => title))].join(", ")} next) ` : "";
+  const behind = rest.length ? ` Next: ${[...new Set(rest.map(({ title }) => title))].join(", ")}.` : "";
   byID("alert").className = shown ? `raised ${shown.kind}` : "";
   setDisabled(byID("alert-seen"), performance.now() - displacedAt < READING_MS);
   const urgent = [...state.calls.values()].filter((call) => call.waiting && isUrgent(call)).length;
   const quiet = `${urgent ? `Category 1 calls waiting: ${urgent}.` : "No alerts."} F2 takes a call, F3 searches, F4 opens an alert's call, and Esc closes a panel.`;
-  setText(byID("alert-text"), shown ? `⚠ ${behind}${shownText(shown)}` : state.view ? quiet : "");
+  setText(byID("alert-text"), shown ? `⚠ ${shownText(shown)}${behind}` : state.view ? quiet : "");
   byID("alert-open").hidden = byID("alert-seen").hidden = !shown || !state.view?.tasks;
   if (!state.view) byID("arrivals").replaceChildren();
   setText(byID("alert-seen"), rest.length ? `Seen (${rest.length} more)` : "Seen");

@@ -1,24 +1,30 @@
 // Corrects an open call. It keeps its place in the queue, and this desk keeps its claim.
-import { place, resultID, scene, text } from "./actions.js";
+import { perform, place, report, resultID, scene, text } from "./actions.js";
+import { openCall, readDetails } from "./call.js";
 import { act } from "./claims.js";
 import { choice, input, option, optional, question, reasonField } from "./dialogs.js";
-import { tell } from "./elements.js";
-import { describe, reference, service, state, unmarked } from "./state.js";
+import { byID, tell } from "./elements.js";
+import { describe, reference, service, serviceName, state, unmarked } from "./state.js";
+
+export const CALLBACKS = { "callback-20m": "Ring in 20 min", "callback-1h": "Ring in 1 hour", "callback-4h": "Ring in 4 hours" };
 
 const knownPlace = (details) => unmarked(details.place?.lines?.[0] ?? "");
 const categoryChoice = (label, categories) => choice("priority", label, categories.map(({ priority }) => [priority, priority]));
 
+const replaceable = (details) => ({ location: knownPlace(details), complaint: details.complaint?.text, scene: details.scene?.text });
+
 export function askToAmend(task, details) {
+  let seen = replaceable(details);
   const fields = [
     optional("location", "Address", knownPlace(details)), optional("complaint", "Complaint", details.complaint?.text),
     optional("telephone", "Number to ring", details.patient?.phones?.[0]?.number), optional("note", "Add a note"), optional("danger", "Add a danger at the scene"),
   ];
   // Only what was changed is sent, so that another desk's correction is not put back.
   const before = Object.fromEntries(fields.map(({ control }) => [control.name, control.value.trim()]));
-  if (details.scene?.is_safe === false) fields.push(option("checkbox", "isSafe", "The scene is safe now"));
+  if (details.scene?.is_safe === false) fields.push(option("checkbox", "isSafe", `The scene is safe now. Before: ${details.scene.text}`));
   question({
     task, title: "Amend the call", fields, confirm: "Save", isAskedAgain: true,
-    run: ({ isSafe, ...typed }) => {
+    run: async ({ isSafe, ...typed }) => {
       const changed = Object.entries(typed).map(([name, value]) => [name, value.trim()]).filter(([name, value]) => value && value !== before[name]);
       const values = Object.fromEntries(changed.map(([name, value]) => (name === "danger" ? ["scene", scene("U", value)] : [name, (name === "location" ? place : text)(value)])));
       if (isSafe) values.scene ??= scene("S");
@@ -26,6 +32,11 @@ export function askToAmend(task, details) {
         tell("Nothing was changed. An empty field erases nothing.");
         return true;
       }
+      // Nobody may replace an address or end a danger that another desk has entered meanwhile, without having read it.
+      const now = await readDetails(task).then((answer) => answer.json()).then(replaceable).catch(() => seen);
+      const unseen = Object.keys(now).filter((name) => values[name] && (name !== "scene" || isSafe) && now[name] && now[name] !== seen[name]);
+      seen = { ...seen, ...Object.fromEntries(unseen.map((name) => [name, now[name]])) };
+      if (unseen.length > 0) return report({ refusal: `the call has changed meanwhile: ${unseen.map((name) => now[name]).join("; ")}` }, "your change. Save again to replace that");
       return act(task, "amendEncounter", values, { on: `Encounter/${details.call.id}`, keepsClaim: true, what: `amend ${describe(task)}`, done: `Call ${reference(task)} is amended.` });
     },
   });
@@ -39,24 +50,50 @@ export function askForCategory(task) {
     run: ({ priority, reason }) => {
       const isLower = others.find((one) => one.priority === priority).rank > present;
       return act(task, isLower ? "downgradePriority" : "upgradePriority", { priority: { valueCode: priority }, reason: text(reason) },
-        { keepsClaim: true, what: `make ${describe(task)} a ${priority}`, done: `It is ${priority} now: ${describe(task).replace(/^\S+ /, "")}.` });
+        { keepsClaim: true, what: `make ${describe(task)} a ${priority}`, done: `It is ${priority} now: ${describe(task).replace(/^\S+ /, "")}.${state.calls.get(task)?.units.length ? " Have its crew told." : ""}` });
     },
+  });
+}
+
+export function askToRingSooner(task, details) {
+  question({
+    task, title: "Ring sooner", effect: "It stays as it is if it is due sooner already.", fields: [choice("priority", "Urgency", Object.entries(CALLBACKS))], confirm: "Change it",
+    run: ({ priority }) => act(task, "requestCallback", { provider: text(service()), priority: { valueCode: priority } },
+      { on: `Encounter/${details.call.id}`, keepsClaim: true, what: `ring ${reference(task)} sooner`, done: `${reference(task)}: ${CALLBACKS[priority]} at the latest.` }),
   });
 }
 
 // It names no task in its question, because that may have ended.
 export function askForAmbulance(task, details) {
   // A clinicians' service has no ambulances, so it is no default.
-  const hasAmbulances = [...state.calls.values()].some(({ kind }) => kind === "dispatch") || details.task.kind === "dispatch";
+  const usual = byID("new-service").value || (state.hasUnits || details.task.kind === "dispatch" ? service() : "");
   const address = input("address", "Address", { maxLength: 1000, value: knownPlace(details) });
   const before = address.control.value;
+  const fields = [categoryChoice("Category", state.view.categories), address, input("to", "Ambulance service, as england/RX6", { value: usual })];
+  if (details.task.kind === "dispatch" && details.task.start) fields.push(option("checkbox", "keepsTime", "It keeps the time that it has waited", { checked: true }));
+  const what = `ask for an ambulance for ${reference(task)}`;
+  let encounter = details.call.id;
   question({
-    title: `Send an ambulance for ${reference(task)}`, confirm: "Put it in the queue", isAskedAgain: true,
-    fields: [categoryChoice("Category", state.view.categories), address, input("to", "Ambulance service, as england/RX6", { value: hasAmbulances ? service() : "" })],
-    run: ({ priority, address: typed, to }) => act(task, "requestAmbulance",
-      { service: text(to.trim()), priority: { valueCode: priority }, ...(typed !== before && { location: place(typed.trim()) }) }, {
-        on: `Encounter/${details.call.id}`, keepsClaim: true, what: `ask for an ambulance for ${reference(task)}`,
-        done: (outcome) => `${to.trim()} is asked for an ambulance: call ${reference(resultID(outcome, "task"))}.`,
-      }),
+    title: `Send an ambulance for ${reference(task)}`, confirm: "Put it in the queue", isAskedAgain: true, fields,
+    run: async ({ priority, address: typed, to, keepsTime }) => {
+      const { call = details.call } = await readDetails(task).then((answer) => answer.json()).catch(() => ({}));
+      if (!call.is_open && encounter === call.id) {
+        const reopened = await perform(`Encounter/${details.call.id}/$reopenEncounter`, {});
+        if (!reopened.results) return report(reopened, what);
+        encounter = resultID(reopened, "encounter");
+      }
+      const values = {
+        service: text(serviceName(to.trim())), priority: { valueCode: priority }, ...(typed !== before && { location: place(typed.trim()) }),
+        ...(keepsTime && { clockStart: { valueInstant: new Date(details.task.start).toISOString() } }),
+      };
+      return act(task, "requestAmbulance", values, {
+        on: `Encounter/${encounter}`, keepsClaim: true, what,
+        done: (outcome) => {
+          // A second press here would reopen the call a second time.
+          if (encounter !== call.id) openCall(resultID(outcome, "task"));
+          return `${to.trim()} is asked for an ambulance: call ${reference(resultID(outcome, "task"))}.`;
+        },
+      });
+    },
   });
 }

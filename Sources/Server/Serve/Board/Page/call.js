@@ -1,5 +1,5 @@
 // The panel of one call: what is known of it, and what a desk can do with it.
-import { askForAmbulance, askForCategory, askToAmend } from "./amending.js";
+import { askForAmbulance, askForCategory, askToAmend, askToRingSooner } from "./amending.js";
 import { claim, isMine, runningClaim } from "./claims.js";
 import * as dialogs from "./dialogs.js";
 import { button, byID, category, dayOf, element, hidePanel, setChildren, setDisabled, showPanel, span, words } from "./elements.js";
@@ -33,11 +33,11 @@ const ACTIONS = {
     ["Claim", isFree, claim], ["Send a unit", isOurs, dialogs.askToSend], ["Release", isHeld, dialogs.release],
     ["Second unit", (call) => call?.units.length, dialogs.askForSecondUnit], ...AMENDING, ["Category", Boolean, askForCategory], ["Duplicate", isOurs, askToJoin],
     ["Mutual aid", isOurs, dialogs.askForMutualAid], ["Stand down", Boolean, askToStandDown],
-    ["Queue again", (call, details) => !call && details?.call?.is_open && ENDS[details.task.status] && !details.task.successor, askForAmbulance],
+    ["Queue again", (call, details) => !call && details?.call && ENDS[details.task.status] && !details.task.successor, askForAmbulance],
   ],
   callback: [
     ["Claim", isFree, claim], ["Complete", isHeld, askToComplete], ["Put back", isHeld, dialogs.askToPutBack],
-    ["Ambulance", (_, details) => details?.call?.is_open, askForAmbulance], ...AMENDING, ["Stand down", isOurs, askToStandDown],
+    ["Ambulance", (_, details) => details?.call?.is_open, askForAmbulance], ...AMENDING, ["Sooner", isRead, askToRingSooner], ["Stand down", isOurs, askToStandDown],
   ],
 };
 
@@ -153,8 +153,9 @@ function unitLine({ task, callsign, status = "allocated" }) {
 function candidateLine(candidate) {
   const { task, details } = opened;
   const text = candidateText(candidate);
+  const run = () => link(task, details.call, candidate.id);
   // Nobody can confirm details that are not shown, so a restricted record must be found by its number.
-  const choose = candidate.alerts.includes("restricted") ? "" : Object.assign(button("It is", () => link(task, details.call, candidate.id)), { ariaLabel: `It is ${text}` });
+  const choose = candidate.alerts.includes("restricted") ? "" : Object.assign(button("It is", () => (opened.details.call.is_callers_record ? run() : dialogs.question({ task, title: "Replace the patient?", effect: text, confirm: "Replace", run }))), { ariaLabel: `It is ${text}` });
   return element("p", { className: "doubt" }, `⚠ May be on record as: ${text} `, choose);
 }
 
@@ -190,6 +191,7 @@ function facts(call, details = {}) {
     ["Triage", details.call?.triage ? [line(details.call.triage)] : []],
     ["Also", part(details.others, ({ lines, gaps }) => [...lines.map((text) => line(text)), ...gaps.map(doubt)])],
     ["Warnings", warningLines(details.warnings)],
+    ["Before", details.earlier ? part(details.earlier, ({ lines }) => lines.map((text) => line(text))) : []],
     ["So far", part(details.history, historyLines)],
     ["Id", details.call ? [line(`Encounter/${details.call.id}`), line(`Task/${opened.task}`)] : []],
   ].filter(([, lines]) => lines.length > 0);

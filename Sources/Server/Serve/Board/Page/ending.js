@@ -18,6 +18,11 @@ async function endCall(task, { outcome, reason }) {
   const { call, patient } = await readDetails(task).then((answer) => answer.json()).catch(() => ({}));
   if (!call) return ["the call could not be read, and stays in the list of open encounters"];
   if (!call.is_open || call.service !== service().split("/")[1]) return [];
+  // The crew's desk then ends it with its task.
+  if (call.ambulance_service && call.ambulance_service !== service()) {
+    const transfer = { service: text(call.ambulance_service), reason: text("its ambulance is on the call") };
+    return warningsOf(await perform(`Encounter/${call.id}/$transferCare`, transfer), "the call stays in the list of open encounters");
+  }
   const message = patient.practice ? { sendTo: text(patient.practice) } : { suppressed: text("the board knows no practice") };
   const ended = outcome
     ? await perform(`Encounter/${call.id}/$closeEncounter`, { outcome: { valueCoding: { system: "https://quartet.example/CodeSystem/call-outcome", code: outcome } }, ...message })
@@ -60,7 +65,7 @@ export function askToStandDown(task) {
   const [crew, isCallback] = [crewOf(call), call.kind === "callback"];
   question({
     task, title: "Stand the call down", confirm: "Stand down", isEnding: true, fields: [reasonField(), endField()], applies: (now) => crewOf(now) === crew,
-    effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go."} This cannot be taken back.`,
+    effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go."}`,
     run: ({ reason, ends }) => act(task, isCallback ? "cancelCallback" : "standDown", { reason: text(reason) },
       { what: `stand down ${describe(task)}`, done: `Stood down: ${describe(task)}.`, next: ends && (() => endCall(task, { reason })) }),
   });
@@ -93,7 +98,7 @@ export function askToJoin(task) {
   const field = choice("kept", "The call that is kept", others.map((call) => [call.task, `${reference(call.task)} ${call.priority} ${call.place ?? ""}`]));
   question({
     task, title: "Join this call to its duplicate", fields: [field], confirm: "Join them", isEnding: true,
-    effect: "This call ends. The kept one gets its category, if that is higher, and its dangers. Keep the older call, or the one with a unit.",
+    effect: "This call ends. The kept one gets its category, if that is higher, its dangers, and the rest as a note. Keep the older call, or the one with a unit.",
     applies: (call) => call.waiting && (!field.control.value || state.calls.has(field.control.value)),
     run: ({ kept }) => {
       const [call, other, reason] = [state.calls.get(task), state.calls.get(kept), text(`duplicate of ${reference(kept)}`)];

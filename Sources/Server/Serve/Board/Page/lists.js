@@ -4,7 +4,7 @@ import { claim, isMine, runningClaim } from "./claims.js";
 import { release, sendUnit } from "./dialogs.js";
 import { button, byID, category, element, setChildren, setDisabled, setText, span, words } from "./elements.js";
 import { NEXT_STATUSES, stepUnit } from "./ending.js";
-import { clusterNow, complaintOf, describe, isFound, isStale, placeOf, reference, service, state } from "./state.js";
+import { clusterNow, complaintOf, describe, isFound, isStale, placeOf, reference, service, state, telephoneOf } from "./state.js";
 
 // No row is higher than this.
 const ROW_HEIGHT_REM = 2.7;
@@ -68,7 +68,10 @@ function showRows(id, items, keyOf, cellsOf) {
   const body = byID(id);
   const itemsByKey = new Map(items.map((item) => [keyOf(item), item]));
   const rows = new Map([...body.rows].map((row) => [row.key, row]));
-  const held = new Set(state.view ? [...rows.keys()].slice(0, heldRowCount(body)) : []);
+  // A row that a new search hides has not gone.
+  const isSameSearch = body.search === byID("search").value;
+  body.search = byID("search").value;
+  const held = new Set(state.view && isSameSearch ? [...rows.keys()].slice(0, heldRowCount(body)) : []);
   const keys = [...itemsByKey.keys()];
   const lastHeld = keys.findLastIndex((key) => held.has(key));
   const misplaced = new Set(keys.slice(0, Math.max(lastHeld, 0)).filter((key) => !held.has(key)));
@@ -161,7 +164,7 @@ function unitCells(unit) {
 function callbackCells(item) {
   const claimAndOpen = async () => (await claim(item.task)) && openCall(item.task);
   return [
-    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), timeLeftCell(item),
+    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)), timeLeftCell(item),
     obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)),
   ];
 }

@@ -6,6 +6,7 @@ import { clusterNow, complaintOf, isStale, placeOf, reference, service, state } 
 const moment = (ms) => (ms === undefined ? "–" : dateAndTime(ms).replace(/\/\d{4},/, "").slice(0, -3));
 const text = (content) => element("td", { className: "text" }, content);
 const place = (task) => text(`${placeOf(task)}${state.calls.get(task).danger?.replace(/^/, ". UNSAFE SCENE: ") ?? ""}`);
+const complaint = (task) => text([complaintOf(task), state.calls.get(task).notes && `NOTES: ${state.view.notes?.[task] ?? "not shown"}`].filter(Boolean).join(". "));
 const telephone = (task) => state.view.telephones?.[task] ?? "not shown";
 const holder = (task) => (runningClaim(task) ? `With ${runningClaim(task).holder}` : "");
 
@@ -29,11 +30,11 @@ function sheets() {
     element("p", {}, `${stamp} A text that ends with … is cut short: the open call has all of it.`),
     ...(view.damaged ? [element("p", {}, "Some records are damaged, so calls may be missing or incomplete.")] : []),
     ...list("Waiting for an ambulance", stamp, ["Call", "Category", "Called", "Due", "Place", "Complaint", "Ring", "Unit, times and notes"],
-      view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), place(task), text(complaintOf(task)), telephone(task), holder(task)]), view.more_tasks),
+      view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), place(task), complaint(task), telephone(task), holder(task)]), view.more_tasks),
     ...list("Units on a task", stamp, ["Unit", "Status", "Call", "Category", "Place", "Complaint", "Ring", "Times and notes"],
-      view.units.map(({ callsign, status, task, priority }) => [callsign, words(status ?? "allocated"), name(task), priority ?? "?", place(task), text(complaintOf(task)), telephone(task), ""])),
+      view.units.map(({ callsign, status, task, priority }) => [callsign, words(status ?? "allocated"), name(task), priority ?? "?", place(task), complaint(task), telephone(task), ""])),
     ...list("Callbacks", stamp, ["Call", "Urgency", "Due", "Complaint", "Ring", "Notes"],
-      view.callbacks.map(({ task, priority, deadline }) => [name(task), words(priority), moment(deadline), text(complaintOf(task)), telephone(task), holder(task)]), view.more_callbacks),
+      view.callbacks.map(({ task, priority, deadline }) => [name(task), words(priority), moment(deadline), complaint(task), telephone(task), holder(task)]), view.more_callbacks),
   ];
 }
 

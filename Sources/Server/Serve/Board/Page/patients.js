@@ -12,12 +12,12 @@ export const britishDate = (born) => born?.split("-").reverse().join("/");
 
 // What is not understood goes to the server as it was typed, which names the fault.
 export function patientResource(typed) {
-  const [given, family, gender, born, number] = ["given", "family", "gender", "born", "number"].map((name) => typed[name]?.trim());
+  const [given, family, gender, born, number, postalCode] = ["given", "family", "gender", "born", "number", "postcode"].map((name) => typed[name]?.trim());
   const value = number?.replace(/[\s-]/g, "");
   // The first digits tell the scheme: a CHI number begins with a day of the month.
   const scheme = value < "32" ? "chi" : value < "4" ? "hsc" : "nhs";
   return {
-    resourceType: "Patient", ...(gender && { gender }), ...(born && { birthDate: isoDate(born) ?? born }),
+    resourceType: "Patient", ...(gender && { gender }), ...(born && { birthDate: isoDate(born) ?? born }), ...(postalCode && { address: [{ postalCode }] }),
     ...((given || family) && { name: [{ ...(given && { given: [given] }), ...(family && { family }) }] }),
     ...(value && { identifier: [{ system: `https://fhir.nhs.uk/Id/${scheme}-number`, value }] }),
   };
@@ -112,7 +112,7 @@ export function askForPatient(task, details, typed) {
     task, title: "Find the patient", effect: "Give the number, or three of the other details.", confirm: "Search",
     fields: [
       optional("number", "NHS, CHI or H&C number", shown.number), optional("given", "Given name", shown.given), optional("family", "Family name", shown.family),
-      optional("born", "Date of birth, as 31/12/1950", shown.born), genders,
+      optional("born", "Date of birth, as 31/12/1950", shown.born), genders, optional("postcode", "Home postcode", shown.postcode),
     ],
     run: (answers) => offer(task, details, answers, before),
   });

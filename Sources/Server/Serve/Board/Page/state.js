@@ -21,10 +21,14 @@ export const state = {
   warnings: new Map(),
   // How many requests of this desk have ended.
   answerCount: 0,
+  // Whether a unit of this service has been seen. A service of clinicians has none.
+  hasUnits: false,
 };
 
-export function service() {
-  const [nation, ...rest] = location.hash.slice(1).split("/");
+export const service = () => serviceName(location.hash.slice(1));
+
+export function serviceName(text) {
+  const [nation, ...rest] = text.split("/");
   return [nation.toLowerCase(), ...rest.map((part) => part.toUpperCase())].join("/");
 }
 
@@ -37,7 +41,7 @@ export function isStale() {
 }
 
 export function forgetView() {
-  Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), warnings: new Map(), refusal: "" });
+  Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), warnings: new Map(), refusal: "", hasUnits: false });
 }
 
 // A server that has lost the cluster may send older lists than the page has, or none.
@@ -60,6 +64,7 @@ export function takeView(next) {
   // A change of place is noticed against the last place that could be read.
   for (const call of calls.values()) call.lastPlace = call.place ?? state.calls.get(call.task)?.lastPlace;
   state.calls = calls;
+  state.hasUnits ||= next.units.length > 0;
 }
 
 // Every desk derives the same short reference from a task's id, with the hash FNV-1a. So does `radioReference` in Swift.
@@ -84,14 +89,16 @@ export function complaintOf(task) {
 // The server marks a place while its nation is away, but the address is the same.
 export const unmarked = (place) => place.replace(/^(last known: )+/, "");
 
+export const telephoneOf = (task) => state.view?.telephones?.[task] ?? "";
+
 const wordsOf = (text) => text.normalize("NFD").toLowerCase().replace(/[\p{M}'’]/gu, "").match(/[\p{L}\p{N}]+/gu) ?? [];
 
-// Every word of the search must stand in the call's reference, address or callsigns. Blanks in those do not count.
+// Every word of the search must stand in one of the call's texts.
 export function isFound(task, search) {
-  const { place = "", units = [] } = state.calls.get(task) ?? {};
+  const { place = "", complaint, units = [] } = state.calls.get(task) ?? {};
   // A word matches from its start and may run on, because postcodes are typed without their blank.
   const tails = (text) => wordsOf(text).map((_, at, all) => all.slice(at).join(""));
-  const texts = [reference(task), place, ...units.map(({ callsign }) => callsign)].map(tails);
+  const texts = [reference(task), place, complaint ?? "", telephoneOf(task), ...units.map(({ callsign }) => callsign)].map(tails);
   return texts.some((text) => wordsOf(search).every((word) => text.some((tail) => tail.startsWith(word))));
 }
 
@@ -102,6 +109,12 @@ export function callsAt(place) {
   const isWithin = (some, all) => some.length > 1 && some.every((word) => all.includes(word));
   return [...state.calls.values()].filter(({ place: other }) => typed.length > 1 && other
     && (pairs(other).some((house) => houses.includes(house)) || isWithin(typed, wordsOf(other)) || isWithin(wordsOf(other), typed)));
+}
+
+// The last nine digits are the same with and without the country's code.
+export function callsFrom(telephone) {
+  const digits = telephone.replace(/\D/g, "").slice(-9);
+  return digits.length < 9 ? [] : [...state.calls.values()].filter(({ task }) => telephoneOf(task).replace(/\D/g, "").includes(digits));
 }
 
 export function keepWarnings(task, warnings = []) {

@@ -1,14 +1,14 @@
 // Takes a call, or a paper record of one. One request opens the encounter, and one asks for the ambulance or the callback.
 import { perform, place, report, result, resultID, scene, warningsOf } from "./actions.js";
+import { CALLBACKS } from "./amending.js";
 import { openCall } from "./call.js";
 import { claim } from "./claims.js";
 import { question } from "./dialogs.js";
 import { button, byID, dayOf, element, hidePanel, isoDate, momentOf, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
 import { patientResource } from "./patients.js";
-import { callsAt, clusterNow, describe, keepWarnings, reference, service, state } from "./state.js";
+import { callsAt, callsFrom, clusterNow, describe, keepWarnings, reference, service, serviceName, state } from "./state.js";
 
 const DAY_MS = 86400000;
-const CALLBACKS = { "callback-20m": "Ring in 20 min", "callback-1h": "Ring in 1 hour", "callback-4h": "Ring in 4 hours" };
 const form = byID("new-call");
 
 // `{ service, at, opening, takenAt, encounter, isUnknown, wasUnanswered, id }`. What may have been stored is not changed any more.
@@ -25,6 +25,8 @@ class Mistake extends Error {
 const typed = (name) => form.elements[name].value.trim();
 const isCallback = () => typed("priority") in CALLBACKS;
 
+const ambulanceService = (call) => serviceName(byID("new-service").value.trim() || call.service);
+
 export const hasDraft = () => [...form.elements].some((field) => field.name && typed(field.name));
 
 export function openForm() {
@@ -38,6 +40,8 @@ export function openForm() {
 
 export function clearForm() {
   sent = null;
+  // A desk of clinicians names its ambulance service once.
+  byID("new-service").defaultValue = byID("new-service").value;
   form.reset();
   setText(byID("new-problem"), "");
   drawForm();
@@ -46,10 +50,10 @@ export function clearForm() {
 export function drawForm() {
   const categories = state.view?.categories?.map(({ priority }) => priority);
   if (categories) setChildren(form.elements.priority, ["", ...categories, ...Object.keys(CALLBACKS)].map((value) => element("option", { value }, CALLBACKS[value] ?? (value || "–"))));
-  const same = isSending ? [] : callsAt(typed("place"));
+  const same = isSending ? [] : [...new Set([...callsAt(typed("place")), ...callsFrom(typed("phone"))])];
   const hint = ({ task }) => element("p", { className: "doubt" }, button("Open", () => openCall(task)), ` ⚠ Already open: ${describe(task)}`);
   setChildren(byID("new-hint"), same.slice(0, 3).map(hint));
-  byID("new-ambulance").disabled = Boolean(sent?.isUnknown);
+  byID("new-ambulance").disabled = byID("new-service").disabled = Boolean(sent?.isUnknown);
   byID("new-encounter").disabled = Boolean(sent?.isUnknown || sent?.encounter);
   setText(byID("taking-title"), `Take a call for ${sent?.service ?? service()}`);
   setText(byID("new-send"), sent?.isUnknown ? "Send it again" : "Put it in the queue");
@@ -106,7 +110,7 @@ async function send(call) {
   if (isCallback()) return perform(`${call.encounter}/$requestCallback`, { provider: common.service, ...call.at, priority }, call.id);
   // A call that is sent again after an outage has waited since its first try.
   const start = !call.at && { clockStart: { valueInstant: call.takenAt } };
-  return perform(`${call.encounter}/$requestAmbulance`, { ...common, ...start, priority, location: place(typed("place")) }, call.id);
+  return perform(`${call.encounter}/$requestAmbulance`, { ...common, service: { valueString: ambulanceService(call) }, ...start, priority, location: place(typed("place")) }, call.id);
 }
 
 function problemText(outcome) {
@@ -152,7 +156,8 @@ async function submit(call) {
   const danger = typed("danger");
   const facts = { ...(danger && { scene: scene("U", danger) }), ...(isCallback() && typed("place") && { location: place(typed("place")) }) };
   const kind = isCallback() ? "callback" : "dispatch";
-  const isClaimed = wasOnPaper && !isCallback();
+  const other = !isCallback() && ambulanceService(call) !== call.service && ambulanceService(call);
+  const isClaimed = wasOnPaper && !isCallback() && !other;
   const isStillHere = !byID("taking").hidden && !byID("question").open;
   clearForm();
   if (isStillHere) openCall(task, kind);
@@ -164,13 +169,15 @@ async function submit(call) {
     warnings.unshift(...warningsOf(await perform(`${call.encounter}/$amendEncounter`, facts), `amend the call, which may lack ${danger ? `the danger "${danger}"` : "its place"}`));
   }
   keepWarnings(task, warnings);
+  if (kind === "dispatch" && !other && !state.hasUnits) warnings.push(`no unit of ${call.service} is on a task: if it has no ambulances, pass the call on with Mutual aid`);
   if (isClaimed && !(await claiming)) return;
   const advice = isClaimed ? " It is claimed for you. If a unit has gone already, send that one now. If your role sends no units, release it." : "";
-  report({ ...outcome, warnings }, "", `Call ${reference(task)} is in the queue.${advice}`);
+  report({ ...outcome, warnings }, "", `Call ${reference(task)} is in the queue${other ? ` of ${other}` : ""}.${advice}`);
 }
 
 byID("new-clear").onclick = () => hasDraft() && question({
   title: "Clear the form?", effect: sent?.isUnknown ? "The call may or may not be in the queue. Look for it in the list." : "This call is not in the queue.",
   confirm: "Clear it", run: clearForm,
 });
+addEventListener("hashchange", () => !sent && Object.assign(byID("new-service"), { value: "", defaultValue: "" }));
 byID("taking-close").onclick = () => hidePanel("taking");

@@ -1,0 +1,188 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+extension PatientCommands {
+  /// `quartet patient accesses`
+  static let accesses: DeskCommand = DeskCommand(
+    "accesses", "Search the access log of reads, writes and refusals",
+    discussion: """
+      With a patient, it covers all four nations and all records that are certainly that person's, latest first. \
+      Without one, it needs the role auditor, and lists nation by nation in the order of storage. Give --since then, \
+      because it reads everything after that time.
+
+      A read also stands for its repeats in the next ten minutes, so begin that much earlier. Queues, boards and full \
+      exports are logged under the patient 'everybody'. A program that holds the key file can read without a trace.
+      """,
+    arguments: [ArgumentSpec("PATIENT", "Its id, Patient/ID, or everybody.", .optional)],
+    options: [
+      OptionSpec("--by", "NAME", "Only this user, token, certificate or supplier. A server includes its callers."),
+      OptionSpec("--since", "TIME", "Start time, such as 10/1/2026 09:30, or how long ago, such as 7d."),
+      OptionSpec("--until", "TIME", "End time, in the same forms."),
+      OptionSpec("--break-glass", nil, "Only where a restricted record was opened, or its restriction lifted."),
+      OptionSpec("--refused", nil, "Only refusals."),
+      OptionSpec("--group", "BY", "Count all entries by patient or reader.", .word(["patient", "reader"])),
+      OptionSpec("--all", nil, "List all pages."), DeskWords.limit,
+      OptionSpec("--after", "CURSOR", "Continue where a page has ended."), DeskWords.maxAge,
+    ] + DeskWords.reading,
+    examples: [
+      .init("quartet patient accesses ID --all --json", "Who saw this patient?"),
+      .init("quartet patient accesses --by b/token/web --since 7d --group patient", "Whom did this token see?"),
+      .init("quartet patient accesses --break-glass --since 7d", "The weekly review."),
+    ],
+    work: { try await $0.searchAccessLog() })
+}
+
+extension EncounterDesk {
+  private static let accessPageMax: Int = 10_000
+
+  private func accessQuery() async throws -> AccessQuery {
+    var query = AccessQuery()
+    query.reader = invocation.text("--by").map(Invocation.principalText)
+    query.from = try AuditCommand.time("--since", invocation).flatMap { Instant(milliseconds: $0.milliseconds) }
+    // The last second counts whole.
+    query.before = try AuditCommand.time("--until", invocation).flatMap {
+      Instant(milliseconds: ($0.milliseconds / 1_000 + 1) * 1_000)
+    }
+    if let from = query.from, let before = query.before, before <= from {
+      throw CommandFailure.usage("--until is before --since")
+    }
+    query.isBreakGlass = invocation.has("--break-glass")
+    if invocation.has("--refused") { query.kinds = [.refusal] }
+    if let word = invocation.command.arguments.first {
+      query.patient =
+        word.lowercased().trimmingPrefix("patient/") == Access.everybody
+        ? ResourceID(Access.everybody) : try await subject(R4.Patient.type, "PATIENT")
+    } else if invocation.has("--max-age") {
+      throw CommandFailure.usage("--max-age needs a PATIENT, because other searches need a quorum")
+    }
+    return query
+  }
+
+  fileprivate func searchAccessLog() async throws -> ExitCode {
+    let (query, timeout) = (try await accessQuery(), try invocation.timeout())
+    var tally = invocation.text("--group").map { AccessTally(isByPatient: $0 == "patient") }
+    let limit = invocation.has("--all") || tally != nil ? .max : try limit()
+    let silent = try await store.silentNations(within: min(timeout / 2, .seconds(3)))
+    var (next, count) = (invocation.text("--after"), 0)
+    var entries: [JSONValue] = []
+    repeat {
+      let page: AccessPage
+      do {
+        page = try await store.accesses(
+          matching: query, after: next, limit: min(limit - count, Self.accessPageMax), without: silent, timeout: timeout
+        )
+      } catch {
+        guard error.code == .notFound, !silent.isEmpty else { throw error }
+        throw EncounterError(.unavailable, "'\(silent[0])' did not answer, and the patient was not found elsewhere")
+      }
+      (next, count) = (page.next, count + page.accesses.count)
+      if tally != nil {
+        for access in page.accesses { tally?.add(access) }
+      } else if invocation.isJSON {
+        entries += page.accesses.map(\.json)
+      } else if !page.accesses.isEmpty {
+        printTable(of: page.accesses, namingPatients: query.patient == nil)
+      }
+      if let next, count < limit { console.progress("\(count) found up to \(next)", isMilestone: false) }
+    } while next != nil && count < limit
+    if invocation.isJSON {
+      console.json(
+        tally.map { ["groups": $0.json, "silent": silent.json] } ?? [
+          "accesses": .array(entries), "more": .bool(next != nil), "next": next.map { .string($0) } ?? .null,
+          "silent": silent.json,
+        ])
+    } else {
+      if let tally, count > 0 { console.write(tally.text) }
+      if let next { console.say("There may be more: add --all, or --after \(next)") }
+      if count == 0 {
+        console.say("No entry fits." + (query.reader == nil ? "" : " --group reader without --by lists the names."))
+      }
+    }
+    return report(silent: silent)
+  }
+
+  private func printTable(of accesses: [RecordedAccess], namingPatients: Bool) {
+    var table = TextTable(
+      ["WHEN", "DID"] + (namingPatients ? ["PATIENT"] : []) + ["USER", "BY WAY OF", "WHAT", "WHY"])
+    for access in accesses {
+      let what =
+        access.subjects.prefix(1) + (access.subjects.count > 1 ? ["and \(access.subjects.count - 1) more"] : [])
+      let why = [
+        access.purpose, access.breakGlass.map { "BREAK-GLASS: \($0)" },
+        access.isUnchecked ? "restriction unchecked" : nil, access.liftsRestriction ? "RESTRICTION LIFTED" : nil,
+      ]
+      let cells =
+        (namingPatients ? [access.patient.text] : []) + [
+          access.agent.user, access.credential, what.joined(separator: " "),
+          why.compactMap(\.self).joined(separator: "; "),
+        ]
+      table.add([access.at.shown, access.operation] + cells.map { $0.isEmpty ? "-" : $0 })
+    }
+    console.write(table.text)
+  }
+}
+
+/// Counts the entries of each patient or reader.
+private struct AccessTally {
+  struct Counts {
+    var reads: Int = 0
+    var writes: Int = 0
+    var refusals: Int = 0
+    var first: Instant
+    var last: Instant
+  }
+
+  let isByPatient: Bool
+  var groups: [String: Counts] = [:]
+
+  mutating func add(_ access: RecordedAccess) {
+    // A list names no patient, and its name tells which calls were exposed.
+    let subject = access.patient.text == Access.everybody ? access.subjects.first : nil
+    let name = isByPatient ? subject ?? "Patient/\(access.patient)" : access.credential
+    var counts = groups[name] ?? Counts(first: access.at, last: access.at)
+    counts[keyPath: access.isRefused ? \Counts.refusals : access.isRead ? \.reads : \.writes] += 1
+    (counts.first, counts.last) = (min(counts.first, access.at), max(counts.last, access.at))
+    groups[name] = counts
+  }
+
+  var json: JSONValue {
+    .array(
+      groups.sorted { $0.key < $1.key }.map { name, counts in
+        [
+          "name": .string(name), "reads": .integer(counts.reads), "writes": .integer(counts.writes),
+          "refusals": .integer(counts.refusals), "first": .string("\(counts.first)"), "last": .string("\(counts.last)"),
+        ]
+      })
+  }
+
+  var text: String {
+    var table = TextTable([
+      isByPatient ? "PATIENT OR LIST" : "READER", ">READS", ">WRITES", ">REFUSED", "FIRST", "LAST",
+    ])
+    for (name, counts) in groups.sorted(by: { $0.key < $1.key }) {
+      table.add([
+        name, "\(counts.reads)", "\(counts.writes)", "\(counts.refusals)", counts.first.shown, counts.last.shown,
+      ])
+    }
+    return table.text
+  }
+}
+
+extension RecordedAccess {
+  /// A server records its caller's authenticated name as the software.
+  fileprivate var credential: String {
+    Principal(agent.software) == nil ? certificate ?? agent.software : agent.software
+  }
+
+  fileprivate var json: JSONValue {
+    [
+      "at": .string("\(at)"), "operation": .string(operation), "request": .string("\(request)"),
+      "patient": .string("Patient/\(patient)"), "keyspace": .string("\(nation)"), "user": .string(agent.user),
+      "role": .string(agent.role), "organisation": .string(agent.organisation), "software": .string(agent.software),
+      "subjects": .array(subjects.map { .string($0) }), "purpose": purpose.map { .string($0) } ?? .null,
+      "break_glass": breakGlass.map { .string($0) } ?? .null, "unchecked": .bool(isUnchecked),
+      "lifts_restriction": .bool(liftsRestriction), "certificate": certificate.map { .string($0) } ?? .null,
+    ]
+  }
+}

@@ -1,0 +1,85 @@
+package import QuartetBase
+import QuartetIdentifiers
+import QuartetJSON
+import QuartetModel
+
+extension Access.Subject {
+  /// Returns the patient and the encounter that a resource names, the patient first.
+  package static func all(of version: StoredVersion) -> [Access.Subject] {
+    let (id, nation) = (version.name.id, version.name.id.home ?? .england)
+    if version.name.type == R4.Patient.type { return [.patient(id, near: nation)] }
+    let patient = PatientReference(in: version.json)?.record.map { Access.Subject.patient($0, near: nation) }
+    // A link gives an encounter another patient, and its parts may still name the earlier one.
+    let encounter = version.name.type == R4.Encounter.type ? id : version.json.encounterReferred
+    return [patient, encounter.map { .encounter($0, near: nation) }].compactMap(\.self)
+  }
+}
+
+extension EncounterStore {
+  /// Returns whom each resource is about, also if it names no record. Nil means that this could not be read.
+  package func subjects(of versions: [StoredVersion], timeout: Interval) async -> [[Access.Subject]?] {
+    let clock = Deadline(timeout)
+    let unnamed = versions.indices.filter {
+      versions[$0].name.type == R4.Location.type || versions[$0].json.numberOfUnnamedPatient != nil
+    }
+    let found = await Set(unnamed).results { index -> [Access.Subject]? in
+      let version = versions[index]
+      if version.name.type == R4.Location.type { return try? await subjects(ofPlace: version.name.id, clock) }
+      return try? await holders(ofNumberIn: version.json, clock).map { .patient($0, near: .england) }
+    }
+    var all: [[Access.Subject]?] = versions.map(Access.Subject.all)
+    for index in unnamed { all[index] = found[index].map { Access.Subject.all(of: versions[index]) + $0 } }
+    return all
+  }
+
+  func holders(ofNumberIn resource: JSONValue, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
+    guard let number = resource.numberOfUnnamedPatient else { return [] }
+    let found = try await findPatients(number, timeout: clock.rest)
+    if found.patients.isEmpty, let nation = found.silent.first {
+      throw EncounterError(.unavailable, "'\(nation)' does not answer, and may know the patient")
+    }
+    return found.patients.map(\.patient)
+  }
+
+  /// A place names nobody, but the request that stored it does.
+  private func subjects(ofPlace id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
+    guard let home = id.home, let request = try await firstRequest(of: R4.Location.type, id, clock) else { return [] }
+    let row = try await RecordReader(self) { clock.rest }.rows([Keys.request(request)], of: home)[0]
+    guard let record = RequestRecord(row?.value?.bytes ?? [], request: request, home: home) else {
+      throw EncounterError(.damaged, "the record of the request that stored a place cannot be read")
+    }
+    if record.operation != StoreResources.name, let call = record.encounter { return [.encounter(call, near: home)] }
+    let others = record.writes.filter { [R4.ServiceRequest.type, R4.Encounter.type].contains($0.type) }
+    return try await current(others.map { ($0.type, $0.id) }, timeout: clock.rest)
+      .filter { $0.json.patientPlaces.contains(id) }.flatMap(Access.Subject.all)
+  }
+
+  func firstRequest(of type: String, _ id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> Identifier? {
+    guard let home = id.home else { return nil }
+    let heads = try await RecordReader(self) { clock.rest }.rows(
+      [Keys.oldHead(type, id, 1), Keys.head(type, id)], of: home)
+    return ResourceHead((heads[0] ?? heads[1])?.value?.bytes ?? [])?.request
+  }
+}
+
+extension JSONValue {
+  /// An imported resource may name its patient by a number alone, or beside an id that is not stored.
+  fileprivate var numberOfUnnamedPatient: PatientNumber? {
+    PatientReference(in: self).flatMap { $0.record?.isMadeHere == true ? nil : $0.number }
+  }
+}
+
+extension Set where Element: Sendable {
+  /// Runs only a few at once, so that one long list does not crowd out other requests. Nil results are left out.
+  func results<Value: Sendable>(of work: @escaping @Sendable (Element) async -> Value?) async -> [Element: Value] {
+    let concurrencyMax = 16
+    return await withTaskGroup(of: (Element, Value?).self) { group in
+      var results: [Element: Value] = [:]
+      for (count, element) in enumerated() {
+        if count >= concurrencyMax, let done = await group.next() { results[done.0] = done.1 }
+        group.addTask { (element, await work(element)) }
+      }
+      return await group.reduce(into: results) { $0[$1.0] = $1.1 }
+    }
+  }
+}

@@ -1,0 +1,42 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetFHIR
+import QuartetJSON
+
+extension JSONValue {
+  func masked(for restriction: Restriction) -> JSONValue {
+    let label: JSONValue =
+      restriction.isRestricted
+      ? ["system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R", "display": "restricted"]
+      : [
+        "system": "http://terminology.hl7.org/CodeSystem/v3-ObservationValue", "code": "REDACTED",
+        "display": "redacted",
+      ]
+    return maskedResource(meta: ["security": [label]])
+  }
+
+  /// Returns this search result with the named resources masked, and a warning that says so.
+  func masking(_ withheld: [String: Restriction]) -> JSONValue {
+    guard !withheld.isEmpty else { return self }
+    var entries = elements("entry").map { entry in
+      guard let resource = entry["resource"],
+        let restriction = withheld["\(resource["resourceType"]?.string ?? "")/\(resource["id"]?.string ?? "")"]
+      else { return entry }
+      // The grade and the score of a match would confirm guessed details.
+      let search: JSONValue? = entry["search"]?["score"] == nil ? entry["search"] : ["mode": "match"]
+      return JSONValue.object(present: [
+        "fullUrl": entry["fullUrl"], "resource": resource.masked(for: restriction), "search": search,
+      ])
+    }
+    let cause =
+      withheld.values.contains(.unchecked) ? "could not be checked for a restriction: retry, or" : "are restricted:"
+    let issue = JSONValue.warning("suppressed", code: "restricted", "some entries \(cause) \(Clearance.advice)")
+    entries.append([
+      "fullUrl": .string("urn:uuid:\(Identifier.random())"),
+      "resource": ["resourceType": "OperationOutcome", "issue": [issue]], "search": ["mode": "outcome"],
+    ])
+    var bundle = self
+    bundle.setMember("entry", to: .array(entries))
+    return bundle
+  }
+}

@@ -1,0 +1,54 @@
+import QuartetEncounters
+import QuartetHTTP
+
+/// Everything that the server answers. A test requires for each case who may see what there.
+enum ServeRoute: CaseIterable, Sendable {
+  case liveness, readiness, metrics, redirect
+  case boardFile, boardServers, boardCluster, boardQueues, boardCall, boardEvents
+  case feed, fhir, unknown
+
+  init(_ request: HTTPRequest) {
+    var path = request.pathSegments ?? ["?"]
+    // The page finds its files by relative addresses, which a last slash would lead astray.
+    if path.last == "", path != ["board", ""] { path.removeLast() }
+    let (isGet, isRead) = (request.method == .get, request.method == .get || request.method == .head)
+    self =
+      switch path {
+      case ["livez"]: .liveness
+      case ["readyz"]: .readiness
+      case ["metrics"]: .metrics
+      case [] where isRead, ["board", ""]: .redirect
+      case ["board", "servers"] where isRead: .boardServers
+      case ["board", "cluster"] where isGet: .boardCluster
+      case ["board", "queues"] where isGet: .boardQueues
+      case ["board", "call"] where isGet: .boardCall
+      case ["board", "events"] where isGet: .boardEvents
+      case _ where path.first == "board" && isRead: .boardFile
+      case ["fhir", "R4", R4.Task.type, "$feed"] where isGet: .feed
+      default: path.starts(with: ["fhir", "R4"]) ? .fhir : .unknown
+      }
+  }
+}
+
+/// The forms of a path below `/fhir/R4`. ``Search`` and ``Operation`` have tables of their own.
+enum FHIRRoute: CaseIterable, Sendable {
+  case base, type, searchByForm, match, operation, resource, everything, compartment, history, version, unknown
+
+  init(_ path: [String]) {
+    let hasParts = [R4.Patient.type, R4.Encounter.type].contains(path.first)
+    self =
+      switch (path.count, path.last ?? "") {
+      case (0, _): .base
+      case (1, _): .type
+      case (2, "_search"): .searchByForm
+      case (2, "$match") where path[0] == R4.Patient.type: .match
+      case (3, "$everything") where hasParts: .everything
+      case (2...3, let name) where name.hasPrefix("$"): .operation
+      case (2, _): .resource
+      case (3, "_history"): .history
+      case (3, let type) where hasParts && Capabilities.types.contains(type): .compartment
+      case (4, _) where path[2] == "_history": .version
+      default: .unknown
+      }
+  }
+}

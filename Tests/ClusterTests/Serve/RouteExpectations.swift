@@ -1,0 +1,161 @@
+import QuartetEncounters
+import QuartetJSON
+import Testing
+
+@testable import QuartetServe
+
+/// One request, and the markers that its answer may hold.
+struct RouteProbe: Hashable {
+  typealias Fields = Set<MarkedPatient.Field>
+
+  var path: String
+  var method = "GET"
+  var body: JSONValue?
+  /// Whether it is answered without credentials.
+  var isPublic = false
+  var isStream = false
+  var ofOrdinary = Fields(MarkedPatient.Field.allCases)
+  /// What it may show of the restricted patient, without a reason, to any role but `auditor`.
+  var ofRestricted: Fields = [.scene, .danger]
+  /// Whether the log has it under its queue instead of its patients.
+  var isQueue = false
+
+  static func empty(_ path: String, isPublic: Bool) -> RouteProbe {
+    RouteProbe(path: path, isPublic: isPublic, ofOrdinary: [], ofRestricted: [])
+  }
+}
+
+/// Says who may see what at `quartet serve`. A route, search or operation that it lacks fails the build or the test.
+struct RouteExpectations {
+  let patients: [MarkedPatient]
+  /// The resources that answers have named so far, as `Type/id`.
+  var names: Set<String> = []
+
+  private static let base = "/fhir/R4/"
+  /// These answer with ids and warnings alone.
+  private static let operations = """
+    takeCall openEncounter amendEncounter recordTriage setDisposition moveEncounter transferCare closeEncounter
+    cancelEncounter markEnteredInError reopenEncounter linkPatient finishLink requestAmbulance requestCallback
+    issuePrescription registerPatient amendPatient correctNumber mergePatients recordAllergy endAllergy upgradePriority
+    downgradePriority claimTask releaseTask allocateUnit updateUnitStatus rejectTask standDown mutualAid moveCallback
+    claimCallback putBackCallback completeCallback cancelCallback publishSlots withdrawSlot bookAppointment
+    rebookAppointment cancelAppointment markAttendance recordDispense cancelItem cancelPrescription claimMessage
+    putBackMessage acknowledgeMessage giveUpMessage
+    """.split(whereSeparator: \.isWhitespace)
+
+  static func fields(readableBy role: String) throws -> RouteProbe.Fields {
+    let all = RouteProbe.Fields(MarkedPatient.Field.allCases)
+    let ofPatientsAndCalls: RouteProbe.Fields = [.name, .home, .phone, .note, .complaint, .danger, .assault]
+    let table = [
+      "administrator": all, "records": all, "serve": all, "auditor": all,
+      "call-handling": all.subtracting([.drug]), "dispatch": all.subtracting([.drug]), "booking": ofPatientsAndCalls,
+      "prescribing": ofPatientsAndCalls.union([.finding, .allergy, .drug]),
+    ]
+    return try #require(table[role], "the role \(role) has no expectation")
+  }
+
+  private func names(_ types: String...) -> [String] {
+    names.filter { name in types.contains { name.hasPrefix($0 + "/") } }.sorted()
+  }
+
+  func probes(of route: ServeRoute) throws -> [RouteProbe] {
+    let onBoard: RouteProbe.Fields = [.scene, .danger, .complaint]
+    return switch route {
+    case .liveness: [.empty("/livez", isPublic: true)]
+    case .readiness: [.empty("/readyz", isPublic: true)]
+    case .metrics: [.empty("/metrics", isPublic: true)]
+    case .redirect: [.empty("/", isPublic: true)]
+    case .unknown: [.empty("/other", isPublic: true)]
+    case .boardFile: [.empty("/board", isPublic: true)]
+    case .boardServers: [.empty("/board/servers", isPublic: true)]
+    case .boardCluster: [.empty("/board/cluster", isPublic: false)]
+    case .boardQueues: [.empty("/board/queues", isPublic: false)]
+    case .boardCall:
+      names("Task").map { RouteProbe(path: "/board/call?task=\($0.dropFirst(5))", ofRestricted: onBoard) }
+    case .boardEvents:
+      [RouteProbe(path: "/board/events?service=england/RX6", isStream: true, ofRestricted: onBoard, isQueue: true)]
+    case .feed:
+      [RouteProbe(path: Self.base + "Task/$feed?dispatch-queue=england/RX6&_include=*", isStream: true, isQueue: true)]
+    case .fhir: try FHIRRoute.allCases.flatMap(probes) + [.empty(Self.base + "metadata", isPublic: true)]
+    }
+  }
+
+  private func probes(of route: FHIRRoute) throws -> [RouteProbe] {
+    func get(_ path: String) -> RouteProbe { RouteProbe(path: Self.base + path) }
+    func post(_ path: String, _ body: JSONValue?) -> RouteProbe {
+      RouteProbe(path: Self.base + path, method: "POST", body: body)
+    }
+    switch route {
+    case .base:
+      return try patients.flatMap { patient in
+        let read: JSONValue = ["request": ["method": "GET", "url": .string("\(patient.records[1])/$everything")]]
+        let find: JSONValue = [
+          "resource": try patient.details,
+          "request": ["method": "POST", "url": .string("Patient?identifier=\(patient.number)")],
+        ]
+        return [("batch", read), ("transaction", find)].map {
+          post("", ["resourceType": "Bundle", "type": .string($0), "entry": [$1]])
+        }
+      }
+    case .type:
+      return try Capabilities.types.flatMap(Search.all).flatMap(probes)
+        + patients.map { post("Patient?identifier=\($0.number)", try $0.details) }
+    case .searchByForm: return patients.map { post("Patient/_search?identifier=\($0.number)", nil) }
+    case .match:
+      return try patients.map {
+        post(
+          "Patient/$match",
+          ["resourceType": "Parameters", "parameter": [["name": "resource", "resource": try $0.details]]])
+      }
+    case .resource: return names.map(get)
+    case .everything: return names("Patient", "Encounter").map { get("\($0)/$everything") }
+    case .compartment: return names("Patient", "Encounter").map { get("\($0)/Observation") }
+    case .history: return names.map { get("\($0)/_history") }
+    case .version: return names.map { get("\($0)/_history/1") }
+    case .unknown: return [.empty(Self.base + "Patient/a/b/c", isPublic: false)]
+    // They change the records, so they come last: see `writes`.
+    case .operation: return []
+    }
+  }
+
+  private func probes(of search: Search) throws -> [RouteProbe] {
+    let name = search.parameters[0].name
+    let (people, calls) = (names("Patient"), names("Encounter"))
+    let table: [String: [String]] = [
+      "_id": [names(search.type).joined(separator: ",")].filter { !$0.isEmpty }, "identifier": patients.map(\.number),
+      "patient": people, "subject": people, "encounter": calls, "context": calls, "for-encounter": calls,
+      "part-of": calls, "holds-slot": patients.map(\.slot), "open-at": ["england/X26", "england/X26&_sort=date"],
+      "dispatch-queue": ["england/RX6"], "callback-queue": ["england/RX6"], "unit": ["england/RX6/A1"],
+      "service": ["england/2000099999"], "pharmacy": ["FH542", "FH542&status=active"], "outbox": ["england/eps"],
+      "group-identifier": try patients.map {
+        "\(Vocabulary.prescriptionNumber)%7C\(try Sample.prescriptionNumber($0.serial))"
+      },
+    ]
+    return try #require(table[name], "the search \(search.type)?\(name) has no expectation").map { value in
+      var probe = RouteProbe(path: Self.base + "\(search.type)?\(name)=\(value)&_include=*")
+      probe.isQueue = name.hasSuffix("-queue") || name == "outbox"
+      if name == "pharmacy" { probe.ofRestricted = [.drug] }
+      return search.type == AuditEvents.type ? .empty(probe.path + "&_count=5", isPublic: false) : probe
+    }
+  }
+
+  /// Every operation, PUT and DELETE on one of the given resources of its type.
+  func writes(on targets: [String]) -> [RouteProbe] {
+    func target(_ type: String) -> String { targets.first { $0.hasPrefix(type + "/") } ?? "\(type)/none" }
+    var probes = Operation.all.map { operation in
+      #expect(Self.operations.contains(operation.name[...]), "\(operation.name) has no expectation")
+      return RouteProbe(
+        path: Self.base + (operation.takesID ? target(operation.type) : operation.type) + "/$\(operation.name)",
+        method: "POST", body: OperationExamples.example(of: operation), ofOrdinary: [.allergy], ofRestricted: [.allergy]
+      )
+    }
+    probes += Writer.updatedTypes.map { type in
+      let blind = OperationExamples.resources[type]?.with("id", .string(String(target(type).dropFirst(type.count + 1))))
+      return RouteProbe(
+        path: Self.base + target(type), method: "PUT", body: blind?.with("meta", ["versionId": "1"]), ofRestricted: [])
+    }
+    probes.append(RouteProbe(path: Self.base + target("Encounter"), method: "DELETE", ofRestricted: []))
+    // The prescription must come before the call ends, because its warning has the allergy.
+    return probes.filter { $0.path.hasSuffix("$issuePrescription") } + probes
+  }
+}
