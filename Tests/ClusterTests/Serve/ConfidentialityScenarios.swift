@@ -128,6 +128,7 @@ extension ClusterScenarios {
         try await desk.does("Slot/$publishSlots", Sample.slots(2))
         let restricted = try await MarkedPatient(isRestricted: true, by: desk)
         let ordinary = try await MarkedPatient(isRestricted: false, by: desk)
+        try await checkGateway(lab, credentials)
         var crossing = Crossing(
           plain: plain, secure: secure, table: RouteExpectations(patients: [restricted, ordinary]))
         try await crossing.read(as: credentials)
@@ -142,7 +143,6 @@ extension ClusterScenarios {
         #expect(crossing.seen["prescribing"]?.contains(restricted[.drug]) == true)
 
         try await checkLog(of: crossing, lab, keys: keys)
-        try await checkGateway(lab, credentials)
         let markers = MarkedPatient.Field.allCases.flatMap { [restricted[$0], ordinary[$0]] }
         #expect(throws: LabFailure.self, "a disk or a log has a marker") {
           try LabFiles.run("grep", "-rqaiF", markers.joined(separator: "\n"), lab.directory)
@@ -174,7 +174,8 @@ extension ClusterScenarios {
         "grant", "health/person/operator", "administrator", "a/service/serve", "serve", "a/service/lost", "records",
         "b/service/calls", "records")
       var all = try await [
-        Credential(name: "none"), Credential(name: "node", certificate: pki.issue("a", "node/england/england-1")),
+        Credential(name: "none"),
+        Credential(name: "node", certificate: pki.issue("a", "node/england/england-1", file: "stolen")),
         Credential(name: "expired", token: token("expired", for: "1s")),
         Credential(name: "revoked", token: token("revoked")),
         Credential(name: "isolated", token: token("isolated", of: "B")),
@@ -217,29 +218,31 @@ extension ClusterScenarios {
         (0..<3).compactMap { JSONValue.base64(Array(marker.utf8.dropFirst($0).prefix(9))).string }
       }
       let readers = ["node", "administrator", "records", "auditor", "serve"]
-      for route in Route.allCases {
-        let (body, showsRows) = Self.expectation(of: route)
+      let routes =
+        Route.allCases.map { ($0, "q0") }
+        + Route.allCases.filter { Self.expectation(of: $0, "").showsRows }.map { ($0, "r/") }
+      for (route, prefix) in routes {
+        let (body, showsRows) = Self.expectation(of: route, prefix)
         let path = route.rawValue.hasPrefix("/v3/") ? "/keyspaces/england" + route.rawValue : route.rawValue
         let target = path + (route == .outcome ? "/\(Identifier.random())" : "")
         for credential in credentials {
           let file = "\(lab.directory)/answer-\(Identifier.random())"
-          var words = ["curl", "-siN", "--noproxy", "*", "--cacert", root, "https://\(node.http)"]
+          var words = ["curl", "-sSiN", "--max-time", "10", "--noproxy", "*", "--cacert", root, "https://\(node.http)"]
           words += ["--request-target", route == .unknown ? "/other" : target, "-X", "\(route.method ?? .get)"]
           if route.method == .post { words += ["-d", body.text()] }
           if let token = credential.token { words += ["-H", "authorization: Bearer \(token)"] }
           if let files = credential.certificate { words += ["--cert", files.certificate, "--key", files.key] }
-          let curl = try LabProcess(words, output: file, errors: "/dev/null")
+          let curl = try LabProcess(words, output: file, errors: file)
           defer { curl.destroy() }
-          let isReader = showsRows && readers.contains(credential.name)
+          let isReader = showsRows && prefix == "q0" && readers.contains(credential.name)
           let rota = try #require(JSONValue.base64(Array("zqrota".utf8)).string)
-          if isReader {
-            _ = try await eventually("\(credential.name) reads at \(path)") {
-              LabFiles.text(of: file).contains(rota) ? true : nil
-            }
+          if isReader, route == .watch {
+            _ = try? await eventually("the watch has its rows") { LabFiles.text(of: file).contains(rota) ? true : nil }
           } else {
             _ = try await curl.end()
           }
-          let (text, place): (String, Comment) = (LabFiles.text(of: file), "\(credential.name): \(path)")
+          let text = LabFiles.text(of: file)
+          let place: Comment = "\(credential.name): \(path): \(text.prefix(500))"
           let showsMarker = markers.contains(where: text.contains)
           #expect(text.contains(rota) == isReader && !showsMarker, place)
           if credential.role == nil, credential.name != "node", !route.isProbe {
@@ -249,8 +252,8 @@ extension ClusterScenarios {
       }
     }
 
-    private static func expectation(of route: Route) -> (body: JSONValue, showsRows: Bool) {
-      let range: JSONValue = ["key": .base64(Array("q0".utf8)), "range_end": .base64(Array("r0".utf8))]
+    private static func expectation(of route: Route, _ prefix: String) -> (body: JSONValue, showsRows: Bool) {
+      let range: JSONValue = ["key": .base64(Array(prefix.utf8)), "range_end": .base64(Array("\(prefix)~".utf8))]
       return switch route {
       case .range: (range, true)
       case .transaction: (["success": [["request_range": range]]], true)

@@ -141,7 +141,7 @@ struct OversightTests {
     keyspaces[0].intercept { _ in .refused }
     #expect(try await caller.send("GET", encounter).status == 503)
     #expect(try await caller.get("Task?dispatch-queue=wales/RT4&_include=Task:location").text().contains("bandstand"))
-    #expect(try await caller.get("Encounter?open-at=wales/RT4").text().contains("REDACTED"))
+    #expect(try await caller.get("Encounter?_id=\(encounter)").text().contains("REDACTED"))
     #expect(try await caller.send("GET", encounter, nil, "x-break-glass: urgent").status == 200)
     keyspaces[0].intercept(nil)
     try await oversight.log.flush(timeout: .seconds(60))
@@ -234,10 +234,14 @@ struct OversightTests {
   @Test("After a call handler's link, a pharmacy is shown the right patient")
   func relinked() async throws {
     let (wrong, encounter, _, _) = try await call(isRestricted: false)
+    _ = try await caller.send("GET", encounter, nil, "x-purpose: the call")
+    _ = try await caller.send("GET", wrong, nil, "x-purpose: the stranger")
+    try await oversight.log.flush(timeout: .seconds(60))
     let right = try await caller.create(Sample.patient("9434765870", family: "Other"))
     let item = try await caller.does("\(encounter)/$issuePrescription", Sample.prescription(1)).reference("resource")
     try await FHIRCaller.with(role: "call-handling", on: store).does(
       "\(encounter)/$linkPatient", ["patient": .string(right), "reason": "a namesake"])
+    #expect(try await reads(of: right).compactMap(\.purpose) == ["the call"])
     for path in [item, "MedicationRequest?encounter=\(encounter)&_include=MedicationRequest:patient"] {
       let text = try await FHIRCaller.with(role: "prescribing", on: store).get(path).text()
       #expect(text.contains(right) && text.contains("relinked") && !text.contains(wrong))
@@ -246,7 +250,7 @@ struct OversightTests {
 
   @Test(
     "A change that may lift a restriction needs a reason, and the log finds it",
-    arguments: ["label", "name", "number", "link"])
+    arguments: ["label", "name", "number", "trace", "merge", "link"])
   func lifting(way: String) async throws {
     let (patient, _, _, _) = try await call(isRestricted: true)
     let details = try Sample.patient(number).with("identifier", nil)
@@ -260,6 +264,8 @@ struct OversightTests {
       switch way {
       case "label": try await put(patient, Sample.patient(number).with("meta", ["security": [["code": "N"]]]), header)
       case "name": try await put(second, details.with("name", nil), header)
+      case "trace": try await put(second, Sample.patient("9990000018"), header)
+      case "merge": try await caller.call("\(second)/$mergePatients", ["survivor": .string(stranger)], [header])
       case "number":
         try await caller.call("\(patient)/$correctNumber", ["number": "9990000018", "isVerified": true], [header])
       default: try await caller.call("\(encounter)/$linkPatient", ["patient": .string(stranger)], [header])
@@ -281,7 +287,27 @@ struct OversightTests {
   func refusals() {
     for _ in 0..<500 { oversight.noteRefusal(of: Principal("b/token/one"), "a cause") }
     #expect(oversight.log.waitingCount == 1)
+    for number in 0..<500 { oversight.noteRefusal(of: Principal("b/token/one"), user: "\(number)", "a cause") }
+    #expect(oversight.log.waitingCount == 60)
     for number in 0..<500 { oversight.noteRefusal(of: Principal("b/service/s\(number)"), "a cause") }
     #expect(oversight.log.waitingCount == 120)
+  }
+
+  @Test("A call's own record is guarded after a link, even with a wrong detail, and so is one of very many")
+  func looseRecords() async throws {
+    let details = try Sample.patient(number).with("identifier", nil)
+    var second = ""
+    for _ in 0..<70 { second = try await caller.create(details) }
+    let patient = try await caller.does(
+      "Patient/$registerPatient", ["nation": "wales", "patient": details.with("meta", ["security": [["code": "R"]]])]
+    ).reference("resource")
+    #expect(try await caller.send("GET", second).status == 403)
+    let misheard = details.with("birthDate", "1962-04-02").with("address", nil)
+    let opened = try await caller.does("Encounter/$openEncounter", Sample.opening().with("newPatient", misheard))
+    #expect(try await caller.send("GET", opened.reference("patient")).status == 200)
+    try await caller.does("\(opened.reference("encounter"))/$linkPatient", ["patient": .string(patient)])
+    #expect(try await caller.send("GET", opened.reference("patient")).status == 403)
+    let auditor = try FHIRCaller.with(role: "auditor", on: store, oversight: oversight)
+    #expect(try await auditor.send("GET", "Encounter?open-at=england/X26&class=EMER").status == 403)
   }
 }

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetIdentifiers
 import QuartetJSON
 
 extension PatientCommands {
@@ -21,7 +22,9 @@ extension PatientCommands {
       OptionSpec("--until", "TIME", "End time, in the same forms."),
       OptionSpec("--break-glass", nil, "Only where a restricted record was opened, or its restriction lifted."),
       OptionSpec("--refused", nil, "Only refusals."),
-      OptionSpec("--group", "BY", "Count all entries by patient or reader.", .word(["patient", "reader"])),
+      OptionSpec(
+        "--group", "BY", "Count all entries by patient, reader (the token or certificate) or user.",
+        .word(AccessTally.Grouping.allCases.map(\.rawValue))),
       OptionSpec("--all", nil, "List all pages."), DeskWords.limit,
       OptionSpec("--after", "CURSOR", "Continue where a page has ended."), DeskWords.maxAge,
     ] + DeskWords.reading,
@@ -50,9 +53,17 @@ extension EncounterDesk {
     query.isBreakGlass = invocation.has("--break-glass")
     if invocation.has("--refused") { query.kinds = [.refusal] }
     if let word = invocation.command.arguments.first {
-      query.patient =
-        word.lowercased().trimmingPrefix("patient/") == Access.everybody
-        ? ResourceID(Access.everybody) : try await subject(R4.Patient.type, "PATIENT")
+      do throws(CommandFailure) {
+        query.patient =
+          word.lowercased().trimmingPrefix("patient/") == Access.everybody
+          ? ResourceID(Access.everybody) : try await subject(R4.Patient.type, "PATIENT")
+      } catch {
+        var failure = error
+        if (try? PatientNumber(word)) != nil {
+          failure.message += "; for a national number, 'quartet patient find' gives the id"
+        }
+        throw failure
+      }
     } else if invocation.has("--max-age") {
       throw CommandFailure.usage("--max-age needs a PATIENT, because other searches need a quorum")
     }
@@ -61,11 +72,12 @@ extension EncounterDesk {
 
   fileprivate func searchAccessLog() async throws -> ExitCode {
     let (query, timeout) = (try await accessQuery(), try invocation.timeout())
-    var tally = invocation.text("--group").map { AccessTally(isByPatient: $0 == "patient") }
+    var tally = invocation.text("--group").flatMap(AccessTally.Grouping.init).map { AccessTally(grouping: $0) }
     let limit = invocation.has("--all") || tally != nil ? .max : try limit()
     let silent = try await store.silentNations(within: min(timeout / 2, .seconds(3)))
     var (next, count) = (invocation.text("--after"), 0)
     var entries: [JSONValue] = []
+    var possible: [String] = []
     repeat {
       let page: AccessPage
       do {
@@ -77,6 +89,7 @@ extension EncounterDesk {
         throw EncounterError(.unavailable, "'\(silent[0])' did not answer, and the patient was not found elsewhere")
       }
       (next, count) = (page.next, count + page.accesses.count)
+      possible = page.possible.map { "\(R4.Patient.type)/\($0)" }
       if tally != nil {
         for access in page.accesses { tally?.add(access) }
       } else if invocation.isJSON {
@@ -90,13 +103,19 @@ extension EncounterDesk {
       console.json(
         tally.map { ["groups": $0.json, "silent": silent.json] } ?? [
           "accesses": .array(entries), "more": .bool(next != nil), "next": next.map { .string($0) } ?? .null,
-          "silent": silent.json,
+          "silent": silent.json, "possible_records": .array(possible.map { .string($0) }),
         ])
     } else {
       if let tally, count > 0 { console.write(tally.text) }
+      if let patient = query.patient, patient.text != Access.everybody {
+        console.say("Readers of queues and boards are listed under 'everybody'.")
+      }
+      if !possible.isEmpty {
+        console.say("These may be the patient's records too: \(possible.joined(separator: ", "))")
+      }
       if let next { console.say("There may be more: add --all, or --after \(next)") }
       if count == 0 {
-        console.say("No entry fits." + (query.reader == nil ? "" : " --group reader without --by lists the names."))
+        console.say("No entry fits." + (query.reader == nil ? "" : " --group user without --by lists the names."))
       }
     }
     return report(silent: silent)
@@ -123,7 +142,7 @@ extension EncounterDesk {
   }
 }
 
-/// Counts the entries of each patient or reader.
+/// Counts the entries of each patient, reader or user.
 private struct AccessTally {
   struct Counts {
     var reads: Int = 0
@@ -133,13 +152,20 @@ private struct AccessTally {
     var last: Instant
   }
 
-  let isByPatient: Bool
+  enum Grouping: String, CaseIterable { case patient, reader, user }
+
+  let grouping: Grouping
   var groups: [String: Counts] = [:]
 
   mutating func add(_ access: RecordedAccess) {
     // A list names no patient, and its name tells which calls were exposed.
     let subject = access.patient.text == Access.everybody ? access.subjects.first : nil
-    let name = isByPatient ? subject ?? "Patient/\(access.patient)" : access.credential
+    let name =
+      switch grouping {
+      case .patient: subject ?? "Patient/\(access.patient)"
+      case .reader: access.credential
+      case .user: "\(access.agent.user) (\(access.credential))"
+      }
     var counts = groups[name] ?? Counts(first: access.at, last: access.at)
     counts[keyPath: access.isRefused ? \Counts.refusals : access.isRead ? \.reads : \.writes] += 1
     (counts.first, counts.last) = (min(counts.first, access.at), max(counts.last, access.at))
@@ -158,7 +184,8 @@ private struct AccessTally {
 
   var text: String {
     var table = TextTable([
-      isByPatient ? "PATIENT OR LIST" : "READER", ">READS", ">WRITES", ">REFUSED", "FIRST", "LAST",
+      grouping == .patient ? "PATIENT OR LIST" : grouping.rawValue.uppercased(), ">READS", ">WRITES", ">REFUSED",
+      "FIRST", "LAST",
     ])
     for (name, counts) in groups.sorted(by: { $0.key < $1.key }) {
       table.add([

@@ -201,7 +201,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     // The ids of a batch begin alike, so that its rows share a page of the index.
     let beginning = Identifier.random().high
     var seen: Set<Access> = []
-    return taken.compactMap { waiting in
+    func isOfCall(_ waiting: Waiting) -> Bool { if case .encounter = waiting.access.subject { true } else { false } }
+    return (taken.filter(isOfCall) + taken.filter { !isOfCall($0) }).compactMap { waiting in
       let at = (now ?? store.clock()).adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
       var record = RequestRecord(waiting.access, id: Identifier(high: beginning, low: .random(in: 0 ... .max)), at: at)
       if now != nil { record.clusterTime = at }
@@ -212,7 +213,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         record.patient = bodies[id].flatMap { R4.Encounter(json: $0)?.patient } ?? record.patient
       case .everybody: return record
       }
-      // A read may have been noted both for a call and for its patient.
+      // A read may have been noted both for a call and for its patient. The call's entry follows a later link.
       var name = waiting.access
       if let patient = record.patient { name.subject = .patient(patient, near: nation) }
       name.shown += " \(at.milliseconds / 1_000 / Access.repeatSeconds)"

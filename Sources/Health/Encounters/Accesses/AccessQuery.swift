@@ -16,11 +16,13 @@ package struct AccessQuery: Sendable {
 
   package init(patient: ResourceID? = nil) { self.patient = patient }
 
-  func admits(_ access: RecordedAccess) -> Bool {
+  func admits(_ access: RecordedAccess) -> Bool { admitsForAnyReader(access) && admitsReader(of: access) }
+
+  func admitsForAnyReader(_ access: RecordedAccess) -> Bool {
     if let from, access.at < from { return false }
     if let before, access.at >= before { return false }
     if isBreakGlass, access.breakGlass == nil, !access.liftsRestriction { return false }
-    return kinds.contains(access.isRefused ? .refusal : access.isRead ? .read : .write) && admitsReader(of: access)
+    return kinds.contains(access.isRefused ? .refusal : access.isRead ? .read : .write)
   }
 
   /// What a server has shown counts as that server's too, because whoever controls it has seen the same.
@@ -39,4 +41,6 @@ package struct AccessPage: Sendable {
   package var accesses: [RecordedAccess] = []
   /// Where the next page begins. It is nil after the last.
   package var next: String?
+  /// The records that may be the patient's too. Their entries are not listed.
+  package var possible: [ResourceID] = []
 }

@@ -53,18 +53,35 @@ extension EncounterStore {
 
   // MARK: By patient
 
-  private func recordIDs(of patient: ResourceID, _ timeout: Interval) async throws(EncounterError) -> Set<ResourceID> {
-    guard patient.text != Access.everybody else { return [patient] }
+  private struct LoggedPerson {
+    var records: Set<ResourceID> = []
+    var possible: [ResourceID] = []
+    var calls: Set<ResourceID> = []
+    /// Those to whom the person's calls belonged before a link. The entries of that time stand under them.
+    var formerPatients: Set<ResourceID> = []
+
+    func has(_ access: RecordedAccess) -> Bool {
+      records.contains(access.patient) || access.encounter.map(calls.contains) == true
+    }
+  }
+
+  private func loggedPerson(_ patient: ResourceID, _ timeout: Interval) async throws(EncounterError) -> LoggedPerson {
+    guard patient.text != Access.everybody else { return LoggedPerson(records: [patient]) }
     let located = try await read(R4.Patient.self, patient, includingHidden: true, timeout: timeout).id
     let related = try await RecordSearch(self, located, withRelated: true, scanning: []) { timeout }.related
-    var ids: Set<ResourceID> = []
-    for person in [located] + related.filter(\.isCertain).map(\.record.id) {
-      var search = try await RecordSearch(self, person, scanning: []) { timeout }
+    var person = LoggedPerson(possible: related.filter { !$0.isCertain && !$0.isCaller }.map(\.record.id))
+    for id in [located] + related.filter(\.isCertain).map(\.record.id) {
+      var search = try await RecordSearch(self, id, scanning: []) { timeout }
       // A link may leave the record that was made with the call unmerged.
       let calls = try await search.encounters(limit: .max).map(\.encounter)
-      ids.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
+      person.records.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
+      person.calls.formUnion(calls)
+      for call in try await current(calls.map { (R4.Encounter.type, $0) }, timeout: timeout) {
+        let earlier = try await versions(Array(1..<max(call.name.version, 1)), upTo: call, timeout: timeout)
+        person.formerPatients.formUnion(earlier.compactMap { R4.Encounter(json: $0.json)?.patient })
+      }
     }
-    return ids
+    return person
   }
 
   /// The cursor is the end of the last index key that was looked at: a time and a request.
@@ -72,11 +89,11 @@ extension EncounterStore {
     of patient: ResourceID, _ query: AccessQuery, after cursor: String?, limit: Int, _ timeout: Interval
   ) async throws(EncounterError) -> AccessPage {
     if let cursor, cursor.wholeMatch(of: /\d{15}\/[0-9a-f]{32}/) == nil { throw Self.badCursor }
-    let ids = try await recordIDs(of: patient, timeout)
+    let person = try await loggedPerson(patient, timeout)
     let clock = Deadline(timeout / 2)
-    var page = AccessPage(next: cursor)
+    var page = AccessPage(next: cursor, possible: person.possible)
     repeat {
-      let lines = try await auditLines(of: ids, before: page.next, timeout)
+      let lines = try await auditLines(of: person.records.union(person.formerPatients), before: page.next, timeout)
       var found: [Key: RecordedAccess] = [:]
       for (nation, lines) in Dictionary(grouping: lines, by: \.nation) {
         let read = try await accesses(at: lines.map(\.key), in: nation, timeout)
@@ -86,8 +103,8 @@ extension EncounterStore {
         found.merge(read) { first, _ in first }
       }
       for line in lines {
-        if var access = found[line.key] {
-          if access.certificate == nil, !query.admitsReader(of: access) {
+        if var access = found[line.key], person.has(access) {
+          if access.certificate == nil, query.admitsForAnyReader(access), !query.admitsReader(of: access) {
             access.certificate = try await firstWriter(of: line.key, in: line.nation, timeout)
           }
           if query.admits(access) {
@@ -131,7 +148,7 @@ extension EncounterStore {
   {
     try await reading { () async throws(QuartetError) in
       try await rawStore(of: nation).history(key, options: ReadOptions(timeout: timeout)).value.items
-        .last?.stamp?.certificate
+        .last.flatMap { $0.item.version == 1 ? $0.stamp?.certificate : nil }
     }
   }
 

@@ -104,17 +104,16 @@ extension EncounterStore {
     if id.isMadeHere, let request = try await firstRequest(of: R4.Patient.type, id, clock) {
       let call = ResourceID(home: record.nation, request: request, role: "encounter")
       for other in try await records(of: .encounter(call, near: record.nation), clock) where other != id {
-        if let linked = try await reader.patient(other), record.identity.canDescribe(linked.identity) {
-          people.append(linked)
-        }
+        if let linked = try await reader.patient(other) { people.append(linked) }
       }
     }
     for person in people {
       let survivor = try await reader.person(of: person)
       if [person, survivor].contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
-      let search = try await RecordSearch(self, survivor.id, withRelated: true, scanning: []) { clock.rest }
-      let labelled = search.related.filter { $0.record.resource.alerts.contains(.restricted) }
-      if !labelled.isEmpty { return labelled.map(\.record.id) }
+      let search = try await RecordSearch(self, survivor.id, withRelated: true, having: .restricted, scanning: []) {
+        clock.rest
+      }
+      if !search.related.isEmpty { return search.related.map(\.record.id) }
     }
     return []
   }
@@ -126,10 +125,11 @@ extension R4.Patient {
     let hasLabel = earlier.alerts.contains(.restricted)
     if hasLabel, !alerts.contains(.restricted), deniedAlerts.contains(.restricted) { return true }
     let (old, new) = (earlier.demographics, demographics)
-    // A postcode relates records only if one of the other details is missing or differs, and people move.
     let details: [KeyPath<Demographics, String?>] =
-      [\.given, \.family, \.birthDate, \.gender] + (hasLabel ? [] : [\.postcode])
+      [\.given, \.family, \.birthDate, \.gender, \.postcode]
     return details.contains { old[keyPath: $0] != nil && old[keyPath: $0] != new[keyPath: $0] }
       || !Set(earlier.numbers.map(\.number)).isSubset(of: numbers.map(\.number))
+      // Two verified numbers that differ set records apart.
+      || !Set(PersonIdentity(patient: json).verified).isSubset(of: PersonIdentity(patient: earlier.json).verified)
   }
 }

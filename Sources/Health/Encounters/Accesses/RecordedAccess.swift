@@ -24,6 +24,8 @@ public struct RecordedAccess: Hashable, Sendable {
   /// The name in the certificate of the server or program that reached the cluster, if that is known.
   public var certificate: String?
 
+  var encounter: ResourceID?
+
   private static let refusal: String = "refused"
 
   public var isRead: Bool { operation == Access.operation }
@@ -39,6 +41,7 @@ public struct RecordedAccess: Hashable, Sendable {
     agent = record.agent
     self.patient = patient
     self.nation = nation
+    encounter = record.encounter
     subjects = isRead ? [told["shown"]?.string].compactMap(\.self) : record.writes.map(\.reference)
     purpose = told["purpose"]?.string
     breakGlass = told["break-glass"]?.string

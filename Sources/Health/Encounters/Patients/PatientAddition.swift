@@ -49,6 +49,12 @@ extension DecisionView {
     }
     let kept = next.takeAlerts(from: earlier, except: patient.deniedAlerts)
     if earlier.alerts(missingIn: next).contains(.restricted) { liftsRestriction = true }
+    if [earlier, next].allSatisfy({ $0.alerts.contains(.restricted) }), next.mayLiftRestriction(of: earlier) {
+      let text =
+        "the restriction stops covering records that fit only the earlier details: merge those, or keep the earlier "
+        + "name and address with 'use: old'"
+      warnings.append(EncounterWarning(.restricted, text, about: ["\(R4.Patient.type)/\(id)"]))
+    }
     for alert in [PatientAlert.deceased, .restricted]
     where earlier.alerts.contains(alert) && !patient.alerts.contains(alert) {
       let denial = alert == .deceased ? "'deceasedBoolean: false'" : "the label N in 'meta.security'"

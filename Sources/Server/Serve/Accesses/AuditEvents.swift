@@ -77,9 +77,11 @@ struct AuditEvents {
     let entries = found.accesses.dropFirst(page.offset).map { access -> JSONValue in
       ["fullUrl": .string("urn:uuid:\(access.request)"), "resource": access.auditEvent, "search": ["mode": "match"]]
     }
-    return page.bundle(
+    var answer = page.bundle(
       "searchset", entries + reader.outcomeEntries(), total: whole?.next == nil ? whole?.accesses.count : nil,
       next: found.next.map { ("_cursor", $0) }, by: reader)
+    answer.tag(doubtful: found.possible.map { "\(R4.Patient.type)/\($0)" })
+    return answer
   }
 }
 

@@ -54,7 +54,9 @@ struct Clearance: Sendable {
 
   func noteRefusal(_ restriction: Restriction) {
     for subject in restriction.subjects {
-      call.oversight?.noteRefusal(of: call.pass?.caller.principal, "a restricted record, without a reason", to: subject)
+      call.oversight?.noteRefusal(
+        of: call.pass?.caller.principal, user: try? call.agent().user, "a restricted record, without a reason",
+        to: subject)
     }
   }
 }
@@ -106,7 +108,7 @@ extension Call {
   /// Requires and logs a reason before a change after which a restricted person's data may be unguarded.
   ///
   /// - Parameters:
-  ///   - successor: the patient to whom a link gives the data. A link is care, so a failed check does not stop it.
+  ///   - successor: the patient to whom a link or merge gives the data. That is care, so a failed check does not stop it.
   ///   - reason: one that the operation itself states.
   func permitLifting(from subject: Access.Subject, to successor: Access.Subject? = nil, reason: String? = nil)
     async throws(Problem)
@@ -116,6 +118,8 @@ extension Call {
     let restriction = clearance.restriction(of: [subject])
     guard restriction != .unrestricted else { return }
     if let successor, clearance.restriction(of: [successor]).isRestricted { return }
+    // A merge carries a record's own label over.
+    if successor != nil, case .patient(let id, _) = subject, restriction == .restricted(by: [id]) { return }
     let reason = breakGlass ?? reason?.unlessBlank
     if reason == nil, restriction.isRestricted || successor == nil, var refusal = clearance.refusal(restriction) {
       clearance.noteRefusal(restriction)

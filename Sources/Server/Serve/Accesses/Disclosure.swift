@@ -10,6 +10,8 @@ struct Disclosure: Sendable {
     let name: String
     let type: String
     let nation: Nation
+    /// Whether a filter would confirm a guess of what a masked entry hides.
+    var isFilteredByContent: Bool = false
 
     /// A queue is polled all day, so it is logged as a whole.
     var isQueue: Bool { [R4.Task.type, R4.Communication.type].contains(type) }
@@ -43,8 +45,10 @@ struct Disclosure: Sendable {
       Item(version: version, subjects: asked.map { (subjects ?? []) + [$0] } ?? subjects)
     }
     let guarded = items.indices.filter { call.isGuarded && !work.contains(items[$0].version.name.reference) }
+    let isListKept =
+      list.map { !$0.isFilteredByContent || call.pass?.works(on: $0.type, in: $0.nation) != false } ?? false
     // A long record must not use up the time for the check.
-    let narrowed = list != nil || narrowed.isEmpty ? [] : asked.map { [$0] } ?? Array(narrowed)
+    let narrowed = isListKept || narrowed.isEmpty ? [] : asked.map { [$0] } ?? Array(narrowed)
     let subjects = guarded.flatMap { items[$0].subjects ?? [] } + narrowed + [asked].compactMap(\.self)
     let clearance = await Clearance(for: call, about: Set(subjects), in: store, timeout: call.timeout)
     for index in guarded { items[index].restriction = await restriction(of: items[index], clearance, call, store) }

@@ -40,14 +40,18 @@ final class Oversight: Sendable {
     try? await log.flush(Array(Set(opened.map(\.subject.nation))), timeout: Self.patience)
   }
 
-  /// Logs a caller and cause once in ten minutes. Nothing of the request counts, so a caller cannot flood the log.
-  func noteRefusal(of caller: Principal?, _ cause: String, to subject: Access.Subject = .everybody(.england)) {
+  /// Logs a caller, user and cause once in ten minutes.
+  func noteRefusal(
+    of caller: Principal?, user: String? = nil, _ cause: String, to subject: Access.Subject = .everybody(.england)
+  ) {
     let name = caller?.description ?? "unidentified"
     var access = Access(
       to: subject, by: Agent(user: name, role: "", organisation: "", software: name), shown: "refused: \(cause)")
     access.isRefused = true
     let count: Int? = refusals.withLock { refusals in
       if .now - refusals.since > .seconds(60) { refusals = (.now, 0) }
+      // A caller can invent users, and must not crowd out the other callers with them.
+      if let user, refusals.count < Self.refusalsPerMinuteMax / 2 { access.agent.user = user }
       guard refusals.count < Self.refusalsPerMinuteMax, note(access) else { return nil }
       refusals.count += 1
       return refusals.count

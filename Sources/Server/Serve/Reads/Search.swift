@@ -157,7 +157,9 @@ struct Search: Sendable {
     if type != R4.Slot.type, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
       let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england
       reader.ledger.facts.withLock {
-        $0.disclosure.list = .init(name: "\(type)?\(item.name)=\(item.value)", type: type, nation: nation)
+        $0.disclosure.list = .init(
+          name: "\(type)?\(item.name)=\(item.value)", type: type, nation: nation,
+          isFilteredByContent: others(among: page.criteria).contains { !["status", "_sort"].contains($0.name) })
       }
     }
     var ids: [ResourceID] = []

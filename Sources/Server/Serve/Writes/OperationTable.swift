@@ -149,8 +149,11 @@ extension Operation {
       MergePatients.name, on: "Patient", "Merges this record into another of the same person.",
       [.reference("survivor", to: "Patient")]
     ) {
-      try await $0.writer.store.merge(
-        MergePatients($0.id, into: $0.reference("survivor", to: "Patient")), as: $0.writer.request)
+      order in
+      let survivor = try await order.reference("survivor", to: "Patient")
+      try await order.writer.call.permitLifting(
+        from: .patient(order.id, near: .england), to: .patient(survivor, near: .england))
+      return try await order.writer.store.merge(MergePatients(order.id, into: survivor), as: order.writer.request)
     },
   ]
 

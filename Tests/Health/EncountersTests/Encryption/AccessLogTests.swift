@@ -124,12 +124,14 @@ struct AccessLogTests {
     for number in 0..<1_200 {
       var read = access(.patient(patient, near: .england), "\(number)")
       read.agent.software = number.isMultiple(of: 2) ? "b/token/web" : "bb/token/web-2"
+      read.certificate = "care/service/serve"
       log.note(read)
     }
     try await log.flush(timeout: patience)
     func expectAll(by reader: String) async throws {
       var query = AccessQuery(patient: byPatient ? patient : nil)
       query.reader = reader
+      query.kinds = [.read]
       var (purposes, next): ([Int], String?) = ([], nil)
       repeat {
         let page = try await desk.accesses(matching: query, after: next, limit: 170, timeout: patience)

@@ -8,6 +8,7 @@ struct RecordSearch<Store: KeyValueStore> {
   private var reader: RecordReader<Store>
   private let person: RecordReader<Store>.Person
   private let scanning: [Nation]
+  private let alert: PatientAlert?
   /// The only type that is looked for, if there is one.
   private var type: String?
   /// The ids of the person's records.
@@ -24,9 +25,12 @@ struct RecordSearch<Store: KeyValueStore> {
   private var store: EncounterStore<Store> { reader.store }
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
-  /// - Parameter withRelated: whether the search also covers ``related``.
+  /// - Parameters:
+  ///   - withRelated: whether the search also covers ``related``.
+  ///   - alert: narrows those to the records that have it.
   init(
     _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, withRelated: Bool = false,
+    having alert: PatientAlert? = nil,
     scanning: [Nation], timeout: @escaping () -> Interval
   ) async throws(EncounterError) {
     var located = patient
@@ -37,6 +41,7 @@ struct RecordSearch<Store: KeyValueStore> {
     }
     reader = RecordReader(store, timeout: timeout)
     self.scanning = scanning
+    self.alert = alert
     self.type = type
     person = try await reader.person(located, near: nil)
     try await findRecords(withRelated: withRelated)
@@ -67,7 +72,8 @@ struct RecordSearch<Store: KeyValueStore> {
     let calls = Dictionary(grouping: try await listedEncounters(), by: \.home).values
     let callers = try await reader.callers(of: calls.flatMap { $0.prefix(RecordReader<Store>.relatedMax / 2) })
     (related, overlooked) = try await reader.related(
-      to: records[0].resource, merged: Array(records.dropFirst()), besides: Set(records.map(\.key)), callers: callers)
+      to: records[0].resource, merged: Array(records.dropFirst()), besides: Set(records.map(\.key)), callers: callers,
+      having: alert)
     let count = records.count
     records += related.map(\.record)
     try await addMerged(from: count)
@@ -114,7 +120,8 @@ struct RecordSearch<Store: KeyValueStore> {
     async throws(EncounterError)
   {
     let ids = records.map(\.id)
-    let filings = ids.map(Self.mergesPrefix) + narrowed(ids.map { Keys.filing($0) } + numberPrefixes(of: records))
+    let resources = alert == nil ? narrowed(ids.map { Keys.filing($0) } + numberPrefixes(of: records)) : []
+    let filings = ids.map(Self.mergesPrefix) + resources
     _ = try await reader.rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) } + others)
   }
 

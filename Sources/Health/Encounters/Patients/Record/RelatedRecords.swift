@@ -22,7 +22,7 @@ extension RecordReader {
     return [[family, born], [given, born, postcode], [given, family, postcode]]
   }
 
-  /// Returns the ranges that ``related(to:merged:besides:callers:)`` reads, so that they can be read ahead.
+  /// Returns the ranges that ``related(to:merged:besides:callers:having:)`` reads, so that they can be read ahead.
   func ranges(relating patient: R4.Patient) -> [KeyRange] {
     numberRanges(of: patient) + searches(for: patient).flatMap(\.ranges)
   }
@@ -31,9 +31,11 @@ extension RecordReader {
   ///   - merged: the records that were merged into the patient's.
   ///   - own: all the person's records.
   ///   - callers: the records that were made with the person's calls.
+  ///   - alert: only records that have it are wanted. None of those is overlooked, however many the candidates are.
   /// - Returns: also the candidates that were too many to be looked at.
   mutating func related(
-    to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = []
+    to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = [],
+    having alert: PatientAlert? = nil
   ) async throws(EncounterError) -> (records: [Related], overlooked: [ResourceID]) {
     var identity = PersonIdentity(patient: patient.json, at: store.clock())
     for record in merged { identity.add(record.identity) }
@@ -45,13 +47,14 @@ extension RecordReader {
     let alike = described.flatMap(searches).flatMap(alike)
     var seen = own
     let candidates = (holders + callers + alike).filter { seen.insert(Person(id: $0, home: $0.home)).inserted }
-    let examined = candidates.prefix(Self.relatedMax)
+    let examined = candidates.prefix(alert == nil ? Self.relatedMax : .max)
     try await preload(examined.map { ResourceName(type: R4.Patient.type, id: $0) })
 
     var found: [Related] = []
     for id in examined {
       guard let record = try await self.patient(id) else { continue }
       let survivor = try await person(of: record)
+      if let alert, !survivor.resource.alerts.contains(alert) { continue }
       let hasNumber = ([identity] + merged.map(\.identity)).contains {
         $0.agreesInNumber(with: record.identity) == true
       }
@@ -70,7 +73,7 @@ extension RecordReader {
       if place == nil { found.append(related) }
       if let place, related.isCertain { found[place] = related }
     }
-    return (Self.doubtingContradictory(found), Array(candidates.dropFirst(Self.relatedMax)))
+    return (Self.doubtingContradictory(found), Array(candidates.dropFirst(examined.count)))
   }
 
   /// A bare number fits two people who have it by mistake equally well.
