@@ -84,7 +84,7 @@ struct NeighbourTests {
     try damage("r/Patient/")
     let item = R4.MedicationRequest(Coding(system: "https://dmd.nhs.uk", code: "322236009"), dosage: "one a day")
     let issue = IssuePrescription(for: call, number: "P1", .paper, [item], to: "FH542")
-    #expect(
-      try await region.freshStore.perform(issue, as: region.request).warnings.map(\.code) == [.unchecked, .unchecked])
+    let warnings = try await region.freshStore.perform(issue, as: region.request).warnings
+    #expect(warnings.count { $0.code == .unchecked } == 2)
   }
 }

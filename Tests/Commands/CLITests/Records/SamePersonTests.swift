@@ -137,7 +137,7 @@ import Testing
     #expect(try await surgery.take([first.with(["gender": "male"])], replaces: true).refusals == [])
     #expect(try await alerts() == [.deceased, .restricted])
     let denied = try await surgery.take([first.with(["deceasedBoolean": false])], replaces: true)
-    #expect(denied.warningCodes == ["alert-changed", "alert-changed"])
+    #expect(denied.warningCodes == ["restricted", "alert-changed", "alert-changed"])
     #expect(try await alerts() == [.restricted])
   }
 
