@@ -260,7 +260,7 @@ class Board(DeskTest):
         self.call("Canal Walk")
         page.get_by_label("Your token").fill(self.token("dispatch")[1])
         page.keyboard.press("Enter")
-        expect(page.locator("#alert-text")).to_contain_text("(Stand-down next) New: C1")
+        expect(page.locator("#alert-text")).to_contain_text(re.compile("New: C1.*Next: Stand-down"))
 
     def test_a_desk_that_may_not_send_gives_the_call_back(self):
         task = self.call("Mill Lane")
@@ -351,6 +351,20 @@ class Board(DeskTest):
         expect(page.locator("#tasks")).to_contain_text("3 Oak Street")
         page.evaluate("dispatchEvent(new Event('beforeprint'))")
         expect(page.locator("#paper td", has_text="07700 900456")).to_have_count(2)
+
+    def test_a_desk_of_clinicians_raises_a_callback_and_names_its_ambulance_service(self):
+        page = self.open(self.token("call-handling")[1])
+        self.take(page, "callback-4h", place="9 Elm Close", phone="07700 900457")
+        expect(page.locator("#call-facts")).to_contain_text("9 Elm Close")
+        self.answer(page, "Sooner", priority="callback-20m")
+        page.locator("#search").fill("900457")
+        expect(page.locator("#callbacks")).to_contain_text("in 20m")
+        page.keyboard.press("F2")
+        page.get_by_label("Ambulances come from").fill(f"{self.service}A")
+        for count, place in enumerate(("6 Birch Way", "8 Cedar Street"), 1):
+            self.take(page, "C1", place=place)
+            expect(page.locator("#call-facts")).to_contain_text(place)
+            self.assertEqual(self.get(f"Task?dispatch-queue={self.service}A")["total"], count)
 
     def test_a_third_call_uses_the_record_and_is_an_alert(self):
         page = self.open()
