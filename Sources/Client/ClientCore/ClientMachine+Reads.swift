@@ -152,10 +152,11 @@ extension ClientMachine {
     case .tooStale where isStale, .futureRevision where isStale:
       guard calls[id]!.live == 0 else { return }
       // Another node may be further on; when none is, waiting is for the caller to decide.
-      guard !isPinned, candidate(for: calls[id]!, read, at: now) != nil else {
-        return finish(id, heard, at: now, into: &effects)
-      }
-      dispatch(id, at: now, into: &effects)
+      if isPinned { return finish(id, heard, at: now, into: &effects) }
+      if candidate(for: calls[id]!, read, at: now) != nil { return dispatch(id, at: now, into: &effects) }
+      // A new client's first node may be the one that is out of touch.
+      if nodes.contains(where: \.isConnectingFirstTime) { return backOff(id, at: now) }
+      finish(id, heard, at: now, into: &effects)
     default:
       finish(id, heard, at: now, into: &effects)
     }

@@ -109,6 +109,7 @@ struct KnownNode: Sendable {
   var isSilent: Bool { state == .ready ? isSuspect : wasUnreachable }
   /// Its machine has refused or ended the last attempt, so waiting longer would not help.
   var isTurningAway: Bool { state != .ready && failures > 0 && !wasUnreachable }
+  var isConnectingFirstTime: Bool { (state == .connecting || state == .greeting) && failures == 0 }
   var carriesWrites: Bool { isUsable || (relay?.isInUse == true && !isForeign) }
   var isUsable: Bool { state == .ready && !isForeign && !isRetired }
 }

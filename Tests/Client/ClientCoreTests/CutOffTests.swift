@@ -40,6 +40,17 @@ struct CutOffTests {
     #expect((2...7).map(cluster.executions) == [0, 0, 0, 0, 0, 1])
   }
 
+  @Test("A new client whose first node is out of touch waits for its first connections", arguments: [false, true])
+  func firstNodeIsOld(othersAnswer: Bool) {
+    let cluster = cluster(isWarm: false) { [0, 2].forEach($0.hang) }
+    cluster.run(for: .milliseconds(50))
+    cluster.get(1, of: 9_000, .stale(maxAge: .seconds(2), notBefore: .zero))
+    if othersAnswer { cluster.after(.milliseconds(150)) { [0, 2].forEach($0.heal) } }
+    cluster.run(for: .seconds(2))
+    #expect((cluster.reply(1) != nil) == othersAnswer)
+    #expect(cluster.failure(1)?.code == (othersAnswer ? nil : .tooStale))
+  }
+
   enum Reason: CaseIterable { case longTimeout, nodesRestart, majorityAnswers, leaderIsKnown }
 
   @Test("Otherwise a write waits", arguments: Reason.allCases)

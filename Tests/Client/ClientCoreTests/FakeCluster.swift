@@ -95,6 +95,8 @@ final class FakeCluster {
   private var effects: [ClientEffect] = []
   private var isPaused = false
   private var unheard: [ClientEvent] = []
+  /// How old the state of a node is that no peer hears.
+  static let cutOffAge = Interval.seconds(5)
   static let identity = Identifier(high: 1, low: 2)
 
   init(
@@ -426,6 +428,8 @@ final class FakeCluster {
         RangeResult(
           items: state.rows(query.range, asOf: nil, limit: 10, keysOnly: false, reverse: false), more: false, count: 0))
       switch read.consistency {
+      case .stale(let maxAge, _) where servers[server].isCutOff && maxAge < Self.cutOffAge:
+        answer(server, link, request.number, failure(.tooStale, ""))
       case .stale:
         answer(
           server, link, request.number, .read(ReadResult(value: value, staleness: Staleness(age: .milliseconds(9)))))

@@ -13,8 +13,8 @@ package final class AbsenceWatch: Sendable {
   package static let staleAgeMax: Interval = .seconds(7 * 24 * 3_600)
   private static let lateAfter: Interval = .milliseconds(100)
   private static let awayAfter: Interval = .seconds(2)
-  /// How long the other nodes have to show a younger state than the first.
-  private static let othersPatience: Interval = .milliseconds(80)
+  /// How long the other nodes have to show a younger state than the first. A new client must also connect to them.
+  private static let othersPatience: Interval = .milliseconds(200)
   /// A caller that allows more than the default deadline prefers to wait.
   static let timeoutMax: Interval = .seconds(10)
 
