@@ -91,6 +91,19 @@ private final class TableWalk {
     return patient
   }
 
+  func accessLog() async throws {
+    let opening = try await run("Encounter/$openEncounter", Sample.opening(), "x-actor: nurse")
+    try await run("\(opening.reference("encounter"))/$amendEncounter", ["note": "rang again"], "x-actor: clerk")
+    let query = "AuditEvent?patient=\(try opening.reference("patient"))&action=E"
+    let first = try await caller.get(query + "&_count=1")
+    let next = try #require(first.elements("link").first { $0["relation"] == "next" }?["url"]?.string)
+    let cursor = try #require(next.firstMatch(of: /_cursor=[^&]+/)).output
+    let earlier = try await caller.find(query).filter { !first.entries.contains($0) }
+    #expect(first.entries.count == 1 && earlier.count == 1)
+    try await expect("\(query)&\(cursor)", finds: earlier)
+    try await expect("\(query)&agent=nurse&outcome=0&date=ge2020", finds: caller.find("AuditEvent?agent=nurse"))
+  }
+
   func call(of patient: String) async throws -> String {
     let call = try await run("Encounter/$openEncounter", Sample.opening()).reference("encounter")
     try await run("\(call)/$linkPatient", ["patient": .string(patient)])
@@ -256,6 +269,7 @@ extension ClusterScenarios {
         try await tour.bookings(for: call)
         try await tour.prescriptions(for: call)
         try await tour.ends(of: call)
+        try await tour.accessLog()
         var (searches, operations) = (Set<String>(), Set<String>())
         for resource in try #require(try await caller.get("metadata")["rest"]?[0]?["resource"]?.array) {
           let type = try #require(resource["type"]?.string)
@@ -273,7 +287,8 @@ extension ClusterScenarios {
         }
         let filters = Capabilities.types.flatMap { type in Refinement.Filter.all(of: type).map { "\(type) \($0.name)" }
         }
-        #expect(searches == tour.searches.union(filters + ["AuditEvent patient"]))
+        // Break-glass needs the guard, so OversightTests searches for it.
+        #expect(searches == tour.searches.union(filters + ["AuditEvent purpose"]))
         #expect(operations == tour.operations.union(["everything", "match"]))
         for name in tour.operations {
           #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)
@@ -333,9 +348,11 @@ extension ClusterScenarios {
     @Test("The page of the server names every operation and search")
     func page() {
       let page = LabFiles.text(of: Lab.package + "/Sources/Server/Serve/README.md")
+      let privacy = LabFiles.text(of: Lab.package + "/cluster/PRIVACY.md")
       for operation in Operation.all { #expect(page.contains("`\(operation.name)`"), "\(operation.name)") }
-      for parameter in Capabilities.types.flatMap(Search.all).flatMap(\.parameters) {
-        #expect(page.contains("\(parameter.name)="), "\(parameter.name)")
+      for search in Capabilities.types.flatMap(Search.all) {
+        let text = search.type == AuditEvents.type ? page + privacy : page
+        for parameter in search.parameters { #expect(text.contains("\(parameter.name)="), "\(parameter.name)") }
       }
     }
   }

@@ -140,8 +140,8 @@ enum SupplierCommands {
       json.setMember("next_steps", to: .array(next.map { .string($0) }))
       defer {
         if !invocation.isJSON {
-          console.say("Left to do, by 'A supplier is compromised' in RECOVERY.md:")
-          for (index, step) in next.enumerated() { console.say("  \(index + 1). \(step)") }
+          console.line("Left to do, by 'A supplier is compromised' in RECOVERY.md:")
+          for (index, step) in next.enumerated() { console.line("  \(index + 1). \(step)") }
         }
       }
       guard cutOff.isEmpty else {
