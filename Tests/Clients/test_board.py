@@ -332,6 +332,18 @@ class Board(DeskTest):
         expect(page.locator("#units")).to_contain_text(re.compile("C2 · 17 Mill.*mobile\\d+.s.*UNSAFE"))
         self.assertEqual(self.get(f"Encounter?open-at={self.service}")["total"], 1)
 
+    def test_a_duplicates_patient_is_offered_and_the_crew_is_told(self):
+        known = self.encounter(name=[{"family": "Joined", "given": ["Test"]}], address=[{"postalCode": "ZZ99 3VZ"}])
+        self.post(f"{known['patient']}/$recordAllergy", allergy={"resourceType": "AllergyIntolerance", "code": {"text": "Latex"}})
+        kept = self.call("Mill Lane", "C2")
+        self.send("A1", kept, "mobile")
+        self.post(f"{known['encounter']}/$cancelEncounter", reason="one incident", duplicateOf=self.get(kept)["encounter"]["reference"])
+        page = self.open()
+        self.open_call(page, "Mill Lane")
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("Test Joined, home ZZ99 3VZ.*Possibly allergic.*Latex"))
+        page.get_by_role("button", name="It is Test Joined").click()
+        expect(page.locator("#alert-text")).to_contain_text("New patient record for A1")
+
     def test_a_call_that_cannot_be_joined_waits_again(self):
         encounter = self.encounter()["encounter"]
         task, kept = self.call("Mill Lane", "C2", encounter), self.call("Canal Walk", "C2")
@@ -349,6 +361,7 @@ class Board(DeskTest):
         expect(page.locator("#call-facts")).to_contain_text("3 Oak Street")
         self.answer(page, "Ambulance", priority="C2", to=self.service)
         expect(page.locator("#tasks")).to_contain_text("3 Oak Street")
+        expect(page.locator("#callbacks")).to_be_visible()
         page.evaluate("dispatchEvent(new Event('beforeprint'))")
         expect(page.locator("#paper td", has_text="07700 900456")).to_have_count(2)
 
@@ -357,7 +370,7 @@ class Board(DeskTest):
         self.take(page, "callback-4h", place="9 Elm Close", phone="07700 900457")
         expect(page.locator("#call-facts")).to_contain_text("9 Elm Close")
         self.answer(page, "Sooner", priority="callback-20m")
-        page.locator("#search").fill("900457")
+        page.locator("#search").fill("+44 7700 900457")
         expect(page.locator("#callbacks")).to_contain_text("in 20m")
         page.keyboard.press("F2")
         page.get_by_label("Ambulances come from").fill(f"{self.service}A")
@@ -401,6 +414,11 @@ class Board(DeskTest):
         page.get_by_label("Reason").fill("the wrong call")
         page.locator("#question-confirm").click()
         expect(page.locator("#notice")).to_contain_text("Stood down")
+        page.keyboard.press("Escape")
+        page.locator("#search").fill("mill lane")
+        page.locator("#departed").get_by_role("button").click()
+        page.locator("#search").fill("")
+        expect(page.locator("#call-facts")).to_contain_text("Stood down: the wrong call")
         page.get_by_role("button", name="Queue again").click()
         page.locator("#question select").select_option("C2")
         page.locator("#question-confirm").click()

@@ -144,7 +144,7 @@ package final class FHIRServer: Sendable {
       let response: HTTPResponse
       do { response = try await answer(request, at: route) } catch { response = Problem(error).response(to: request) }
       ticket.leave()
-      if let callers { oversight.noteRefusal(in: response, of: callers.statedName(of: request)) }
+      if let callers { oversight.noteRefusal(in: response, to: request, of: callers.statedName(of: request)) }
       respond(response, to: request, by: responder)
     }
   }

@@ -143,6 +143,11 @@ extension ClusterScenarios {
         #expect(crossing.seen["prescribing"]?.contains(restricted[.drug]) == true)
 
         try await checkLog(of: crossing, lab, keys: keys)
+        try await lab.does(
+          "encounter", "open", "--service", "england/X26", "--patient", ordinary.records[0], "--user", "eve",
+          "--index-keys", keys)
+        let log = try await lab.does("patient", "accesses", ordinary.records[0], "--limit", "500", "--index-keys", keys)
+        #expect(log.contains(/eve +\S+\/person\//), "a command's write is listed with its certificate")
         let markers = MarkedPatient.Field.allCases.flatMap { [restricted[$0], ordinary[$0]] }
         #expect(throws: LabFailure.self, "a disk or a log has a marker") {
           try LabFiles.run("grep", "-rqaiF", markers.joined(separator: "\n"), lab.directory)

@@ -310,4 +310,31 @@ struct OversightTests {
     let auditor = try FHIRCaller.with(role: "auditor", on: store, oversight: oversight)
     #expect(try await auditor.send("GET", "Encounter?open-at=england/X26&class=EMER").status == 403)
   }
+
+  @Test("A restriction that a merge has brought is lifted on the record that stayed")
+  func liftedAfterMerge() async throws {
+    let (duplicate, encounter, _, _) = try await call(isRestricted: true)
+    let survivor = try await caller.create(Sample.patient(number).with("identifier", nil))
+    try await caller.does("\(duplicate)/$mergePatients", ["survivor": .string(survivor)])
+    #expect(try await caller.send("GET", encounter).status == 403)
+    let stored = try #require(try await caller.send("GET", survivor, nil, "x-break-glass: a mistake").json)
+    let lifted = stored.with("meta", ["security": [["code": "N"]]])
+    #expect(try await caller.send("PUT", survivor, lifted, "if-match: *", "x-break-glass: a mistake").status == 200)
+    #expect(try await caller.send("GET", encounter).status == 200)
+  }
+
+  @Test("The log has its own readers, and the user and type of a refused request but not its id")
+  func readersAndRefusals() async throws {
+    let patient = try await call(isRestricted: false).patient
+    _ = try await caller.get("AuditEvent?patient=\(patient)")
+    for type in ["Task", "MedicationRequest"] {
+      var request = HTTPRequest(method: .get, path: "/fhir/R4/\(type)/secret")
+      request.headers.set("x-actor", "eve")
+      oversight.noteRefusal(in: .text(.forbidden, ""), to: request, of: Principal("b/token/one"))
+    }
+    try await oversight.log.flush(timeout: .seconds(60))
+    #expect(try await reads(of: "everybody").flatMap(\.subjects) == ["the access log of \(patient)"])
+    let refusals = try await caller.get("AuditEvent?agent=eve&outcome=4").text()
+    #expect(refusals.contains("GET Task") && refusals.contains("GET MedicationRequest") && !refusals.contains("secret"))
+  }
 }

@@ -12,7 +12,7 @@ enum DispatchCommands {
       claimed the task. 'quartet encounter allocate' claims and sends in one command.
       """,
     examples: [
-      .init("quartet dispatch list england/RX6", "Waiting callbacks, most urgent first."),
+      .init("quartet dispatch list england/RX6", "Waiting calls, most urgent first."),
       .init("quartet dispatch unit TASK --unit A1 --status on-scene", "A1 has arrived."),
     ],
     commands: [list, queues, units, claim, release, upgrade, downgrade, unit, find, reject, standDown, move, mutualAid])
@@ -91,7 +91,8 @@ enum DispatchCommands {
   private static let unit = DeskCommand.operation(
     "unit", "Update a unit's status",
     discussion: """
-      The leading unit's status is the task's. On-scene puts the encounter in progress. Each unit clears for itself: \
+      The leading unit's status is the task's. On-scene puts an encounter of the same nation in progress. \
+      Each unit clears for itself: \
       the lead passes on, and the last unit ends the task. A status cannot go backwards.
       """,
     arguments: [DeskWords.task],

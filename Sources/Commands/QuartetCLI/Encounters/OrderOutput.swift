@@ -22,7 +22,9 @@ extension ListedOrder {
 
   var patientColumns: OrderColumns {
     let label = PatientLabel(patient)
-    return [("name", label.name), ("birth_date", label.born), ("alerts", patient.map(\.alerts.text) ?? "unchecked")]
+    let alerts = (patient?.alerts.map(\.name) ?? ["unchecked"]) + warnings.map(\.code.name)
+    let text = alerts.isEmpty ? patient?.alerts.text : Set(alerts).sorted().joined(separator: ", ")
+    return [("name", label.name), ("birth_date", label.born), ("alerts", text)]
   }
 
   var itemColumns: OrderColumns {
@@ -45,12 +47,12 @@ extension ListedOrder {
 extension OrderColumns {
   var cells: [String] { map { $0.text?.shortened(to: TextLimit.name) ?? "-" } }
 
-  /// Returns a row of JSON with these columns, and the order's patient and warning.
+  /// Returns a row of JSON with these columns, and the order's patient and warnings.
   func added(to row: JSONValue, of order: ListedOrder?) -> JSONValue {
     var row = row
     row.setMember("patient", to: .text(order?.patientID.map { "Patient/\($0)" }) ?? .null)
     for (name, text) in self { row.setMember(name, to: .text(text) ?? .null) }
-    row.setMember("warning", to: order?.warning?.json)
+    if let warnings = order?.warnings, !warnings.isEmpty { row.setMember("warnings", to: .array(warnings.map(\.json))) }
     return row
   }
 }
@@ -93,7 +95,7 @@ extension EncounterDesk {
       return .ok
     }
     console.write(table.text)
-    show(orders.compactMap(\.warning))
+    show(orders.flatMap(\.warnings))
     if hasMore { console.say("warning: there are more: raise --limit") }
     return .ok
   }

@@ -121,7 +121,7 @@ extension EncounterDesk {
           + (order(item)?.itemColumns.cells ?? details.map { _ in Self.unknown }))
       }
       console.write(table.text)
-      show(orders.compactMap(\.warning))
+      show(orders.flatMap(\.warnings))
     }
     return report(silent: silent)
   }
@@ -134,7 +134,7 @@ extension EncounterDesk {
       try await store.prescription(number, form, timeout: timeout)
     }
     for item in items { try noteAccess(to: PatientReference(in: item.resource.json)?.record, near: item.nation) }
-    let warnings = try await store.orders(R4.MedicationRequest.type, items.map(\.id), timeout: timeout).compactMap(\.warning)
+    let warnings = try await store.orders(R4.MedicationRequest.type, items.map(\.id), timeout: timeout).flatMap(\.warnings)
     // Some were imported that break the rule. A slip has none, and must not look like a number that nobody used.
     if items.isEmpty, form == .electronic {
       do {

@@ -167,6 +167,7 @@ enum SupplierCommands {
       "Remove its addresses from the services' settings, and block them in firewalls.",
       "Replace every token that it held, or that passed through its nodes or servers: quartet token list",
       "List the patients whose records it read: quartet patient accesses \(by) --group patient",
+      "Put back the restrictions that it lifted: quartet patient accesses \(by) --break-glass",
       "Audit its writes, and revert the attacker's: quartet audit \(by)",
       "Rotate the data key, unless it never had the key file: quartet encounters encrypt --help",
       "Issue new keys, and readmit it: quartet cluster readmit --help",

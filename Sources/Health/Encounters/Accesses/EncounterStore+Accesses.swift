@@ -37,6 +37,12 @@ extension EncounterStore {
       return try await scanAccesses(query, after: cursor, limit: limit, without: silent, timeout)
     }
     var page = try await without(silent).listAccesses(of: patient, query, after: cursor, limit: limit, timeout)
+    // The record of a command's or library's write has only the name that its caller has stated.
+    let listed = page.accesses
+    let writers = await Set(listed.indices.filter { listed[$0].certificate == nil }).results { place in
+      try? await firstWriter(of: Keys.request(listed[place].request), in: listed[place].nation, timeout / 2)
+    }
+    for (place, writer) in writers { page.accesses[place].certificate = writer }
     // The index has a paper form under the time that the form states.
     page.accesses.sort { ($0.at, $0.request.hex) > ($1.at, $1.request.hex) }
     return page

@@ -109,7 +109,9 @@ extension EncounterStore {
     }
     for person in people {
       let survivor = try await reader.person(of: person)
-      if [person, survivor].contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
+      // A merged record cannot be amended, so its label is lifted on the one that took its place.
+      let deciding = survivor.resource.deniedAlerts.contains(.restricted) ? [survivor] : [person, survivor]
+      if deciding.contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
       let search = try await RecordSearch(self, survivor.id, withRelated: true, having: .restricted, scanning: []) {
         clock.rest
       }

@@ -43,7 +43,11 @@ extension EncounterStore {
     return await allergies(near: home, with: type, clock) { try? await patients(of: encounter, at: home, clock) }
   }
 
-  typealias CallPatients = (patient: ResourceID, caller: ResourceID?)
+  struct CallPatients: Sendable {
+    var patient: ResourceID
+    var caller: ResourceID?
+    var ofDuplicates: [ResourceID] = []
+  }
 
   func allergies(
     near home: Nation, with type: String, _ clock: Deadline, of whom: @escaping @Sendable () async -> CallPatients?
@@ -64,11 +68,11 @@ extension EncounterStore {
   ) async throws(EncounterError) {
     async let patients = whom()
     let indexes = try await indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
-    guard let (named, caller) = await patients else {
+    guard let named = await patients else {
       return found.warnings.append(.allergiesUnchecked("no patient's record was found"))
     }
-    found.patient = named
-    found.caller = caller
+    found.patient = named.patient
+    found.caller = named.caller
     found.silent = indexes.silent.map(\.nation)
     for (nation, error) in indexes.silent {
       let reason = error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer"
@@ -91,17 +95,18 @@ extension EncounterStore {
   }
 
   private func readAllergies(
-    of named: ResourceID, near home: Nation, in store: EncounterStore<AnsweringKeyspace<Store>>, with type: String,
+    of named: CallPatients, near home: Nation, in store: EncounterStore<AnsweringKeyspace<Store>>, with type: String,
     _ clock: Deadline, _ found: inout FoundAllergies
   ) async throws(EncounterError) {
     let damage = DamageLog()
     let answering = store.reportingDamage { damage.note($0) }
-    var patient = named
+    var patient = named.patient
     if patient.home == nil {
       patient = try await answering.locate(R4.Patient.type, patient, near: home, timeout: clock.rest)
     }
     var search = try await RecordSearch(
-      answering, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: []
+      answering, patient, only: R4.AllergyIntolerance.type, withRelated: true, suspected: named.ofDuplicates,
+      scanning: []
     ) { clock.rest }
     found.related = search.related.map { ($0.record.id, $0.record.resource) }
     for other in search.related where other.isCertain || other.isCaller {
@@ -131,11 +136,13 @@ extension EncounterStore {
     let type = R4.Encounter.type
     let keys = [Keys.body(type, encounter), Keys.oldBody(type, encounter, 1), Keys.oldHead(type, encounter, 1)]
     let rows = try await store(of: home).get(keys, options: clock.reading).value
-    guard let patient = rows[0]?.json?["subject"]?.referenced(R4.Patient.type) else { return nil }
+    guard let call = rows[0]?.json.flatMap({ R4.Encounter(json: $0) }), let patient = call.patient else { return nil }
+    var named = CallPatients(patient: patient, ofDuplicates: call.duplicatePatients)
     guard let first = rows[1]?.json?["subject"]?.referenced(R4.Patient.type), first != patient,
       let opening = ResourceHead(rows[2]?.value?.bytes ?? [])?.request,
       first == ResourceID(home: home, request: opening, role: "patient")
-    else { return (patient, nil) }
-    return (patient, first)
+    else { return named }
+    named.caller = first
+    return named
   }
 }

@@ -197,6 +197,8 @@ public struct CancelCallback: EncounterOperation {
   public var home: Nation? { callback.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    try view.advance(try view.callback(callback, .cancel), because: reason) { $0.endLease() }
+    let item = try view.callback(callback, .cancel)
+    try view.requireNothingNewer(in: item.loaded, "priority") { $0.rank }
+    return try view.advance(item, because: reason) { $0.endLease() }
   }
 }

@@ -21,6 +21,8 @@ public struct AmendEncounter: EncounterOperation {
   public var scene: SceneSafety?
   /// The complaint as CodeableConcepts.
   package var reasons: [JSONValue]?
+  /// The other patient of a duplicate call. Checks of this call cover that record as a possible one.
+  var duplicatePatient: ResourceID?
 
   public init(
     _ encounter: ResourceID, complaint: String? = nil, location: R4.Location? = nil, telephone: String? = nil,
@@ -43,8 +45,10 @@ public struct AmendEncounter: EncounterOperation {
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let loaded = try view.subject(R4.Encounter.self, encounter)
     guard loaded.resource.status?.isTerminal == false else {
-      throw .refused(
-        EncounterError(.invalidTransition, "the call has ended: reopen it, and amend that", about: [loaded.reference]))
+      let kept = loaded.resource.duplicateOf.map { ["\(R4.Encounter.type)/\($0)"] } ?? []
+      let text =
+        kept.isEmpty ? "the call has ended: reopen it, and amend that" : "the call is a duplicate: amend the kept one"
+      throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference] + kept))
     }
     view.note(encounter: encounter, patient: loaded.resource.patient)
     var arranged = Arranged(encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version))
@@ -63,6 +67,7 @@ public struct AmendEncounter: EncounterOperation {
       try view.require(call.notes.count < Self.notesMax, "note", "a call has \(Self.notesMax) notes at most")
       call.addNote(note, by: view.request.agent.user, at: view.at)
     }
+    if let duplicatePatient { call.addDuplicatePatient(duplicatePatient) }
     guard call != loaded.resource else { return arranged }
     arranged.encounter = try view.update(loaded, call)
     change.scene = call.scene

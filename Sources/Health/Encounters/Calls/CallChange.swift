@@ -95,9 +95,9 @@ extension DecisionView {
 
   /// A task with a unit is in no queue, so no feed reports its changes.
   mutating func warnOfCrew(on task: Loaded<R4.Task>) {
-    guard task.resource.lead != nil else { return }
-    warnings.append(
-      EncounterWarning(.tellCrew, "a unit has been sent already: have its crew told", about: [task.reference]))
+    let warning = EncounterWarning(
+      .tellCrew, "a unit has been sent already: have its crew told", about: [task.reference])
+    if task.resource.lead != nil, !warnings.contains(warning) { warnings.append(warning) }
   }
 
   /// A place that is damaged, or at home in another nation, counts as another place.

@@ -43,6 +43,9 @@ extension R4.Encounter {
   private static let telephoneURL: String = Vocabulary.extensionBase + "telephone"
   private static let sceneURL: String = Vocabulary.extensionBase + "scene-safety"
   private static let noteURL: String = Vocabulary.extensionBase + "note"
+  // These hold ids and no References, because an export of one patient leaves those records out.
+  private static let callerURL: String = Vocabulary.extensionBase + "caller-record"
+  private static let duplicatePatientURL: String = Vocabulary.extensionBase + "duplicate-patient"
 
   /// The Location where the patient is now, once an amendment has given one.
   public var place: ResourceID? { json.extension(Self.placeURL)?["valueReference"]?.referenced(R4.Location.type) }
@@ -55,6 +58,26 @@ extension R4.Encounter {
     json.elements("extension").filter { $0["url"]?.string == Self.noteURL }.compactMap { $0["valueAnnotation"] }.map {
       CallNote(text: $0["text"]?.string ?? "", author: $0["authorString"]?.string, at: $0["time"]?.instant)
     }
+  }
+
+  /// The record that was made with the call, if a link has left it unmerged.
+  var callerRecord: ResourceID? { records(Self.callerURL).first }
+  /// The other patients of the calls that were cancelled as this one's duplicates.
+  var duplicatePatients: [ResourceID] { records(Self.duplicatePatientURL) }
+  /// The call that was kept in place of this one.
+  var duplicateOf: ResourceID? { json.extension(Self.duplicateURL)?["valueReference"]?.referenced(Self.type) }
+
+  private func records(_ url: String) -> [ResourceID] {
+    json.elements("extension").filter { $0["url"]?.string == url }.compactMap { $0["valueId"]?.string }
+      .compactMap { ResourceID($0) }
+  }
+
+  mutating func setCallerRecord(_ id: ResourceID) { json.setExtension(Self.callerURL, "valueId", .string(id.text)) }
+
+  mutating func addDuplicatePatient(_ id: ResourceID) {
+    guard !duplicatePatients.contains(id) else { return }
+    let added: JSONValue = ["url": .string(Self.duplicatePatientURL), "valueId": .string(id.text)]
+    json.setMember("extension", to: .array(json.elements("extension") + [added]))
   }
 
   mutating func setPlace(_ id: ResourceID) {
@@ -83,7 +106,7 @@ extension R4.Encounter {
   mutating func takeFacts(from earlier: R4.Encounter, place: ResourceID?) {
     json.setMember("reasonCode", to: earlier.json["reasonCode"])
     let facts = earlier.json.elements("extension").filter {
-      [Self.telephoneURL, Self.noteURL].contains($0["url"]?.string)
+      [Self.telephoneURL, Self.noteURL, Self.duplicatePatientURL].contains($0["url"]?.string)
     }
     if !facts.isEmpty { json.setMember("extension", to: .array(facts)) }
     if earlier.scene?.isSafe == false { setScene(earlier.scene) }

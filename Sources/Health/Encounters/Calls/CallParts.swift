@@ -24,9 +24,13 @@ struct CallParts {
 extension StoredJSON {
   var reference: String { "\(type)/\(id)" }
 
+  var isOpenOrder: Bool { json.isOpenOrder }
+}
+
+extension JSONValue {
   var isOpenOrder: Bool {
-    CallParts.orderTypes.contains(type)
-      && ["active", "on-hold", "booked", "arrived", "checked-in"].contains(json["status"]?.string)
+    CallParts.orderTypes.contains(resourceType ?? "")
+      && ["active", "on-hold", "booked", "arrived", "checked-in"].contains(self["status"]?.string)
   }
 }
 
@@ -62,6 +66,15 @@ extension EncounterStore {
       }
     }
     return parts
+  }
+
+  /// Names the bookings of a call that has become more urgent. The decision names that call in the warning `unfinished`.
+  func warnOfBookings<Result>(_ clock: Deadline, _ performed: inout Performed<Result>) async {
+    let name = performed.warnings.first { $0.code == .unfinished }?.about.first.flatMap { LocalReference($0) }
+    guard performed.takeUnfinished(), let name else { return }
+    performed.warnings += await warnings(
+      ofOrdersIn: name.id.home == nil ? ResourceID(name.id.text, at: performed.nation) ?? name.id : name.id,
+      types: [R4.Appointment.type], although: CallChange.reason, clock)
   }
 
   /// Names the orders of a call that a change of the call leaves as they are.

@@ -67,21 +67,6 @@ extension DecisionView {
     warnings.append(EncounterWarning(.incomplete, text, about: [call.reference]))
     return (completed, false)
   }
-
-  /// Whether the request comes from a paper form that was written before a resource's current version.
-  mutating func isPaper(olderThan type: String, _ id: ResourceID) throws(DecisionStop) -> Bool {
-    guard request.isFromPaper, let written = try stored(type, id)?.head.at else { return false }
-    return written.seconds(since: at) > Self.clockSlackSeconds
-  }
-}
-
-extension EncounterWarning {
-  static func newerThanPaper(_ fact: String, of call: String) -> EncounterWarning {
-    EncounterWarning(
-      .olderVersion,
-      "the call has changed since the form's time, and keeps its \(fact): if the form is right, amend it without that time",
-      about: [call])
-  }
 }
 
 extension R4.Location {

@@ -6,6 +6,10 @@ struct RaiseCall: EncounterOperation {
   static let name = "raiseCall"
   var encounter: ResourceID
   var priority: Priority
+  /// Whether the duplicate's caller was promised a callback. It only adds a warning, so it is no argument.
+  var isOfCallback: Bool = false
+
+  private enum CodingKeys: CodingKey { case encounter, priority }
 
   var home: Nation? { encounter.home }
 
@@ -18,6 +22,12 @@ struct RaiseCall: EncounterOperation {
     {
       let text =
         "the duplicate was \(priority.code), and no ambulance task is open for this call: request one if it is needed"
+      view.warnings.append(EncounterWarning(.belowTriage, text, about: [call.reference]))
+    }
+    if isOfCallback,
+      try !view.openWork(encounter).contains(where: { $0.value.string == R4.Task.Kind.callback.rawValue })
+    {
+      let text = "the duplicate had a callback, and none is open for this call: request one if it is needed"
       view.warnings.append(EncounterWarning(.belowTriage, text, about: [call.reference]))
     }
     return Written(try view.spread(CallChange(priority: priority), in: encounter))
@@ -58,7 +68,9 @@ extension EncounterStore {
         }
         var step = request.step("raise to \(priority.code)").within(Deadline(clock.rest / 2))
         step.isNew = false
-        warnings += try await perform(RaiseCall(encounter: kept, priority: priority), as: step).warnings
+        let isOfCallback = !isAmbulance && tasks.contains { $0.kind == .callback }
+        let raising = RaiseCall(encounter: kept, priority: priority, isOfCallback: isOfCallback)
+        warnings += try await perform(raising, as: step).warnings
       }
       return warnings
     } catch {
@@ -107,7 +119,7 @@ extension EncounterStore {
     let found = await allergies(in: duplicate, with: R4.AllergyIntolerance.type, timeout: clock.rest / 2)
     guard patient.identity.isKnown || !found.entries.isEmpty || !found.warnings.isEmpty else { return warnings }
     let text =
-      "this call has another patient record than the kept one, whose checks miss its allergies: link one call to the other's patient"
+      "this call has another patient record than the kept one: link the kept call to it if that is its patient"
     return warnings + [
       EncounterWarning(
         .notMoved, text,
@@ -127,20 +139,18 @@ extension EncounterStore {
       guard await restrictions(of: [subject], timeout: clock.rest / 2)[subject] == .unrestricted else { return false }
     }
     let contact = duplicate.patient?.resource.json["contact"]?[0]?["telecom"]?[0]?["value"]?.string
-    let patient = duplicate.patient.flatMap { !isSamePatient && $0.identity.isKnown ? $0.id : nil }
+    // The text must not depend on the kept call, or a repeat would write what the first run had left out.
     let texts =
-      [
-        duplicate.call.json.complaint,
-        duplicate.place.map(codeText) == kept.place.map(codeText) ? nil : duplicate.place,
-        duplicate.call.telephone ?? contact,
-        patient.map { "it names \(R4.Patient.type)/\($0), whose allergies this call may miss" },
-      ] + duplicate.call.notes.map(\.text)
+      [duplicate.call.json.complaint, duplicate.place, duplicate.call.telephone ?? contact]
+      + duplicate.call.notes.map(\.text)
     let said = texts.compactMap { $0?.unlessBlank }.joined(separator: "; ")
-    guard !said.isEmpty else { return false }
-    let note = "From a duplicate call: " + said.shortened(to: AmendEncounter.textBytesMax - 100)
+    var amendment = AmendEncounter(
+      kept.id,
+      note: said.unlessBlank.map { "From a duplicate call: " + $0.shortened(to: AmendEncounter.textBytesMax - 100) })
+    amendment.duplicatePatient = isSamePatient ? nil : duplicate.patient?.id
     var step = request.step("note duplicate").within(clock)
     step.isNew = false
-    return (try? await perform(AmendEncounter(kept.id, note: note), as: step)) != nil
+    return (try? await perform(amendment, as: step)) != nil
   }
 
   private func facts(of id: ResourceID, near nation: Nation?, _ clock: Deadline) async throws(EncounterError)

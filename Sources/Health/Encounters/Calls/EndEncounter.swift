@@ -137,10 +137,8 @@ extension CancelEncounter: FollowedUp {
   ) async {
     if performed.takeUnfinished() {
       if let duplicateOf {
-
         performed.warnings += await store.raise(duplicateOf, toDuplicate: encounter, request, clock)
         performed.warnings += await store.compare(duplicateOf, withDuplicate: encounter, request, clock)
-
       }
       performed.warnings += await store.warnings(
         ofOrdersIn: encounter, types: CallParts.orderTypes, although: "the call is cancelled", clock)

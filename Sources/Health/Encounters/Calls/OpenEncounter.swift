@@ -109,6 +109,11 @@ public struct ReopenEncounter: EncounterOperation {
     if let `class` = old.resource.json["class"] { draft.json.setMember("class", to: `class`) }
     draft.json.setMember("partOf", to: .reference(R4.Encounter.type, encounter))
     draft.takeFacts(from: old.resource, place: old.resource.latestPlace(among: requests))
+    if let kept = old.resource.duplicateOf {
+      let text =
+        "it was the duplicate of this call, which may have an ambulance already: go on there if it is one incident"
+      view.warnings.append(EncounterWarning(.wasDuplicate, text, about: ["\(R4.Encounter.type)/\(kept)"]))
+    }
     // One incident counts as one call.
     _ = try view.forgetCall(encounter)
     return try view.open(draft, of: followed, patient, at: old.resource.service, status: status)

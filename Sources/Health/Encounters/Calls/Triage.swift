@@ -71,6 +71,7 @@ public struct SetDisposition: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Disposed {
     if !kinds.isEmpty { try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)]) }
     let (loaded, status) = try view.encounter(encounter, .dispose)
+    try view.requireNothingNewer(in: loaded, "triage") { [$0.disposition, $0.triage?.code] }
     let rank = view.rank(of: priority, for: loaded.resource)
     var changed = loaded.resource
     changed.setDisposition(disposition, priority: priority, rank: rank)
@@ -109,10 +110,7 @@ extension SetDisposition: FollowedUp {
   ) async {
     let told = await store.passOn(
       priority, place: nil, reason: Self.raisingReason, isEndNews: false, request, clock, warnings: &performed.warnings)
-    if performed.takeUnfinished() {
-      performed.warnings += await store.warnings(
-        ofOrdersIn: encounter, types: [R4.Appointment.type], although: CallChange.reason, clock)
-    }
+    await store.warnOfBookings(clock, &performed)
     let raised = performed.result.raisedTasks
     performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in
       !raised.contains { $0.id == task.id }

@@ -88,6 +88,7 @@ extension DecisionView {
     changed.setPriority(priority, rank: priority.rank)
     let deadlines = [target, isUpgrade ? loaded.resource.deadline : nil].compactMap { $0 }
     changed.setClock(start: start, deadline: deadlines.min())
+    if priority.rank != loaded.resource.rank { warnOfCrew(on: loaded) }
     changed.setReason(reason)
     changed.setStatus(status, at: at)
     return try update(loaded, changed)

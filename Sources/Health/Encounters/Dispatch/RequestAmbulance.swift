@@ -48,6 +48,8 @@ public struct RequestAmbulance: EncounterOperation {
     var isRaise = false
     var arranged = try reconciled.arrange(&view, loaded, &isRaise)
     guard let task = arranged.task else { return arranged }
+    let isAboveTriage = loaded.resource.triage != nil && priority.rank < loaded.resource.rank ?? 0
+    if isRaise || isAboveTriage { view.warnings.append(.unfinished(encounter)) }
     // A first ambulance is no reason to make a clinician's call as urgent.
     var change = CallChange(priority: priority, concernsCallbacks: isRaise, own: (task, need))
     if !location.isEmpty, let place = arranged.made["location"]?.id {
@@ -242,6 +244,7 @@ extension RequestAmbulance: FollowedUp, Reducible {
     }
     let place = location.isEmpty ? nil : performed.result.made["location"]?.id
     await store.spread(priority, place: place, request, clock, warnings: &performed.warnings)
+    await store.warnOfBookings(clock, &performed)
   }
 
   private static let handOverReason = "this service was asked"

@@ -19,6 +19,7 @@ public struct UpgradePriority: EncounterOperation {
     try view.requireAmbulance(priority)
     if let encounter = loaded.resource.encounter {
       try view.spread(CallChange(priority: priority, own: (task, loaded.resource.need)), in: encounter)
+      view.warnings.append(.unfinished(encounter))
     }
     if let successor = loaded.resource.successor {
       view.warnings.append(.notPassedOn(to: successor))
@@ -40,6 +41,7 @@ extension UpgradePriority: FollowedUp, Reducible {
     let told = await store.passOn(
       priority, place: nil, reason: reason, isEndNews: true, request, clock, warnings: &performed.warnings)
     await store.spread(priority, place: nil, request, clock, warnings: &performed.warnings)
+    await store.warnOfBookings(clock, &performed)
     guard let news = told.first else { return }
     performed.result = news.task
     if !news.wasRaised {
@@ -66,6 +68,7 @@ public struct DowngradePriority: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.task(task, .dispatch)
+    try view.requireNothingNewer(in: loaded, "priority") { $0.rank }
     // No ambulance's priority ranks below a clinician's callback, so that a repeat caller keeps theirs.
     try view.requireAmbulance(priority)
     try view.require(
@@ -130,6 +133,8 @@ public struct StandDown: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let item = try view.dispatch(task, .standDown)
+    try view.requireNothingNewer(in: item.loaded, "priority") { $0.rank }
+    try view.requireNothingNewer(in: item.loaded, "address") { $0.movedTo }
     try view.endRequest(of: item.loaded.resource, "revoked")
     for unit in item.loaded.resource.crew where unit.status?.hasPatientOnBoard == true {
       view.warnings.append(.patientOnBoard(unit, of: item.loaded.reference))

@@ -91,8 +91,10 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notUpdated = Code("not-updated")
     /// A change has reached another task than the one that the request named.
     public static let alsoChanged = Code("also-changed")
-    /// A call was cancelled or became more urgent, and an order of it still stands.
+    /// A call was cancelled, was entered in error or became more urgent, and an order of it still stands.
     public static let orderStands = Code("order-stands")
+    /// The reopened call had been cancelled as a duplicate.
+    public static let wasDuplicate = Code("was-duplicate")
     /// A call has changed after a unit was sent.
     public static let tellCrew = Code("tell-crew")
     /// A unit was sent to a scene that is unsafe.

@@ -60,6 +60,13 @@ package struct FetchedLinkRows: LinkRows, Sendable {
     return hasMissedCall ? .unknown : standing
   }
 
+  /// The call's row has been read for the link, so its status costs nothing.
+  fileprivate mutating func standing(ofOrder order: JSONValue, in nation: Nation) -> OrderStanding {
+    let link = standingUnlessSilent(of: order, in: nation)
+    let call = order.encounterReferred.flatMap { json(Keys.body(R4.Encounter.type, $0), $0.home ?? nation) }
+    return OrderStanding(link: link, callStatus: call.flatMap { R4.Encounter(json: $0) }?.status)
+  }
+
   /// Returns nil if the nation does not answer.
   package typealias Read = (Nation, [Key]) async -> [KeyValue?]?
 
@@ -81,10 +88,10 @@ package struct FetchedLinkRows: LinkRows, Sendable {
   }
 
   /// The same in a decision, which no other nation may hold up.
-  static func standing(of resource: JSONValue, in view: inout DecisionView) throws(DecisionStop) -> LinkStanding {
+  static func standing(ofOrder resource: JSONValue, in view: inout DecisionView) throws(DecisionStop) -> OrderStanding {
     var links = FetchedLinkRows()
     while true {
-      let standing = links.standingUnlessSilent(of: resource, in: view.home)
+      let standing = links.standing(ofOrder: resource, in: view.home)
       if links.isComplete { return standing }
       let addresses = links.takeLacking().flatMap { nation, keys in keys.map { RowAddress(nation, $0) } }
       try view.needEvidence(addresses, mustAnswer: false)
@@ -111,5 +118,11 @@ extension EncounterStore {
   func standings(of resources: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [LinkStanding] {
     var rows = FetchedLinkRows()
     return await rows.standings(of: resources) { await linkRows($1, of: $0, clock) }
+  }
+
+  func standings(ofOrders orders: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [OrderStanding] {
+    var rows = FetchedLinkRows()
+    let read: FetchedLinkRows.Read = { await linkRows($1, of: $0, clock) }
+    return await rows.answer({ rows in orders.map { rows.standing(ofOrder: $0.json, in: $0.nation) } }, reading: read)
   }
 }

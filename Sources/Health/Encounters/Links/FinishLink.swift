@@ -66,35 +66,6 @@ extension FinishesLink {
   }
 }
 
-extension DecisionView {
-  /// Gives an order the patient of its call, if a link has changed that.
-  mutating func followLink<Order>(_ order: inout Loaded<Order>) throws(DecisionStop) {
-    let json = order.resource.json
-    let standing = request.isMinimal ? .unknown : try FetchedLinkRows.standing(of: json, in: &self)
-    if let warning = standing.warning(of: order.reference, json) { warnings.append(warning) }
-    guard let subject = standing.subject else { return }
-    order.resource.json = json.naming(patient: subject)
-    note(encounter: encounter, patient: subject.referenced(R4.Patient.type))
-  }
-}
-
-extension LinkStanding {
-  func warning(of name: String, _ resource: JSONValue) -> EncounterWarning? {
-    switch self {
-    case .asNamed: return nil
-    case .unknown:
-      return EncounterWarning(
-        .unchecked, "its call could not be read, and may have another patient now: check who it is for", about: [name])
-    case .linkedAway(let subject, _):
-      let others = [subject["reference"]?.string, resource.encounterReferred.map { "\(R4.Encounter.type)/\($0)" }]
-      return EncounterWarning(
-        .relinked,
-        "it was made for another record, and its call has since been linked to this patient: check who it is for",
-        about: [name] + others.compactMap(\.self))
-    }
-  }
-}
-
 extension EncounterStore {
   /// Returns the calls with a resource that names a patient from whom they were linked away, or that could not be
   /// checked. ``FinishLink`` repairs each. It reads the records of all requests.

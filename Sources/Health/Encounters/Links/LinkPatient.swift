@@ -27,6 +27,7 @@ public struct LinkPatient: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     let loaded = try call(&view)
+    try view.requireNothingNewer(in: loaded, "patient") { $0.patient }
     let takenBack = try view.takeBackCaller(of: loaded)
     let earlier = takenBack.flatMap { $0 == patient ? nil : $0 } ?? loaded.resource.patient
     var identified = try view.activePatient(patient)
@@ -53,12 +54,16 @@ public struct LinkPatient: EncounterOperation {
     var changed = loaded.resource
     changed.setPatient(patient)
     changed.json.setExtension(Self.reasonURL, "valueString", .text(reason?.unlessBlank))
+    if let earlier, placeholder == nil, try opening(&view, with: earlier) == encounter {
+      changed.setCallerRecord(earlier)
+    }
     changed.setRepeatCaller(verdict.answer)
     if verdict.answer == .yes { changed.raiseToCallback() }
     let version = try view.update(loaded, changed)
     for open in try view.openWork(encounter) {
       guard let id = ResourceID(open.id, at: view.home) else { continue }
       let task = try view.require(R4.Task.self, id)
+      view.warnOfCrew(on: task)
       var changed = task.resource
       changed.json.setMember("for", to: .reference(R4.Patient.type, patient))
       if verdict.answer == .yes, task.resource.kind == .callback {

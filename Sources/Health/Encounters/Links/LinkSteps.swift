@@ -45,12 +45,32 @@ struct LinkSteps<Store: KeyValueStore> {
     for (part, standing) in zip(parts.read, standings) where standing.isMisleading {
       if await !recall(part, link) { held.append(part.reference) }
     }
+    if link.request == request.id {
+      for part in await movedAlready(zip(parts.read, standings).filter { $1 == .asNamed }.map(\.0), &rows, read) {
+        _ = await recall(part, link)
+      }
+    }
     let moving = outdated.filter { !held.contains($0.reference) }
     let failures = await perform(moving.map { ($0.reference, MovePart(type: $0.type, id: $0.id)) }, link)
     let left = parts.unread.map(\.description) + failures.keys + outdated.map(\.reference).filter(held.contains)
     warn(
       "these may still name the earlier patient. Lists show the right one, and dispensing, attendance or "
         + "'quartet encounters finish-links' with a role that may change them corrects it", left.sorted())
+  }
+
+  /// Returns the items and messages that were made for another person. A repeat of the link must warn of them again.
+  private func movedAlready(_ parts: [StoredJSON], _ rows: inout FetchedLinkRows, _ read: FetchedLinkRows.Read) async
+    -> [StoredJSON]
+  {
+    let sent = parts.filter { [R4.MedicationRequest.type, R4.Communication.type].contains($0.type) }
+    var moved: [StoredJSON] = []
+    for nation in Nation.allCases where sent.contains(where: { $0.nation == nation }) {
+      let own = sent.filter { $0.nation == nation }
+      let firsts = await read(nation, own.map { Keys.oldBody($0.type, $0.id, 1) }) ?? []
+      let standings = await rows.standings(of: firsts.map { ($0?.json ?? .null, nation) }, reading: read)
+      moved += zip(own, standings).filter(\.1.isMisleading).map(\.0)
+    }
+    return moved
   }
 
   // MARK: Messages
@@ -153,7 +173,7 @@ struct LinkSteps<Store: KeyValueStore> {
       guard let owner, let caller = try await reader.patient(id), caller.resource.isActive,
         let patient = try await reader.patient(owner.id, near: owner.home)
       else { continue }
-      // Checks go on covering the record that was made with the call, if it fits the patient.
+      // A record that fits the patient needs no correction, and checks go on covering it.
       if caller.identity.canDescribe(patient.identity) { left.remove(caller.key) } else { left.insert(caller.key) }
     }
     for id in parts.read.filter({ $0.type == R4.Encounter.type }).map(\.id) + [resource.partOf].compactMap(\.self) {
@@ -162,20 +182,39 @@ struct LinkSteps<Store: KeyValueStore> {
       else { continue }
       warn("another part of the same call is still the earlier patient's: link it too", [other.reference])
     }
-    var recent: [String] = []
     for record in left.map(\.id).sorted() {
-      var search = try await RecordSearch(store, record, only: R4.AllergyIntolerance.type, scanning: []) { clock.rest }
-      for type in SaveResources.findingTypes {
-        let loose = try await search.record(only: type).resources.filter {
-          $0.json.encounterReferred == nil && !$0.json.isEnteredInError
-        }
-        let versions = try await store.current(loose.map { ($0.type, $0.id) }, timeout: clock.rest)
-        recent += versions.filter { $0.storedAt >= resource.start ?? request.at }.map(\.name.reference)
+      try await nameWrites(to: record, since: resource.start ?? request.at, in: store)
+    }
+  }
+
+  /// Nothing tells whether these were meant for the call's patient, so a person decides.
+  private mutating func nameWrites(
+    to record: ResourceID, since start: Instant, in store: EncounterStore<AnsweringKeyspace<Store>>
+  ) async throws(EncounterError) {
+    let clock = clock
+    var search = try await RecordSearch(store, record, only: R4.AllergyIntolerance.type, scanning: []) { clock.rest }
+    var names: [(String, ResourceID)] = [(R4.Patient.type, record)]
+    for type in SaveResources.findingTypes {
+      names += try await search.record(only: type).resources.map { ($0.type, $0.id) }
+    }
+    var added: [String] = []
+    var changed: [String] = []
+    for version in try await store.current(names, timeout: clock.rest) where version.storedAt >= start {
+      let earlier = try await store.versions(Array(1..<version.name.version), upTo: version, timeout: clock.rest)
+      if let before = earlier.last(where: { $0.storedAt < start }) {
+        if before.json.withoutMergeMarks != version.json.withoutMergeMarks { changed.append(version.name.reference) }
+      } else if version.name.type != R4.Patient.type, version.json.encounterReferred == nil,
+        !version.json.isEnteredInError
+      {
+        added.append(version.name.reference)
       }
     }
     warn(
       "these were recorded for the earlier patient since the call began, and name no call. If they are this patient's, "
-        + "mark them as entered in error and record them again", recent)
+        + "mark them as entered in error and record them again", added)
+    warn(
+      "these are the earlier patient's, and were changed since the call began. If that was meant for this call's "
+        + "patient, put back what their history has", changed)
   }
 
   // MARK: Steps
@@ -213,5 +252,14 @@ struct LinkSteps<Store: KeyValueStore> {
       }
     }
     return failures
+  }
+}
+
+extension JSONValue {
+  /// A link writes these itself, when it merges a record and when it takes that back.
+  fileprivate var withoutMergeMarks: JSONValue {
+    var json = self
+    for member in ["link", "active"] { json.setMember(member, to: nil) }
+    return json
   }
 }

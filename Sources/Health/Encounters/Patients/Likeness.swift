@@ -13,7 +13,9 @@ struct DemographicPair: Hashable {
 
   /// With the last two, any three hold a pair with a given one of them: somebody who agrees in a name by its plain spelling
   /// alone shares a row that says so.
-  static let all = indexed + [(2, 0), (2, 1)].map { DemographicPair(one: $0.0, other: $0.1) }
+  static let all = indexed + [DemographicPair(one: 2, other: 0), birthDateAndFamily]
+
+  static let birthDateAndFamily = DemographicPair(one: 2, other: 1)
 
   var places: Set<Int> { [one, other] }
 

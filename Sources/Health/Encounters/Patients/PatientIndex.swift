@@ -21,6 +21,14 @@ extension IndexEntries {
     var row = ClaimRow(owner: "\(R4.Patient.type)/\(id)", home: home, request: .zero, at: SharedRow.epoch).json
     row.setMember("fields", to: marks.fieldsJSON)
     var blocks = marks.plainBlocks
+    // The other rows have the date of birth only together with a gender.
+    let (details, pair) = (patient.spelledAsIndexed.fields, DemographicPair.birthDateAndFamily)
+    if !["female", "male"].contains(patient.demographics.gender), let born = details[pair.one],
+      let family = details[pair.other], case let block = pair.code(born.plain, family.plain, secrets),
+      !blocks.contains(block)
+    {
+      blocks.append(block)
+    }
     var variants: [JSONValue] = []
     for variant in patient.spelledVariants {
       let codes = zip(variant.fields, DemographicPair.labels).map { field, label in

@@ -3,8 +3,16 @@ public import QuartetJSON
 extension R4.MedicationRequest {
   /// An item that states no end is valid for six months.
   private static let validSeconds: Int64 = 184 * 86_400
-  /// The patient may still be taking a dispensed item for so long after its issue.
+  /// The patient may still be taking a dispensed item for so long.
   private static let courseSeconds: Int64 = 7 * 86_400
+  private static let dispensedURL: String = Vocabulary.extensionBase + "last-dispensed"
+
+  /// It is nil if an earlier release or another system has recorded the dispense.
+  var lastDispensed: Instant? { json.extension(Self.dispensedURL)?["valueInstant"]?.instant }
+
+  mutating func setLastDispensed(_ time: Instant) {
+    json.setExtension(Self.dispensedURL, "valueInstant", .instant(time))
+  }
 
   /// Sets how much is to be given out, such as 21 of the unit `capsule`.
   public mutating func setQuantity(_ value: JSONNumber, unit: String?) {
@@ -36,8 +44,8 @@ extension R4.MedicationRequest {
   /// Whether it can still be given out, or the patient may be taking it.
   func isCurrent(at now: Instant) -> Bool {
     if status == .active || status == .onHold { return true }
-    guard status == .completed || isPartlyGiven, let issued = toldIssue.latest else { return false }
-    return now.seconds(since: issued) < Self.courseSeconds
+    guard status == .completed || isPartlyGiven, let given = lastDispensed ?? toldIssue.latest else { return false }
+    return now.seconds(since: given) < Self.courseSeconds
   }
 
   func validityWarning(at time: Instant, about name: String) -> EncounterWarning? {

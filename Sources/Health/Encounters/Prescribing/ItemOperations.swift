@@ -106,6 +106,7 @@ public struct RecordDispense: EncounterOperation {
     let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
     var changed = loaded.resource
     changed.setStatus(status)
+    changed.setLastDispensed(max(view.at, changed.lastDispensed ?? view.at))
     if !isWhole { changed.setPartlyGiven() }
     if let first = changed.pharmacy, first != pharmacy {
       view.warnings.append(
@@ -130,7 +131,9 @@ public struct RecordDispense: EncounterOperation {
       next = try view.row(Keys.oldHead(R4.MedicationRequest.type, item, head.version - 1)).flatMap { ResourceHead($0) }
       if next?.version != head.version - 1 { break }
     }
-    return nil
+    // An import brings no versions.
+    let imported = try view.load(R4.MedicationRequest.self, item)?.resource
+    return imported?.lastDispensed == nil ? nil : imported?.pharmacy
   }
 
   private func requireNoOtherPharmacy(
@@ -148,11 +151,6 @@ public struct RecordDispense: EncounterOperation {
     guard let id = loaded.resource.encounter, (id.home ?? view.home) == view.home,
       let encounter = try view.load(R4.Encounter.self, id)
     else { return }
-    if encounter.resource.status == .cancelled {
-      view.warnings.append(
-        EncounterWarning(
-          .orderStands, "its call was cancelled: check that it is still meant", about: [loaded.reference]))
-    }
     guard encounter.resource.status == .enteredInError else { return }
     throw .refused(
       .broken(

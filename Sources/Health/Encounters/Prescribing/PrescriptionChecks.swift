@@ -22,7 +22,7 @@ extension RecordDispense: Advised {
     else { return Advice(warnings: [.allergiesUnchecked("the item could not be read in time")]) }
     let found = await store.allergies(near: home, with: type, clock) {
       let standing = await store.standings(of: [(json, home)], clock)[0]
-      return (standing.subject ?? json["subject"])?.referenced(R4.Patient.type).map { ($0, nil) }
+      return (standing.subject ?? json["subject"])?.referenced(R4.Patient.type).map { .init(patient: $0) }
     }
     return await store.advice(
       on: [MedicineCheck.Item(name: "\(type)/\(item)", resource: resource)], found, near: home, clock)
@@ -58,6 +58,17 @@ extension EncounterStore {
       patient: found.patient, warnings: check.warnings(of: found.entries) + check.duplicateWarnings + found.warnings)
   }
 
+  /// Returns the gravest result of checking a listed item against its patient's allergies.
+  func allergyWarning(of item: R4.MedicationRequest, _ id: ResourceID, _ clock: Deadline) async -> EncounterWarning? {
+    let (home, name) = (id.home ?? .england, "\(R4.MedicationRequest.type)/\(id)")
+    let found = await allergies(near: home, with: R4.AllergyIntolerance.type, clock) {
+      item.patient.map { .init(patient: $0) }
+    }
+    let check = await medicineCheck(of: [MedicineCheck.Item(name: name, resource: item)], found, near: home, clock)
+    let all = check.warnings(of: found.entries) + found.warnings.filter { $0.code == .unchecked }
+    return all.first.map { EncounterWarning($0.code, $0.message, about: [name] + $0.about) }
+  }
+
   /// Checks the patient's current items against the active allergies among these resources.
   fileprivate func advice(
     onRecording resources: [JSONValue], of patient: ResourceID?, near home: Nation?, _ clock: Deadline
@@ -67,7 +78,7 @@ extension EncounterStore {
     let allergies = resources.compactMap { R4.AllergyIntolerance(json: $0) }.filter(\.isActive)
     guard let home, let first = allergies.first, let patient = patient ?? first.patient else { return Advice() }
     let clock = Deadline(clock.rest / 2)
-    let found = await self.allergies(near: home, with: R4.MedicationRequest.type, clock) { (patient, nil) }
+    let found = await self.allergies(near: home, with: R4.MedicationRequest.type, clock) { .init(patient: patient) }
     var check = await medicineCheck(of: [], found, near: home, clock)
     check.items = check.current
     let matching = Set(allergies.flatMap(check.items(matching:)).map(\.name))

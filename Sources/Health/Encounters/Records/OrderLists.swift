@@ -10,8 +10,9 @@ public struct ListedOrder: Hashable, Sendable {
   public var json: JSONValue
   /// The record that stayed after all merges. It is nil if it could not be read.
   public var patient: R4.Patient?
-  /// Show it: the order was made for another record, or that could not be checked.
-  public var warning: EncounterWarning?
+  /// Show them: the order was made for another record, its call was withdrawn, or the patient of an open item has an
+  /// allergy. They name no substance.
+  public var warnings: [EncounterWarning]
 }
 
 extension EncounterStore {
@@ -44,15 +45,28 @@ extension EncounterStore {
     try await reader.preload(ids.map { ResourceName(type: type, id: $0) })
     var stored: [StoredJSON] = []
     for id in ids { stored += [try await reader.find(type, id, near: nil)].compactMap(\.self) }
-    let standings = await standings(of: stored.map { ($0.json, $0.nation) }, clock)
+    let standings = await standings(ofOrders: stored.map { ($0.json, $0.nation) }, clock)
     var orders = zip(stored, standings).map { order, standing in
       ListedOrder(
-        id: order.id, json: standing.subject.map(order.json.naming) ?? order.json,
-        warning: standing.warning(of: order.reference, order.json))
+        id: order.id, json: standing.corrected(order.json),
+        warnings: standing.warnings(of: order.reference, order.json))
     }
     let records = await records(orders.map { (PatientReference(in: $0.json)?.record, $0.id.home) }, clock)
-    for place in orders.indices { orders[place].patient = records[place] }
+    let allergies = await allergyWarnings(of: orders, clock)
+    for place in orders.indices {
+      orders[place].patient = records[place]
+      if let warning = allergies[place] { orders[place].warnings.append(warning) }
+    }
     return orders
+  }
+
+  /// A dispense cannot be taken back, so the pharmacy must learn of an allergy from its list. Returns them by position.
+  private func allergyWarnings(of orders: [ListedOrder], _ clock: Deadline) async -> [Int: EncounterWarning] {
+    let open = orders.indices.filter { R4.MedicationRequest(json: orders[$0].json)?.status == .active }
+    return await Set(open).results { place in
+      guard let item = R4.MedicationRequest(json: orders[place].json) else { return nil }
+      return await allergyWarning(of: item, orders[place].id, clock)
+    }
   }
 
   /// A patient's nation must not hold up the list.
@@ -77,19 +91,18 @@ extension EncounterStore {
     return records
   }
 
-  /// Gives each order among these resources its right patient. A warning says so, or that this could not be checked.
+  /// Gives each order and dispense among these resources its right patient. A warning says so, or that this could not be checked.
   package func correctingOrders(in versions: [StoredVersion], timeout: Interval) async -> (
     versions: [StoredVersion], warnings: [EncounterWarning]
   ) {
-    let places = versions.indices.filter { CallParts.orderTypes.contains(versions[$0].name.type) }
+    let types = CallParts.orderTypes + [R4.MedicationDispense.type]
+    let places = versions.indices.filter { types.contains(versions[$0].name.type) }
     let standings = await standings(
-      of: places.map { (versions[$0].json, versions[$0].name.id.home ?? .england) }, Deadline(timeout))
+      ofOrders: places.map { (versions[$0].json, versions[$0].name.id.home ?? .england) }, Deadline(timeout))
     var (versions, warnings) = (versions, [EncounterWarning]())
     for (place, standing) in zip(places, standings) {
-      if let warning = standing.warning(of: versions[place].name.reference, versions[place].json) {
-        warnings.append(warning)
-      }
-      if let subject = standing.subject { versions[place].json = versions[place].json.naming(patient: subject) }
+      warnings += standing.warnings(of: versions[place].name.reference, versions[place].json)
+      versions[place].json = standing.corrected(versions[place].json)
     }
     return (versions, warnings)
   }

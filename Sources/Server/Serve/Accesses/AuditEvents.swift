@@ -6,7 +6,7 @@ import QuartetRights
 import QuartetWire
 import Synchronization
 
-/// Serves the access log. It holds nothing of a record, so to read it is neither guarded nor logged.
+/// Serves the access log. It holds nothing of a record, so it is not guarded. Its readers are logged as a list's are.
 struct AuditEvents {
   let reader: Reader
 
@@ -40,7 +40,13 @@ struct AuditEvents {
   /// Returns nil unless the id is that of an entry which the caller may see. An imported event may have it too.
   func event(_ id: ResourceID) async throws -> JSONValue? {
     guard refusal == nil, let request = Identifier(id.text) else { return nil }
+    try await noteRead(about: nil)
     return try await reader.unpinned.access(request, timeout: reader.timeout)?.auditEvent
+  }
+
+  private func noteRead(about patient: ResourceID?) async throws {
+    let shown = "the access log" + (patient.map { " of \(R4.Patient.type)/\($0)" } ?? "")
+    await reader.call.oversight?.record([try reader.call.access(to: .everybody(.england), shown: shown)])
   }
 
   private func query(of question: Search.Question) async throws -> AccessQuery {
@@ -64,6 +70,7 @@ struct AuditEvents {
   private func answer(_ question: Search.Question, _ page: Page) async throws -> Reader.Answer {
     if let refusal { throw refusal }
     let (query, cursor) = (try await query(of: question), try question.optional("_cursor", \.self))
+    try await noteRead(about: query.patient)
     let store = reader.unpinned.reportingDamage { [damage = reader.ledger.damage] in damage.note($0) }
     func read(_ limit: Int, after cursor: String?) async throws -> AccessPage {
       try await store.accesses(

@@ -40,9 +40,10 @@ final class Oversight: Sendable {
     try? await log.flush(Array(Set(opened.map(\.subject.nation))), timeout: Self.patience)
   }
 
-  /// Logs a caller, user and cause once in ten minutes.
+  /// Logs a caller, user, cause and target once in ten minutes.
   func noteRefusal(
-    of caller: Principal?, user: String? = nil, _ cause: String, to subject: Access.Subject = .everybody(.england)
+    of caller: Principal?, user: String? = nil, _ cause: String, for target: String? = nil,
+    to subject: Access.Subject = .everybody(.england)
   ) {
     let name = caller?.description ?? "unidentified"
     var access = Access(
@@ -50,19 +51,29 @@ final class Oversight: Sendable {
     access.isRefused = true
     let count: Int? = refusals.withLock { refusals in
       if .now - refusals.since > .seconds(60) { refusals = (.now, 0) }
-      // A caller can invent users, and must not crowd out the other callers with them.
-      if let user, refusals.count < Self.refusalsPerMinuteMax / 2 { access.agent.user = user }
+      // A caller can invent users and targets, and must not crowd out the other callers with them.
+      if refusals.count < Self.refusalsPerMinuteMax / 2 {
+        if let user { access.agent.user = user }
+        if let target { access.shown += ", \(target)" }
+      }
       guard refusals.count < Self.refusalsPerMinuteMax, note(access) else { return nil }
       refusals.count += 1
       return refusals.count
     }
-    if count != nil { report("refused \(name): \(cause)") }
+    if count != nil { report("refused \(name): \(access.shown.trimmingPrefix("refused: "))") }
     if count == Self.refusalsPerMinuteMax { report("further refusals in this minute are not logged") }
   }
 
-  func noteRefusal(in response: HTTPResponse, of caller: @autoclosure () -> Principal?) {
+  func noteRefusal(in response: HTTPResponse, to request: HTTPRequest?, of caller: @autoclosure () -> Principal?) {
     if response.status == .unauthorized { noteRefusal(of: caller(), "no valid certificate or token (401)") }
-    if response.status == .forbidden { noteRefusal(of: caller(), "not permitted (403)") }
+    guard response.status == .forbidden else { return }
+    // The rest of a request may be about a patient.
+    let target = request.flatMap { request in
+      request.pathSegments?.last(where: Capabilities.types.contains).map { "\(request.method) \($0)" }
+    }
+    let caller = caller()
+    let user = caller?.kind == .person ? nil : request?.headers["x-actor"]?.shortened(to: TextLimit.code)
+    noteRefusal(of: caller, user: user, "not permitted (403)", for: target)
   }
 
   private func note(_ access: Access) -> Bool {

@@ -97,7 +97,7 @@ final class Board: Sendable {
         }
       } catch {
         let response = Problem(error).response
-        call.oversight?.noteRefusal(in: response, of: call.pass?.caller.principal)
+        call.oversight?.noteRefusal(in: response, to: call.request, of: call.pass?.caller.principal)
         _ = await stream.send(TaskFeed.event("end", response.body))
       }
     }
@@ -117,7 +117,7 @@ final class Board: Sendable {
         }
       } catch {
         let problem = Problem(error)
-        call.oversight?.noteRefusal(in: problem.response, of: call.pass?.caller.principal)
+        call.oversight?.noteRefusal(in: problem.response, to: call.request, of: call.pass?.caller.principal)
         _ = await stream.send(
           BoardView.event(["end": .string(problem.message), "status": .integer(problem.status.code)]))
       }

@@ -150,6 +150,7 @@ struct BoardView: Sendable {
       "deadline": item.deadline.map { .integer($0.milliseconds) }, "place": .text(texts.place(of: item.task)),
       "danger": .text(texts.danger(of: item.task)), "encounter": .text(item.encounter?.text),
       "notes": texts.noteCount(of: item.task).map { .integer($0) }, "claim": claim,
+      "patient": .text(texts.patient(of: item.task)?.text),
       "handed_over": .bool(isHandedOver), "damaged": item.isDamaged ? true : nil,
     ])
   }
@@ -163,6 +164,7 @@ struct BoardView: Sendable {
       "rank": priority.map { .integer($0.rank) }, "place": .text(texts.place(of: unit.task)),
       "danger": .text(texts.danger(of: unit.task)), "encounter": .text(unit.encounter?.text),
       "notes": texts.noteCount(of: unit.task).map { .integer($0) },
+      "patient": .text(texts.patient(of: unit.task)?.text),
       "since": unit.since.map { .integer($0.milliseconds) },
     ])
   }

@@ -252,7 +252,7 @@ struct CallDetails: Sendable {
       "name": .text(names.lazy.compactMap(\.nameText).first), "born": .text(details.birthDate),
       "gender": .text(details.gender),
       "number": .text(patient.numbers.first?.number.digits), "given": .text(details.given),
-      "family": .text(details.family),
+      "family": .text(details.family), "postcode": .text(details.postcode),
     ])
   }
 

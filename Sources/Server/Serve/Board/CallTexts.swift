@@ -34,7 +34,7 @@ struct CallTexts: Sendable {
 
   private var places: [ResourceID: Place] = [:]
   /// The text is empty if the call has no complaint. A task is missing while its call could not be read.
-  private var complaints: [ResourceID: (text: String, keyspace: String, notes: Int)] = [:]
+  private var complaints: [ResourceID: (text: String, keyspace: String, notes: Int, patient: ResourceID?)] = [:]
   private var particulars: [ResourceID: Particulars] = [:]
   /// The waiting tasks as they were when their complaints were read.
   private var itemsRead: [ResourceID: QueueItem] = [:]
@@ -46,6 +46,7 @@ struct CallTexts: Sendable {
   func place(of task: ResourceID) -> String? { places[task]?.text }
   func danger(of task: ResourceID) -> String? { places[task]?.danger }
   func noteCount(of task: ResourceID) -> Int? { complaints[task]?.notes }
+  func patient(of task: ResourceID) -> ResourceID? { complaints[task]?.patient }
 
   /// The print needs them when no server answers any more.
   func particulars(_ text: KeyPath<Particulars, String>, for pass: Pass?, hiding hidden: Set<String>) -> JSONValue {
@@ -117,7 +118,7 @@ struct CallTexts: Sendable {
       items.map { (task: $0.task, encounter: $0.encounter) } + units.map { (task: $0.task, encounter: $0.encounter) }
     let waiting = Dictionary(items.map { ($0.task, $0) }) { first, _ in first }
     itemsRead = itemsRead.filter { waiting[$0.key]?.hasChanged(since: $0.value) == false }
-    for call in items where call.encounter == nil { complaints[call.task] = ("", "", 0) }
+    for call in items where call.encounter == nil { complaints[call.task] = ("", "", 0, nil) }
     let unread = calls.filter { $0.encounter != nil && itemsRead[$0.task] == nil }
     var keyspacesRead: Set<String> = []
     for (home, calls) in Dictionary(grouping: unread, by: { $0.encounter?.home ?? nation }) {
@@ -137,7 +138,7 @@ struct CallTexts: Sendable {
       for call in calls {
         guard let encounter = call.encounter.flatMap({ encounters[$0] }) else { continue }
         complaints[call.task] = (
-          encounter.json.complaint.cut(to: Self.complaintLengthMax), "\(home)", encounter.notes.count
+          encounter.json.complaint.cut(to: Self.complaintLengthMax), "\(home)", encounter.notes.count, encounter.patient
         )
         particulars[call.task] = encounter.patient.flatMap { patients[$0] }.flatMap {
           Self.particulars(for: encounter, of: $0)

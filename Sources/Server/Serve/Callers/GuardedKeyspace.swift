@@ -110,7 +110,7 @@ struct GuardedKeyspace: ChangeSource {
     }
     throw QuartetError(
       code: .unavailable, outcome: .notApplied,
-      message: "'\(name)' does not answer. With the header 'X-Max-Age-Ms', a read takes its last known state")
+      message: "'\(name)' does not answer. With the header 'X-Max-Age-Ms', a FHIR read takes its last known state")
   }
 
   func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)

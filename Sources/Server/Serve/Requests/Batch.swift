@@ -26,8 +26,10 @@ struct Batch: Sendable {
     var answers: [JSONValue] = []
     for (place, entry) in entries.enumerated() {
       let response: HTTPResponse
+      var asked: HTTPRequest?
       do {
         let request = try request(of: entry, named: name.map { "batch \($0) \(place)" })
+        asked = request
         if bytes < Self.answerBytesMax, Clock.now() < end {
           response = await answer(request)
         } else {
@@ -37,7 +39,7 @@ struct Batch: Sendable {
       } catch {
         response = error.response
       }
-      call.oversight?.noteRefusal(in: response, of: call.pass?.caller.principal)
+      call.oversight?.noteRefusal(in: response, to: asked, of: call.pass?.caller.principal)
       bytes += response.body.count
       answers.append(Self.entry(of: response))
     }

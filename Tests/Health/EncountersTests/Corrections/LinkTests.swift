@@ -101,7 +101,9 @@ struct LinkTests {
     #expect(try await ward.body(message)["status"] == "stopped")
   }
 
-  @Test("A record that describes somebody else is neither merged nor related", arguments: [nil, "her child"])
+  @Test(
+    "A record that describes somebody else stays unmerged, and its allergy is a possible one",
+    arguments: [nil, "her child"])
   func somebodyElse(reason: String?) async throws {
     let child = try await ward.register(with: RelatedRecordTests.person("Tom", born: "2020-01-20", number: nil).json)
     let opened = try await ward.openCall(of: .new(RelatedRecordTests.person()))
@@ -109,6 +111,63 @@ struct LinkTests {
     let linked = try await ward.perform(LinkPatient(child, to: opened.encounter.id, reason: reason))
     #expect(linked.named(by: .notMoved) == [allergy.reference])
     #expect(try await ward.alerts(opened.patient).isEmpty)
-    #expect(try await ward.perform(ward.prescribing(for: opened.encounter.id)).codes.isEmpty)
+    #expect(try await ward.perform(ward.prescribing(for: opened.encounter.id)).codes == [.possibleAllergy])
+    #expect(try await ward.allergyCount(of: child) == 0)
+  }
+
+  @Test("What the wrong call has changed in the stranger's record is named")
+  func changedOnStranger() async throws {
+    let (wrong, right) = (try await ward.register(.england, "9990000018"), try await ward.register())
+    let allergy = try await ward.run(RecordAllergy(Ward.allergy, of: wrong))
+    _ = try await ward.run(RecordAllergy(Ward.allergy, of: wrong))
+    let later = Ward.morning.hours(5)
+    let opening = OpenEncounter(at: Ward.service111, for: .patient(wrong), R4.Encounter(.virtual))
+    let call = try await ward.run(opening, at: later).encounter.id
+    try await ward.run(EndAllergy(allergy.id, as: .refuted, reason: "the caller denies it"), at: later)
+    let record = try await ward.store.read(R4.Patient.self, wrong).resource
+    try await ward.run(AmendPatient(wrong, to: record.with(.dead)), at: later)
+    let linked = try await ward.store.perform(
+      LinkPatient(right, to: call, reason: "a namesake"), as: ward.request(at: later))
+    #expect(linked.named(by: .notMoved) == ["Patient/\(wrong)", allergy.reference])
+  }
+
+  @Test("A repeat names again what has left the store in the stranger's name")
+  func repeated() async throws {
+    let (link, _, parts) = try await mistake()
+    try await ward.run(RecordDispense(parts[0].id, by: "FA001"))
+    try await ward.run(CloseEncounter(link.encounter, outcome: Ward.triage, message: .send(to: ["A83008"])))
+    let id = Identifier.random()
+    let first = try await ward.perform(link, id: id).named(by: .notMoved)
+    #expect(first.count == 2)
+    #expect(try await ward.perform(link, id: id).named(by: .notMoved) == first)
+  }
+
+  @Test("An import keeps the caller's record related, and a partly dispensed item with its pharmacy")
+  func imported() async throws {
+    let desks = ShiftDesks()
+    let ward = desks.ward
+    let patient = try await ward.register(.wales, with: RelatedRecordTests.person().json)
+    let opened = try await ward.openCall(of: .new(RelatedRecordTests.person("Ann", born: "1990-01-01", number: nil)))
+    try await ward.run(RecordAllergy(Ward.allergy, of: opened.patient))
+    try await ward.run(LinkPatient(patient, to: opened.encounter.id))
+    let item = try await ward.run(ward.prescribing(for: opened.encounter.id)).resources[0].id
+    try await ward.run(RecordDispense(item, by: "FA002", isWhole: false))
+    let copy = try await desks.exportedAndImported().ward
+    #expect(try await copy.refusal(of: RecordDispense(item, by: "FA001")).rule == 16)
+    #expect(try await copy.perform(RecordDispense(item, by: "FA002")).codes.contains(.possibleAllergy))
+  }
+
+  @Test("A crew is told of another patient, and readers see the right one on a dispense")
+  func crewAndDispense() async throws {
+    let (call, task) = try await ward.openIncident()
+    try await ward.dispatch(unit("A1"), to: task)
+    let item = try await ward.run(ward.prescribing(for: call)).resources[0].id
+    let dispense = try await ward.run(RecordDispense(item, by: "FA001")).resources[1]
+    let right = try await ward.register(.wales, "9990000026")
+    let linked = try await ward.perform(LinkPatient(right, to: call, reason: "named"), role: "call-handling")
+    #expect(linked.named(by: .tellCrew) == ["Task/\(task)"])
+    let stored = try await ward.store.current([(dispense.type, dispense.id)], timeout: .seconds(600))
+    let shown = await ward.store.correctingOrders(in: stored, timeout: .seconds(600)).versions
+    #expect([stored, shown].map { PatientReference(in: $0[0].json)?.record == right } == [false, true])
   }
 }

@@ -58,4 +58,38 @@ struct RecheckTests {
     #expect(["amoxicillin", "cillin"].map { R4.AllergyIntolerance(to: nil, text: $0).isTo(product) } == [true, false])
     #expect(["NKDA.", "NKDA, but latex"].map { R4.AllergyIntolerance(to: nil, text: $0).isActive } == [false, true])
   }
+
+  @Test("A pharmacy's list warns of an allergy before the item is dispensed")
+  func listedAllergy() async throws {
+    let patient = try await ward.register()
+    let item = try await ward.run(ward.prescribing(for: ward.call(of: patient))).resources[0]
+    func listed() async throws -> [EncounterWarning] {
+      try await ward.store.orders(item.type, [item.id], timeout: .seconds(600)).flatMap(\.warnings)
+    }
+    #expect(try await listed().isEmpty)
+    try await ward.run(RecordAllergy(Ward.allergy, of: patient))
+    #expect(try await listed().map(\.code) == [.allergyToItem])
+    #expect(try await listed().allSatisfy { $0.substance == nil && $0.about.first == item.reference })
+  }
+
+  @Test("An item counts for a week after it was dispensed, however early it was issued")
+  func collectedLate() async throws {
+    let call = try await ward.call(of: ward.register())
+    let early = Ward.morning.hours(-9 * 24)
+    let first = try await ward.run(ward.prescribing(for: call), at: early).resources[0]
+    let second = try await ward.run(ward.prescribing(for: call), at: early).resources[0]
+    try await ward.run(RecordDispense(first.id, by: "FA001"), at: Ward.now)
+    #expect(
+      try await ward.perform(RecordDispense(second.id, by: "FA001")).named(by: .sameMedicine) == [first.reference])
+  }
+
+  @Test("A clinic learns that the call of a booking was entered in error")
+  func withdrawnCall() async throws {
+    let call = try await ward.openCall().encounter.id
+    let booking = try await ward.run(BookAppointment(ward.slot(.wales), for: call))
+    try await ward.perform(MarkEnteredInError(call, reason: "a test call"), role: "call-handling")
+    let listed = try await ward.store.orders(booking.type, [booking.id], timeout: .seconds(600))
+    #expect(listed.flatMap(\.warnings).map(\.code) == [.orderStands])
+    #expect(try await ward.perform(MarkAttendance(booking.id, .arrived), role: "booking").codes == [.orderStands])
+  }
 }

@@ -92,4 +92,17 @@ struct RelatedRecordTests {
     for _ in 0..<2 { _ = try await take(Self.person(gender: nil)) }
     #expect(try await take(Self.person("Bill", gender: nil)).result.repeatCaller.answer == .partial)
   }
+
+  @Test(
+    "A record without a gender is found by its family name and date of birth", arguments: [nil, "unknown", "other"])
+  func noGender(gender: String?) async throws {
+    let known = try await ward.register(with: Self.person(gender: gender, number: nil).json)
+    #expect(try await take(Self.person("Bill", number: nil)).named(by: .possibleRecord) == ["Patient/\(known)"])
+  }
+
+  @Test("A whole record names the unmerged records that it leaves out")
+  func wholeRecord() async throws {
+    let (known, second) = (try await william(), try await ward.openCall(of: .new(Self.person())).patient)
+    #expect(try await ward.store.record(of: known).doubtful == ["Patient/\(second)"])
+  }
 }

@@ -155,6 +155,62 @@ struct WholeCallTests {
     #expect(try await ward.task(kept.task).danger == .danger("ice"))
     let notes = try await ward.store.read(R4.Encounter.self, kept.encounter).resource.notes
     #expect(notes.count == 1 && notes[0].text.contains("the pier"))
+    #expect(
+      try await ward.perform(ward.prescribing(for: kept.encounter)).named(by: .possibleAllergy).first
+        == allergy.reference)
+    let about = try await ward.refusal(of: AmendEncounter(second.encounter.id, note: "rang again")).about
+    let reopened = try await ward.perform(ReopenEncounter(second.encounter.id))
+    #expect(
+      [about.last, reopened.named(by: .wasDuplicate).last] == Array(repeating: "Encounter/\(kept.encounter)", count: 2))
+  }
+
+  @Test("A duplicate's callback is named, and a repeat of the cancellation writes nothing")
+  func duplicateCallback() async throws {
+    let (kept, second) = (try await ward.openIncident(), try await ward.openIncident())
+    let callback = try await ward.run(RequestCallback(for: second.encounter, by: Ward.service111, Priority(.routine)))
+    try await ward.run(CancelCallback(#require(callback.task), reason: "duplicate"))
+    try await ward.run(StandDown(second.task, reason: "duplicate"))
+    let (cancelling, id) = (
+      CancelEncounter(second.encounter, reason: "same", duplicateOf: kept.encounter), Identifier.random()
+    )
+    #expect(try await ward.perform(cancelling, id: id).named(by: .belowTriage) == ["Encounter/\(kept.encounter)"])
+    try await ward.run(AmendEncounter(kept.encounter, location: R4.Location("the pier")))
+    let before = try await ward.encounter(kept.encounter)
+    try await ward.perform(cancelling, id: id)
+    #expect(try await ward.encounter(kept.encounter) == before)
+  }
+
+  @Test("A higher priority names the booking and the crew", arguments: [true, false])
+  func raisedWithBooking(isUpgrade: Bool) async throws {
+    let (call, task) = try await ward.openIncident("C3")
+    let booking = try await ward.run(BookAppointment(ward.slot(.wales), for: call))
+    try await ward.dispatch(unit("A1"), to: task)
+    let warnings =
+      try await isUpgrade
+      ? ward.perform(UpgradePriority(of: task, to: priority(.england, "C1"), reason: "worse")).warnings
+      : ward.perform(ambulance(call, "C1")).warnings
+    #expect(warnings.map(\.code) == [.tellCrew, .orderStands] && warnings.last?.about == [booking.reference])
+  }
+
+  @Test("A paper form undoes no newer decision, but other changes do not stop it")
+  func olderForm() async throws {
+    let (call, task) = try await ward.openIncident("C3")
+    let (live, patient) = (Ward.morning.minutes(40), try await ward.register())
+    func refusal(_ work: some EncounterOperation) async -> EncounterError.Code? {
+      var form = ward.request(at: Ward.morning.minutes(10))
+      form.isFromPaper = true
+      do { _ = try await ward.store.perform(work, as: form) } catch { return error.code }
+      return nil
+    }
+    try await ward.run(SetDisposition(call, Ward.triage, priority: priority(.england, "C1")), at: live)
+    try await ward.run(LinkPatient(ward.register(), to: call), at: live)
+    #expect(await refusal(DowngradePriority(of: task, to: priority(.england, "C4"), reason: "form")) == .conflict)
+    #expect(await refusal(StandDown(task, reason: "form")) == .conflict)
+    #expect(await refusal(SetDisposition(call, Ward.triage, priority: Priority(.routine))) == .conflict)
+    #expect(await refusal(LinkPatient(patient, to: call, reason: "form")) == .conflict)
+    let other = try await ward.openIncident().task
+    try await ward.run(ClaimTask(other, holder: "desk 1"), at: live)
+    #expect(await refusal(StandDown(other, reason: "form")) == nil)
   }
 
   @Test("A second booking names the first")

@@ -10,7 +10,7 @@ public struct PatientRecord: Hashable, Sendable {
   /// The person's records and all their resources, by nation, type and id. Those entered in error are among them.
   public var resources: [StoredJSON]
   /// Resources that may be the person's, as `Type/id`. They give a number that is old or shared, or facts that
-  /// contradict the record. A person must decide.
+  /// contradict the record, or they are unmerged records. A person must decide.
   public var doubtful: [String]
   /// Show these. They name the active allergies of records that may be the person's, which ``resources`` leaves out.
   public var warnings: [EncounterWarning] = []
@@ -80,6 +80,7 @@ extension EncounterStore {
       self, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: scanning
     ) { timeout }
     let others = try await wider.record()
+    found.doubtful += wider.related.map { "\(R4.Patient.type)/\($0.record.id)" }.sorted()
     let own = Set(found.resources)
     found.warnings =
       others.warnings + others.entries.filter { !own.contains($0.resource) }.compactMap(\.possibleAllergyWarning)

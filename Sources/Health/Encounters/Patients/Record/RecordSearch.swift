@@ -9,6 +9,7 @@ struct RecordSearch<Store: KeyValueStore> {
   private let person: RecordReader<Store>.Person
   private let scanning: [Nation]
   private let alert: PatientAlert?
+  private let suspected: [ResourceID]
   /// The only type that is looked for, if there is one.
   private var type: String?
   /// The ids of the person's records.
@@ -27,10 +28,11 @@ struct RecordSearch<Store: KeyValueStore> {
 
   /// - Parameters:
   ///   - withRelated: whether the search also covers ``related``.
+  ///   - suspected: further records that those cover.
   ///   - alert: narrows those to the records that have it.
   init(
     _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, withRelated: Bool = false,
-    having alert: PatientAlert? = nil,
+    suspected: [ResourceID] = [], having alert: PatientAlert? = nil,
     scanning: [Nation], timeout: @escaping () -> Interval
   ) async throws(EncounterError) {
     var located = patient
@@ -42,6 +44,7 @@ struct RecordSearch<Store: KeyValueStore> {
     reader = RecordReader(store, timeout: timeout)
     self.scanning = scanning
     self.alert = alert
+    self.suspected = suspected
     self.type = type
     person = try await reader.person(located, near: nil)
     try await findRecords(withRelated: withRelated)
@@ -73,7 +76,7 @@ struct RecordSearch<Store: KeyValueStore> {
     let callers = try await reader.callers(of: calls.flatMap { $0.prefix(RecordReader<Store>.relatedMax / 2) })
     (related, overlooked) = try await reader.related(
       to: records[0].resource, merged: Array(records.dropFirst()), besides: Set(records.map(\.key)), callers: callers,
-      having: alert)
+      suspected: suspected, having: alert)
     let count = records.count
     records += related.map(\.record)
     try await addMerged(from: count)

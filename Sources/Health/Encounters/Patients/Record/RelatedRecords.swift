@@ -10,7 +10,7 @@ extension RecordReader {
     var record: Record
     /// Otherwise it is only possible, and its contents must never pass for the patient's.
     var isCertain: Bool
-    /// Whether it was made with a call that is now the patient's.
+    /// Whether it was made with a call that is now the patient's, and its details fit the patient.
     var isCaller: Bool
   }
 
@@ -22,7 +22,7 @@ extension RecordReader {
     return [[family, born], [given, born, postcode], [given, family, postcode]]
   }
 
-  /// Returns the ranges that ``related(to:merged:besides:callers:having:)`` reads, so that they can be read ahead.
+  /// Returns the ranges that ``related(to:merged:besides:callers:suspected:having:)`` reads, so that they can be read ahead.
   func ranges(relating patient: R4.Patient) -> [KeyRange] {
     numberRanges(of: patient) + searches(for: patient).flatMap(\.ranges)
   }
@@ -31,11 +31,12 @@ extension RecordReader {
   ///   - merged: the records that were merged into the patient's.
   ///   - own: all the person's records.
   ///   - callers: the records that were made with the person's calls.
+  ///   - suspected: records that are at least possible, whatever their details.
   ///   - alert: only records that have it are wanted. None of those is overlooked, however many the candidates are.
   /// - Returns: also the candidates that were too many to be looked at.
   mutating func related(
     to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = [],
-    having alert: PatientAlert? = nil
+    suspected: [ResourceID] = [], having alert: PatientAlert? = nil
   ) async throws(EncounterError) -> (records: [Related], overlooked: [ResourceID]) {
     var identity = PersonIdentity(patient: patient.json, at: store.clock())
     for record in merged { identity.add(record.identity) }
@@ -46,7 +47,8 @@ extension RecordReader {
     }
     let alike = described.flatMap(searches).flatMap(alike)
     var seen = own
-    let candidates = (holders + callers + alike).filter { seen.insert(Person(id: $0, home: $0.home)).inserted }
+    let named = callers + suspected + alike
+    let candidates = (holders + named).filter { seen.insert(Person(id: $0, home: $0.home)).inserted }
     let examined = candidates.prefix(alert == nil ? Self.relatedMax : .max)
     try await preload(examined.map { ResourceName(type: R4.Patient.type, id: $0) })
 
@@ -59,7 +61,7 @@ extension RecordReader {
         $0.agreesInNumber(with: record.identity) == true
       }
       let isCaller = callers.contains(id) && record.identity.canDescribe(identity)
-      guard !own.contains(survivor.key), hasNumber || isCaller || alike.contains(id),
+      guard !own.contains(survivor.key), hasNumber || named.contains(id),
         !identity.wasTracedApart(from: survivor.identity)
       else { continue }
       var theirs = survivor.identity
@@ -119,13 +121,18 @@ extension RecordReader {
     }
   }
 
-  /// Returns the records that were made with these calls. Between nations a link may leave such a record unmerged.
+  /// Returns the records that were made with these calls. A link may leave such a record unmerged.
   func callers(of encounters: [ResourceID]) async throws(EncounterError) -> [ResourceID] {
     var callers: [ResourceID] = []
     for nation in Nation.allCases {
       let ids = encounters.filter { $0.isMadeHere && $0.home == nation }
-      let heads = try await rows(ids.map { Keys.oldHead(R4.Encounter.type, $0, 1) }, of: nation)
-      callers += zip(ids, heads).compactMap { id, row in ResourceHead(row?.value?.bytes ?? [])?.caller(of: id) }
+      let keys = ids.flatMap { [Keys.body(R4.Encounter.type, $0), Keys.oldHead(R4.Encounter.type, $0, 1)] }
+      let found = try await rows(keys, of: nation)
+      // The history tells it after links by any release, but an import brings none.
+      callers += ids.enumerated().compactMap { place, id in
+        found[2 * place]?.json.flatMap { R4.Encounter(json: $0) }?.callerRecord
+          ?? ResourceHead(found[2 * place + 1]?.value?.bytes ?? [])?.caller(of: id)
+      }
     }
     return callers
   }

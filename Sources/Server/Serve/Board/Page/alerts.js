@@ -5,7 +5,7 @@ import { describe, isStale, reference, service, state, unmarked } from "./state.
 
 const TITLE = "Quartet dispatch board";
 // The first of these is shown first.
-const KINDS = ["urgent", "danger", "left", "moved", "category", "amended", "claim"];
+const KINDS = ["urgent", "danger", "left", "moved", "patient", "category", "amended", "claim"];
 const READING_MS = 1000;
 
 // `{ task, kind, title, text, service }`. The title goes into the tab, so it has no word about the call.
@@ -88,6 +88,9 @@ export function notice(before, after) {
     const whom = () => callsigns((state.calls.get(task) ?? call).units) || "your call";
     if (call.danger && call.danger !== old.danger) raise(task, "danger", "Danger", () => `Danger for ${whom()}: ${call.danger}. ${describe(task)}.`);
     if (call.rank !== old.rank && !isUrgent(call)) raise(task, "category", "New category", () => `New category for ${whom()}: ${describe(task)}.`);
+    if (old.patient && call.patient && call.patient !== old.patient) {
+      raise(task, "patient", "New patient", () => `New patient record for ${whom()}, so check its allergies: ${describe(task)}.`);
+    }
     if (call.notes > old.notes || (call.complaint && old.complaint !== undefined && call.complaint !== old.complaint)) {
       raise(task, "amended", "Amended", () => `New complaint or note for ${whom()}: ${describe(task)}.`);
     }

@@ -50,7 +50,7 @@ export function askForCategory(task) {
     run: ({ priority, reason }) => {
       const isLower = others.find((one) => one.priority === priority).rank > present;
       return act(task, isLower ? "downgradePriority" : "upgradePriority", { priority: { valueCode: priority }, reason: text(reason) },
-        { keepsClaim: true, what: `make ${describe(task)} a ${priority}`, done: `It is ${priority} now: ${describe(task).replace(/^\S+ /, "")}.${state.calls.get(task)?.units.length ? " Have its crew told." : ""}` });
+        { keepsClaim: true, what: `make ${describe(task)} a ${priority}`, done: `It is ${priority} now: ${describe(task).replace(/^\S+ /, "")}.` });
     },
   });
 }

@@ -9,7 +9,7 @@ import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from 
 import { drawLists } from "./lists.js";
 import "./paper.js";
 import { ask, connectionText, currentServer, isTrusted, learnServers, leave, noteIsolated, reason, survey } from "./servers.js";
-import { SILENCE_MAX_MS, clusterNow, forgetView, isFound, isStale, service, state, takeView } from "./state.js";
+import { SILENCE_MAX_MS, clusterNow, departedCalls, forgetView, isFound, isStale, service, state, takeView } from "./state.js";
 import { clearForm, drawForm, hasDraft, openForm } from "./taking.js";
 
 const [desk] = await Promise.all([deskName(), learnServers().then(survey).catch(() => {})]);
@@ -225,10 +225,11 @@ byID("search").oninput = () => {
   drawLists();
 };
 byID("search").onkeydown = ({ key, target }) => {
-  const found = [...state.calls.keys()].filter((task) => isFound(task, target.value));
+  const open = [...state.calls.values()].filter(({ task }) => isFound(task, target.value));
+  const found = open.length > 0 ? open : departedCalls(target.value);
   if (key !== "Enter" || found.length !== 1) return;
   clearSearch();
-  openCall(found[0]);
+  openCall(found[0].task, found[0].kind);
 };
 byID("take").onclick = takeCall;
 byID("sound").onclick = toggleSound;

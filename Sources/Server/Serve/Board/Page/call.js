@@ -51,6 +51,7 @@ export function openCall(task, kind = state.calls.get(task)?.kind ?? "dispatch")
   // The last call's buttons may have the same text.
   byID("call-facts").replaceChildren();
   opened = { task, actions };
+  byID("call").dataset.kind = kind;
   byID("call-actions").replaceChildren(...actions.map(([name, , run]) => button(name, () => run(task, opened.details))));
   showPanel("call");
   drawCall();

@@ -4,7 +4,7 @@ import { claim, isMine, runningClaim } from "./claims.js";
 import { release, sendUnit } from "./dialogs.js";
 import { button, byID, category, element, setChildren, setDisabled, setText, span, words } from "./elements.js";
 import { NEXT_STATUSES, stepUnit } from "./ending.js";
-import { clusterNow, complaintOf, describe, isFound, isStale, placeOf, reference, service, state, telephoneOf } from "./state.js";
+import { clusterNow, complaintOf, departedCalls, describe, isFound, isStale, placeOf, reference, service, state, telephoneOf } from "./state.js";
 
 // No row is higher than this.
 const ROW_HEIGHT_REM = 2.7;
@@ -12,6 +12,7 @@ const RETURN_TO_TOP_MS = 20000;
 // Rows further than this from the scroll position are out of sight on any screen.
 const ROWS_IN_SIGHT = 60;
 const UNSEEN_REDRAW_MS = 20000;
+const DEPARTED_SHOWN_MAX = 8;
 
 // Returns how many rows must stay where they are: those down to the one under the pointer or the focus.
 function heldRowCount(body) {
@@ -182,6 +183,10 @@ function note(id, items, hasMore, none) {
   setText(byID(`${id}-note`), !state.view?.tasks ? "" : hasMore ? `More wait behind these first ${items.length}.` : items.length ? "" : none);
 }
 
+function departedLine({ task, kind, priority, place, complaint }) {
+  return element("p", {}, button(reference(task), () => openCall(task, kind), "reference"), ` Has left the lists: ${[priority, place, complaint].filter(Boolean).join(", ")}`);
+}
+
 export function drawLists() {
   const { tasks = [], callbacks = [], units = [], damaged, is_unknown: isUnknown } = state.view ?? {};
   showCounts(tasks);
@@ -191,6 +196,7 @@ export function drawLists() {
   setText(byID("order"), search ? `⚠ The search hides ${tasks.length - found(tasks).length}` : misplaced ? `⚠ ${misplaced} more urgent below your row` : "");
   showRows("units", found(units), (unit) => `${unit.callsign} ${unit.task}`, unitCells);
   showRows("callbacks", found(callbacks), (item) => item.task, callbackCells);
+  setChildren(byID("departed"), search ? departedCalls(search).slice(0, DEPARTED_SHOWN_MAX).map(departedLine) : []);
   const none = (text) => (isStale() ? "The last list was empty." : text);
   const unknown = `⚠ No call of ${service()} is on record. Check the code in the address, or choose a service from the menu.`;
   note("tasks", tasks, state.view?.more_tasks, isUnknown ? unknown : none("Nobody waits."));

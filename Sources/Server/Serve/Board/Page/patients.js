@@ -23,8 +23,8 @@ export function patientResource(typed) {
   };
 }
 
-export function candidateText({ name, born, gender, number, alerts = [] }) {
-  return [name, born && `born ${britishDate(born)}`, gender, number, ...alerts.map((alert) => `⚠ ${alert}`)].filter(Boolean).join(", ");
+export function candidateText({ name, born, gender, postcode, number, alerts = [] }) {
+  return [name, born && `born ${britishDate(born)}`, gender, postcode && `home ${postcode}`, number, ...alerts.map((alert) => `⚠ ${alert}`)].filter(Boolean).join(", ");
 }
 
 function matchText({ resource, search }) {
@@ -33,6 +33,7 @@ function matchText({ resource, search }) {
   const verdicts = (search.extension ?? []).map(({ valueCode, valueString }) => valueCode ?? `differs in ${valueString}`);
   const person = {
     name: name.text ?? [...(name.given ?? []), name.family].filter(Boolean).join(" "), born: resource.birthDate, gender: resource.gender,
+    postcode: resource.address?.find(({ use, postalCode }) => postalCode && use !== "old")?.postalCode,
     number: resource.identifier?.find(isNationalNumber)?.value, alerts: resource.deceasedBoolean || resource.deceasedDateTime ? ["deceased"] : [],
   };
   return `${candidateText(person)} (${verdicts.join("; ")})`;
@@ -83,8 +84,10 @@ async function offer(task, details, typed, before) {
   if (byID("question").open || !state.view) return tell("⚠ The search for the patient was left, because you have gone on.", "warned");
   tell("");
   const found = matches.filter(({ resource }) => resource.id !== call.patient);
+  const present = call.is_callers_record ? [] : matches.filter(({ resource }) => resource.id === call.patient);
   const isNamed = Object.values(before).some(Boolean);
   const choices = [
+    ...present.map((match) => ["keep", `Keep the call's present record: ${matchText(match)}`]),
     ...found.map((match) => [`=${match.resource.id}`, matchText(match)]), ["again", "Change the details, and search again"],
     ...(call.is_callers_record ? [["correct", `Put these details on the record that was made with this call${isNamed ? ": it is the same person" : ""}`]] : []),
     ...(!call.is_callers_record || isNamed ? [["new", "Make a new record: it is somebody else"]] : []),
@@ -94,6 +97,7 @@ async function offer(task, details, typed, before) {
     effect: doubts.map((doubt) => `⚠ ${doubt}.`).join(" ") || (found.length ? "Confirm the details with the caller." : "No other record fits."),
     fields: choices.map(([value, label]) => option("radio", "chosen", label, { value, required: true })),
     run: ({ chosen }) => {
+      if (chosen === "keep") return tell("The call keeps its patient.");
       if (chosen === "again") return askForPatient(task, details, typed);
       if (chosen === "correct") return correct(task, call, typed, before);
       return chosen === "new" ? register(task, call, typed) : link(task, call, chosen.slice(1));

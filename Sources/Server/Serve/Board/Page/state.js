@@ -1,6 +1,7 @@
 // What the board knows. Patients' data is kept here in memory, and nowhere else.
 
 export const SILENCE_MAX_MS = 3000;
+const DEPARTED_MAX = 200;
 // These letters are not mistaken for digits.
 const REFERENCE_LETTERS = "ABCDEFGHJKLMNPRSTUVWXYZ";
 
@@ -15,8 +16,10 @@ export const state = {
   refusal: "",
   // The name under which this desk claims.
   holder: "",
-  // Each task of the lists: `{ task, priority, rank, place, danger, encounter, notes, complaint, kind, waiting, units }`.
+  // Each task of the lists: `{ task, priority, rank, place, danger, encounter, patient, notes, complaint, telephone, kind, waiting, units }`.
   calls: new Map(),
+  // The same of the last tasks that have left the lists, the latest last.
+  departed: new Map(),
   // The warnings that this desk's own requests have had, by task. The store keeps only some of them.
   warnings: new Map(),
   // How many requests of this desk have ended.
@@ -41,7 +44,7 @@ export function isStale() {
 }
 
 export function forgetView() {
-  Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), warnings: new Map(), refusal: "", hasUnits: false });
+  Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), departed: new Map(), warnings: new Map(), refusal: "", hasUnits: false });
 }
 
 // A server that has lost the cluster may send older lists than the page has, or none.
@@ -54,8 +57,9 @@ export function takeView(next) {
   state.listsAt = listsAt;
   const calls = new Map();
   const add = (item, kind) => {
-    const { task, priority, rank, place, danger, encounter, notes, is_place_withheld: isPlaceWithheld } = item;
-    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, danger, encounter, notes, complaint: next.complaints?.[task], isPlaceWithheld, kind, units: [] });
+    const { task, priority, rank, place, danger, encounter, patient, notes, is_place_withheld: isPlaceWithheld } = item;
+    const [complaint, telephone] = [next.complaints?.[task], next.telephones?.[task]];
+    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, danger, encounter, patient, notes, complaint, telephone, isPlaceWithheld, kind, units: [] });
     return calls.get(task);
   };
   for (const item of next.tasks) add(item, "dispatch").waiting = item;
@@ -63,6 +67,8 @@ export function takeView(next) {
   for (const unit of next.units) add(unit, "dispatch").units.push(unit);
   // A change of place is noticed against the last place that could be read.
   for (const call of calls.values()) call.lastPlace = call.place ?? state.calls.get(call.task)?.lastPlace;
+  const departed = [...state.departed, ...state.calls].filter(([task]) => !calls.has(task));
+  state.departed = new Map(departed.slice(-DEPARTED_MAX));
   state.calls = calls;
   state.hasUnits ||= next.units.length > 0;
 }
@@ -93,12 +99,19 @@ export const telephoneOf = (task) => state.view?.telephones?.[task] ?? "";
 
 const wordsOf = (text) => text.normalize("NFD").toLowerCase().replace(/[\p{M}'’]/gu, "").match(/[\p{L}\p{N}]+/gu) ?? [];
 
+// The last nine digits are the same with and without the country's code.
+function hasNumber(telephone, typed) {
+  const digits = typed.replace(/\D/g, "").slice(-9);
+  return digits.length === 9 && telephone.replace(/\D/g, "").includes(digits);
+}
+
 // Every word of the search must stand in one of the call's texts.
 export function isFound(task, search) {
-  const { place = "", complaint, units = [] } = state.calls.get(task) ?? {};
+  const { place = "", complaint, telephone = "", units = [] } = state.calls.get(task) ?? state.departed.get(task) ?? {};
+  if (hasNumber(telephone, search)) return true;
   // A word matches from its start and may run on, because postcodes are typed without their blank.
   const tails = (text) => wordsOf(text).map((_, at, all) => all.slice(at).join(""));
-  const texts = [reference(task), place, complaint ?? "", telephoneOf(task), ...units.map(({ callsign }) => callsign)].map(tails);
+  const texts = [reference(task), place, complaint ?? "", telephone, ...units.map(({ callsign }) => callsign)].map(tails);
   return texts.some((text) => wordsOf(search).every((word) => text.some((tail) => tail.startsWith(word))));
 }
 
@@ -111,11 +124,10 @@ export function callsAt(place) {
     && (pairs(other).some((house) => houses.includes(house)) || isWithin(typed, wordsOf(other)) || isWithin(wordsOf(other), typed)));
 }
 
-// The last nine digits are the same with and without the country's code.
-export function callsFrom(telephone) {
-  const digits = telephone.replace(/\D/g, "").slice(-9);
-  return digits.length < 9 ? [] : [...state.calls.values()].filter(({ task }) => telephoneOf(task).replace(/\D/g, "").includes(digits));
-}
+export const callsFrom = (telephone) => [...state.calls.values()].filter(({ task }) => hasNumber(telephoneOf(task), telephone));
+
+// The latest comes first.
+export const departedCalls = (search) => [...state.departed.values()].filter(({ task }) => isFound(task, search)).reverse();
 
 export function keepWarnings(task, warnings = []) {
   if (warnings.length) state.warnings.set(task, [...(state.warnings.get(task) ?? []), ...warnings.map((text) => ({ at: clusterNow(), text }))]);

@@ -1,0 +1,52 @@
+import QuartetBase
+import QuartetJSON
+
+/// What has become of an order's call since the order was made. Whoever did that may have lacked the right to change
+/// the order, so its readers find out.
+struct OrderStanding {
+  var link: LinkStanding
+  var callStatus: EncounterStatus?
+
+  /// Returns the order with the patient whom it is for.
+  func corrected(_ order: JSONValue) -> JSONValue { link.subject.map(order.naming) ?? order }
+
+  func warnings(of name: String, _ order: JSONValue) -> [EncounterWarning] {
+    var warnings = [link.warning(of: name, order)].compactMap(\.self)
+    if order.isOpenOrder, callStatus == .cancelled || callStatus == .enteredInError {
+      let fate = callStatus == .cancelled ? "cancelled" : "entered in error"
+      warnings.append(
+        EncounterWarning(.orderStands, "its call was \(fate): check that it is still meant", about: [name]))
+    }
+    return warnings
+  }
+}
+
+extension DecisionView {
+  /// Gives an order the patient of its call, if a link has changed that, and warns of a call that was withdrawn.
+  mutating func followLink<Order>(_ order: inout Loaded<Order>) throws(DecisionStop) {
+    let json = order.resource.json
+    let standing =
+      request.isMinimal ? OrderStanding(link: .unknown) : try FetchedLinkRows.standing(ofOrder: json, in: &self)
+    warnings += standing.warnings(of: order.reference, json)
+    guard let subject = standing.link.subject else { return }
+    order.resource.json = standing.corrected(json)
+    note(encounter: encounter, patient: subject.referenced(R4.Patient.type))
+  }
+}
+
+extension LinkStanding {
+  fileprivate func warning(of name: String, _ resource: JSONValue) -> EncounterWarning? {
+    switch self {
+    case .asNamed: return nil
+    case .unknown:
+      return EncounterWarning(
+        .unchecked, "its call could not be read, and may have another patient now: check who it is for", about: [name])
+    case .linkedAway(let subject, _):
+      let others = [subject["reference"]?.string, resource.encounterReferred.map { "\(R4.Encounter.type)/\($0)" }]
+      return EncounterWarning(
+        .relinked,
+        "it was made for another record, and its call has since been linked to this patient: check who it is for",
+        about: [name] + others.compactMap(\.self))
+    }
+  }
+}
