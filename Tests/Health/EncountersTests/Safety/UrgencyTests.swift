@@ -110,7 +110,7 @@ struct UrgencyTests {
     try await ward.run(asking(call, Ward.welsh, "green", at: "the bridge"))
     let (moving, request) = (asking(call, Ward.welsh, "orange", at: "the pier"), ward.request())
     let cutOff = ward.desk(withoutMajority: .wales)
-    #expect(try await cutOff.perform(moving, as: request).codes == [.notPassedOn])
+    #expect(try await cutOff.perform(moving, as: request).codes == [.notPassedOn, .orderStands])
     #expect(try await cutOff.perform(disposing(call, "C1"), as: ward.request()).codes == [.notPassedOn])
     try await ward.run(asking(call, Ward.welsh, "green", at: "the park"))
     #expect(try await ward.store.perform(moving, as: request).codes == [])
@@ -186,7 +186,7 @@ struct UrgencyTests {
     try await ward.run(CancelCallback(#require(calling.result.task), reason: "one incident"))
     #expect(
       try await ward.perform(CancelEncounter(duplicate, reason: "one incident", duplicateOf: kept)).codes == [
-        .belowTriage
+        .belowTriage, .belowTriage,
       ])
   }
 

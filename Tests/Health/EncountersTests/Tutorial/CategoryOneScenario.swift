@@ -96,9 +96,10 @@ struct CategoryOneScenario {
     #expect(try await ward.store.encounters(of: known.id).map(\.encounter) == [incident])
     let statuses = try await ward.encounter(incident).json["statusHistory"]?.array?.compactMap { $0["status"]?.string }
     #expect(statuses == ["in-progress", "triaged", "in-progress"])
-    // Asked for, upgraded, sought elsewhere, claimed, two units sent, five steps of the one and two of the other, the patient named.
+    // Asked for, upgraded, told of the duplicate, sought elsewhere, claimed, two units sent, five steps of the one and two
+    // of the other, the patient named.
     let versions = try await ward.store.history("Task", task).map(\.version)
-    #expect(versions == (1...14).reversed())
+    #expect(versions == (1...15).reversed())
     #expect(try await ward.store.check().faults.isEmpty)
   }
 
