@@ -337,7 +337,7 @@ class Board(DeskTest):
         self.post(f"{known['patient']}/$recordAllergy", allergy={"resourceType": "AllergyIntolerance", "code": {"text": "Latex"}})
         kept = self.call("Mill Lane", "C2")
         self.send("A1", kept, "mobile")
-        self.post(f"{known['encounter']}/$cancelEncounter", reason="one incident", duplicateOf=self.get(kept)["encounter"]["reference"])
+        self.quartet("encounter", "cancel", known["encounter"], "--reason", "one incident", "--duplicate-of", self.get(kept)["encounter"]["reference"])
         page = self.open()
         self.open_call(page, "Mill Lane")
         expect(page.locator("#call-facts")).to_contain_text(re.compile("Test Joined, home ZZ99 3VZ.*Possibly allergic.*Latex"))
