@@ -181,3 +181,41 @@ groups:
         annotations:
           summary: The FHIR server at {{ $labels.instance }} cannot record who has looked.
           runbook: RECOVERY.md#the-access-log-is-failing
+
+      - alert: QuartetTokenExpiresSoon
+        expr: min by (job) (quartet_token_expiry_timestamp_seconds) - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: A token expires within 30 days, or has expired.
+          runbook: RECOVERY.md#a-token-expires
+
+      - alert: QuartetFHIRServerIsDown
+        # A target counts as a FHIR server if it has answered as one in the last week.
+        expr: up == 0 and on (job, instance) max_over_time(quartet_serve_boards_open[7d])
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The FHIR server at {{ $labels.instance }} does not answer.
+          runbook: RECOVERY.md#a-fhir-server-fails
+
+      - alert: QuartetHasNoFHIRServer
+        expr: max by (job) (up) == 0 and on (job) max_over_time(quartet_serve_boards_open[7d])
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: No FHIR server answers.
+          runbook: RECOVERY.md#a-fhir-server-fails
+
+      - alert: QuartetFHIRRequestsFail
+        expr: >-
+          sum by (job, instance) (rate(quartet_serve_answers_total{status=~"5.."}[2m]))
+          / sum by (job, instance) (rate(quartet_serve_answers_total[2m])) > 0.1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The FHIR server at {{ $labels.instance }} fails over a tenth of its requests.
+          runbook: RECOVERY.md#a-fhir-server-fails

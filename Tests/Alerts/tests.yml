@@ -173,3 +173,49 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="QuartetLeadersChangeOften", keyspace="wales"}', value: 1}
+
+  - name: tokens that expire in 31 and 29 days
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x1}
+      - {series: 'quartet_token_expiry_timestamp_seconds{job="q", instance="a"}', values: 2678400 2505600}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 0m}
+      - expr: *firing
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="QuartetTokenExpiresSoon"}', value: 1}
+
+  - name: one FHIR server goes down and then the other, and a node that is down is none of them
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x10}
+      - {series: 'up{job="other", instance="b"}', values: 0x10}
+      - {series: 'up{job="s", instance="c"}', values: 1 0x9}
+      - {series: 'up{job="s", instance="d"}', values: 1x5 0x4}
+      - {series: 'quartet_serve_boards_open{job="s", instance="c"}', values: 0 stale}
+      - {series: 'quartet_serve_boards_open{job="s", instance="d"}', values: 2x5 stale}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuartetFHIRServerIsDown", instance="c"}', value: 1}
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="QuartetFHIRServerIsDown", instance="c"}', value: 1}
+          - {labels: '{alertname="QuartetHasNoFHIRServer"}', value: 1}
+
+  - name: a FHIR server fails half its requests, and another a hundredth
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x6}
+      - {series: 'quartet_serve_answers_total{job="s", instance="c", status="200"}', values: 0+100x6}
+      - {series: 'quartet_serve_answers_total{job="s", instance="c", status="503"}', values: 0+100x6}
+      - {series: 'quartet_serve_answers_total{job="s", instance="d", status="200"}', values: 0+100x6}
+      - {series: 'quartet_serve_answers_total{job="s", instance="d", status="503"}', values: 0+1x6}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="QuartetFHIRRequestsFail", instance="c"}', value: 1}

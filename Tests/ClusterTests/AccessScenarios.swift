@@ -24,6 +24,8 @@ extension ClusterScenarios {
         try await refusals(lab, booking.keyspace("wales"))
         try await withoutRole(lab, pki, booking: files)
         let token = try await overHTTP(lab, files)
+        try await renewal(lab)
+        try await leaver(lab)
         try await writers(lab, booking.keyspace("wales"))
         try await takenBack(lab, booking.keyspace("wales"))
         try await revokedByName(lab, pki)
@@ -95,6 +97,39 @@ extension ClusterScenarios {
         body: #"{"key":"\#(Base64.encode(Array(key.utf8)))"}"#,
         header: token.map { "authorization: Bearer \($0)" } ?? "x-actor: somebody else", as: files
       ).text
+    }
+
+    private func renewal(_ lab: LabCluster) async throws {
+      let person = try #require(lab.certificates).person
+      func working(_ secrets: String...) async throws -> [Bool] {
+        var results: [Bool] = []
+        for secret in secrets {
+          let answer = try await put("r/Slot/renewed", lab, as: person, token: String(secret.dropLast()))
+          results.append(answer.hasPrefix("HTTP/1.1 200"))
+        }
+        return results
+      }
+      try await lab.does("token", "revoke", "old")
+      let first = try await lab.does("token", "create", "due", "--role", "booking", "--expires", "1h")
+      #expect(try await lab.does("cluster", "status").contains("the token health/token/due expires in less than a day"))
+      let second = try await lab.does("token", "renew", "due")
+      #expect(try await working(first, second) == [true, true])
+      #expect(try await !lab.does("cluster", "status").contains("token/due"))
+      let third = try await lab.does("token", "renew", "due", "--overlap", "0s")
+      let fourth = try await lab.does("token", "renew", "due")
+      #expect(try await working(first, second, third, fourth) == [false, false, true, true])
+      try await lab.does("token", "revoke", "due")
+      #expect(try await working(third, fourth) == [false, false])
+    }
+
+    private func leaver(_ lab: LabCluster) async throws {
+      try await lab.does("grant", "c/person/leaver", "dispatch", "--serve")
+      let advice = "quartet grant c/person/leaver serve.dispatch --undo"
+      #expect(try await lab.does("grant", "c/person/leaver", "dispatch", "--undo").contains(advice))
+      #expect(try await !lab.does("grant", "c/person/leaver", "serve.dispatch", "--undo").contains("remains"))
+      #expect(try await lab.quartet("grant", "c/person/levaer", "dispatch", "--undo").errors.contains("spelling"))
+      #expect(
+        try await lab.quartet("cert", "revoke", "c/person/levaer", "--reason", "left").errors.contains("spelling"))
     }
 
     /// Returns a token of supplier B.

@@ -128,6 +128,13 @@ extension ClusterScenarios {
         words: words + ["\(place)/part", "--index-keys", keyFile("a", in: place).path])
       #expect(lacking.code == 75 && LabFiles.text(of: "\(place)/part/undone.csv").contains(request.id.hex))
       #expect(try await lab.quartet(words: words + ["\(place)/whole", "--index-keys", keys]).code == 0)
+      #expect(lacking.text.contains("lacks the data key"))
+      let verify = ["backup", "verify", "\(place)/backups", "--key", "\(place)/backup.key", "--index-keys"]
+      let outdated = try await lab.quartet(words: verify + [keyFile("a", in: place).path])
+      #expect(outdated.code == 1 && outdated.text.contains("lacks the data key"))
+      let fitting = try await lab.quartet(words: verify + [keys, "--max-age", "1h"])
+      #expect(fitting.code == 0 && fitting.text.contains("with every write before"), "\(fitting.text)")
+      #expect(try await lab.quartet(words: verify + [keys, "--max-age", "1ms"]).code == 1)
       #expect(LabFiles.text(of: "\(place)/whole/undone.csv").contains("by the weir"))
       // An older program refuses this version of a state file.
       #expect(LabFiles.bytes(of: "\(place)/whole/restored-england.db")[63] == 6)

@@ -346,6 +346,10 @@ public final class Gateway: Sendable {
         "certificate_expiry_timestamp_seconds", .gauge, "When the node's certificate, its authority or its root expires.",
         expiry.milliseconds / 1_000)
     }
+    if let first = tls?().rules.tokenExpiries.first {
+      text.single(
+        "token_expiry_timestamp_seconds", .gauge, "When the first token expires.", first.expires.milliseconds / 1_000)
+    }
     let load = admission.load
     text.single("http_requests_under_way", .gauge, "HTTP requests in flight.", load.requests)
     text.single("http_bytes_under_way", .gauge, "Bytes of bodies and rows held by requests in flight.", load.bytes)

@@ -18,6 +18,8 @@ package final class FHIRServer: Sendable {
     package var name: Principal?
     /// What callers are shown. Nil means plaintext.
     package var https: TLSCredentials?
+    /// What the nodes are shown.
+    package var credentials: TLSCredentials?
     package var timeout: Interval = .seconds(5)
     /// The servers to which a board moves when this one fails. Their pages may call this server.
     package var otherServers: [OtherServer] = []
@@ -25,6 +27,9 @@ package final class FHIRServer: Sendable {
     package var guardsRestricted: Bool = false
 
     package init(address: Address) { self.address = address }
+
+    /// All that the server shows to nodes and callers, with their authorities.
+    package var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
   }
 
   private struct Running {
@@ -248,6 +253,11 @@ package final class FHIRServer: Sendable {
     text.single(
       "serve_accesses_dropped_total", .counter, "Dropped access log records.", oversight.log.droppedCount)
     text.single("serve_break_glass_total", .counter, "Restricted records that were opened.", oversight.breakGlassCount)
+    if let expiry = settings.certificates.map(\.validity.until.milliseconds).min() {
+      text.single(
+        "certificate_expiry_timestamp_seconds", .gauge, "When the first of the server's certificates expires.",
+        expiry / 1_000)
+    }
     return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))
   }
 }

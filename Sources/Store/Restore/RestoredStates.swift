@@ -7,6 +7,8 @@ import QuartetStorage
 package final class RestoredStates {
   private var states: [String: SQLiteStateStore] = [:]
 
+  private static let rowsAtOnce: Int = 256
+
   package init(in directory: String, files: any Files = PosixFiles()) throws {
     let vfs = try VFS.sealing(files)
     for keyspace in Restoring.keyspaces {
@@ -21,5 +23,21 @@ package final class RestoredStates {
 
   package func value(of key: Key, in keyspace: String) throws -> Value? {
     try states[keyspace]?.row(key)?.value
+  }
+
+  /// Returns one live row for each data key that encrypts any. It reads the whole keyspace.
+  package func rowsByDataKey(in keyspace: String) throws -> [(key: Key, value: Value)] {
+    var found: [UInt32: (key: Key, value: Value)] = [:]
+    var range = KeyRange.all
+    while let rows = try states[keyspace]?.rows(
+      range, asOf: nil, limit: Self.rowsAtOnce, keysOnly: false, reverse: false),
+      let last = rows.last
+    {
+      for row in rows {
+        if let value = row.value, value.isEncrypted, found[value.keyID] == nil { found[value.keyID] = (row.key, value) }
+      }
+      range.start = last.key.successor
+    }
+    return found.sorted { $0.key < $1.key }.map(\.value)
   }
 }

@@ -69,6 +69,14 @@ public struct AccessRules: Hashable, Sendable {
     self.tokens = tokens
   }
 
+  /// When each token's last secret expires, the soonest first. A renewed token has several secrets.
+  package var tokenExpiries: [(token: Principal, expires: WallTime)] {
+    let last = Dictionary(tokens.values.map { ($0.principal, $0.expires.milliseconds) }, uniquingKeysWith: max)
+    return last.sorted { ($0.value, $0.key.description) < ($1.value, $1.key.description) }.map {
+      ($0.key, WallTime(milliseconds: $0.value))
+    }
+  }
+
   public mutating func dropTokens(ofSupplier label: String) {
     tokens = tokens.filter { $0.value.principal.supplier != label }
   }

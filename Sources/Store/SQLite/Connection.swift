@@ -113,7 +113,7 @@ public final class Connection {
   }
 
   /// Rows that the last INSERT, UPDATE or DELETE touched.
-  public var changes: Int { Int(sqlite3_changes64(handle)) }
+  public var changes: Int { Int(sqlite3_changes(handle)) }
 
   // MARK: transactions
 

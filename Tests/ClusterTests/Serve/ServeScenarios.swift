@@ -34,6 +34,8 @@ extension ClusterScenarios {
         }
         try await lab.does("grant", "a/service/serve", "serve")
         _ = try await eventually("it is ready") { try await nobody.send("GET", "/readyz").status == 200 ? true : nil }
+        let expiry = try Certificate.all(in: own.certificate).map(\.validity.until.milliseconds).min() ?? 0
+        #expect(try await nobody.send("GET", "/metrics").text.contains("expiry_timestamp_seconds \(expiry / 1_000)\n"))
         let task = try await roles(lab, nobody, desk, handler)
         try await certificates(lab, own: own, booking: booking)
         try await revocation(lab, desk, task)
@@ -157,8 +159,10 @@ extension ClusterScenarios {
             ("Patient/$registerPatient", ["nation": $0 % 2 == 0 ? "england" : "wales", "patient": patient])
           },
         ]
-        // An alert rule names this metric.
-        #expect(try await first.send("GET", "/metrics").text.contains("quartet_serve_accesses_failing 0\n"))
+        let metrics = try await first.send("GET", "/metrics").text
+        for name in LabFiles.text(of: Lab.package + "/cluster/alerts.yml").matches(of: /quartet_serve_\w+/) {
+          #expect(metrics.contains("# TYPE \(name.output) "), "an alert rule names this metric")
+        }
         for (round, race) in races.enumerated() {
           let (leader, addresses) = (try await lab.someLeader(of: "england").node, servers.map(\.address))
           async let statuses = Self.run(race, at: addresses)

@@ -264,6 +264,27 @@ import Testing
     #expect(credentials.context.chain[0].keyHash == hash)
   }
 
+  @Test("Settings are checked with the certificate that they name, and nothing is started")
+  func checkedSettings() async throws {
+    try await cert(Self.makeNode)
+    func check(as name: String) async throws -> ExitCode {
+      let text = """
+        name = "\(name)"
+        nation = "wales"
+        supplier = "A"
+        data = "\(pki)/data"
+        [tls]
+        root = "\(node.root)"
+        certificate = "\(node.certificate)"
+        key = "\(node.key)"
+        """
+      try LocalFiles.replace("\(pki)/node.conf", with: Array(text.utf8))
+      return try await run("node", "--config", "\(pki)/node.conf", "--check").exit
+    }
+    #expect(try await [check(as: "wales-1"), check(as: "wales-2")] == [.ok, .badData])
+    #expect(!LocalFiles.exists("\(pki)/data"))
+  }
+
   @Test("A node does not start with a part of [tls]")
   func partialSettings() async throws {
     let text = "name = \"wales-1\"\nnation = \"wales\"\nsupplier = \"A\"\ndata = \"d\"\n[tls]\nkey = \"k\"\n"

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetRights
 import QuartetSystem
 import QuartetTestSupport
 import QuartetWire
@@ -31,17 +32,20 @@ struct AlertRuleTests {
     status.detail = NodeStatus.Detail(warnings: [], groups: [group])
     status.detail?.facts = facts
 
+    var tls = Gateway.TLSState(expires: .zero, knowsRevocations: true)
+    let token = AccessRules.Token(principal: Principal("b/token/web")!, roles: [], expires: .zero)
+    tls.rules = AccessRules(tokens: [.zero: token])
     let gateway = Gateway(
       stores: FakeCluster(), node: FakeCluster.nodeName, limits: GatewayLimits(),
-      status: { [status] in $0(status, true) }, tls: { Gateway.TLSState(expires: .zero, knowsRevocations: true) })
+      status: { [status] in $0(status, true) }, tls: { [tls] in tls })
     return await gateway.get("/metrics").text.split(separator: "\n").filter { !$0.hasPrefix("#") }
   }
 
   @Test("Each rule uses only metrics and labels that a node exports")
   func metrics() async {
     let samples = await samples()
-    // A FHIR server exports this one metric, and `ServeScenarios` looks for it there.
-    for rule in rules where !rule.contains("expr: quartet_serve_accesses_failing > 0\n") {
+    // `ServeScenarios` looks for the metrics of a FHIR server.
+    for rule in rules where !rule.contains("quartet_serve_") {
       let selectors = rule.matches(of: /(quartet_\w+)(?:\{(.*?)\})?/)
       #expect(!selectors.isEmpty, "\(rule)")
       var exported: [Substring] = []

@@ -7,6 +7,8 @@ package import QuartetRights
 package struct AccessChange {
   private let rows: ControlRows
 
+  private static let overlapLevel: UInt16 = 4
+
   package init(_ rows: ControlRows) { self.rows = rows }
 
   package var hasNoGrants: Bool { rows.grants.isEmpty }
@@ -53,6 +55,12 @@ package struct AccessChange {
     return changes(to: grants)
   }
 
+  /// Returns the grants that give a name or prefix its roles: its own, and those to wider prefixes.
+  package func grants(covering grantee: String) -> [(grantee: String, role: String)] {
+    rows.grants.filter { $0.key == grantee || $0.key.hasSuffix("/") && grantee.hasPrefix($0.key) }
+      .sorted { $0.key < $1.key }.flatMap { name, roles in roles.map { (name, $0) } }
+  }
+
   private func changes(to grants: [String: [String]]) -> [ControlRows.Change] {
     Set(grants.keys).union(rows.grants.keys).filter { grants[$0] != rows.grants[$0] }.map { grantee in
       grants[grantee].map { .grant(grantee, roles: $0) } ?? .deletion(.grant(grantee))
@@ -78,8 +86,9 @@ package struct AccessChange {
 
   /// The principals, prefixes and tokens that have a role.
   package func holders(of role: String) -> [String] {
-    let tokens = rows.tokens.values.filter { $0.roles.map(Role.plainName).contains(role) }.map(\.principal.description)
-    return (rows.grants.filter { $0.value.map(Role.plainName).contains(role) }.keys + tokens).sorted()
+    let tokens = Set(
+      rows.tokens.values.filter { $0.roles.map(Role.plainName).contains(role) }.map(\.principal.description))
+    return tokens.union(rows.grants.filter { $0.value.map(Role.plainName).contains(role) }.keys).sorted()
   }
 
   private func refuseBuiltIn(_ name: String) throws(OperatingError) {
@@ -87,12 +96,43 @@ package struct AccessChange {
     throw .refused("the role \(name) is built in and cannot be changed: make one with another name")
   }
 
-  /// The secret is 256 random bits. The row holds only its hash.
   package func create(_ token: AccessRules.Token) throws(OperatingError) -> (secret: String, [ControlRows.Change]) {
     for name in token.roles { _ = try role(name) }
     guard !rows.tokens.values.contains(where: { $0.principal == token.principal }) else {
-      throw .refused("there is a token \(token.principal): revoke it first, or choose another name")
+      throw .refused("there is a token \(token.principal): run 'quartet token renew', or choose another name")
     }
+    return try newSecret(of: token)
+  }
+
+  /// Gives a token a second secret. The earlier ones end by `overlapEnd`, and those that have expired are deleted.
+  package func renewToken(_ name: String, until expires: WallTime, overlapEnd: WallTime, now: WallTime, level: UInt16)
+    throws(OperatingError) -> (token: AccessRules.Token, secret: String, changes: [ControlRows.Change])
+  {
+    // An older command could not revoke a token with two secrets.
+    guard level >= Self.overlapLevel || overlapEnd == now else {
+      throw .refused(
+        "an overlap needs feature level \(Self.overlapLevel): give --overlap 0s, or upgrade every node and run "
+          + "'quartet cluster upgrade --finish'")
+    }
+    let earlier = try secrets(ofToken: name)
+    var token = earlier[0].token
+    token.expires = expires
+    var (secret, changes) = try newSecret(of: token)
+    for (hash, old) in earlier {
+      var old = old
+      old.expires = WallTime(milliseconds: min(old.expires.milliseconds, overlapEnd.milliseconds))
+      changes.append(old.expires.milliseconds > now.milliseconds ? .token(hash, old) : .deletion(.token(hash)))
+    }
+    return (token, secret, changes)
+  }
+
+  package func revokeToken(_ name: String) throws(OperatingError) -> (Principal, [ControlRows.Change]) {
+    let found = try secrets(ofToken: name)
+    return (found[0].token.principal, found.map { .deletion(.token($0.hash)) })
+  }
+
+  /// The secret is 256 random bits. The row holds only its hash.
+  private func newSecret(of token: AccessRules.Token) throws(OperatingError) -> (String, [ControlRows.Change]) {
     guard rows.suppliers[token.principal.supplier]?.state != .isolated else {
       throw .refused("supplier \(token.principal.supplier) is isolated, so its tokens are refused")
     }
@@ -102,17 +142,18 @@ package struct AccessChange {
     return (secret, [.token(Digest(of: Array(secret.utf8)), token)])
   }
 
+  /// Returns at least one row.
+  ///
   /// - Parameter name: the token's whole name, or its last part if no other token has that.
-  package func revokeToken(_ name: String) throws(OperatingError) -> (Principal, [ControlRows.Change]) {
+  private func secrets(ofToken name: String) throws(OperatingError) -> [(hash: Digest, token: AccessRules.Token)] {
     let found = rows.tokens.filter {
       "/\($0.value.principal)".hasSuffix(name.contains("/") ? "/" + name : "/token/" + name)
     }
-    guard let (hash, token) = found.first else {
+    let names = Set(found.values.map(\.principal.description)).sorted()
+    guard !names.isEmpty else {
       throw OperatingError(.notApplied, "unknownToken", "there is no token '\(name)'; see 'quartet token list'")
     }
-    guard found.count == 1 else {
-      throw .usage("say which one: \(found.values.map(\.principal.description).sorted().joined(separator: " or "))")
-    }
-    return (token.principal, [.deletion(.token(hash))])
+    guard names.count == 1 else { throw .usage("say which one: \(names.joined(separator: " or "))") }
+    return found.map { ($0.key, $0.value) }
   }
 }

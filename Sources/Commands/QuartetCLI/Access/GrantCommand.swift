@@ -20,7 +20,8 @@ enum GrantCommand {
       """,
     arguments: [ArgumentSpec("PAIR", "A principal and then a role.", .any)],
     options: [
-      OptionSpec("--undo", nil, "Revoke the roles."), .atServeAlone, CommandTree.timeoutOption,
+      OptionSpec("--undo", nil, "Revoke the roles, and list the grants that remain."), .atServeAlone,
+      CommandTree.timeoutOption,
       CommandTree.clusterOption,
     ],
     examples: [
@@ -48,17 +49,31 @@ enum GrantCommand {
       return (grantee: grantee, role: invocation.role(words[place + 1]))
     }
     var isFirst = false
+    var remaining: [(grantee: String, role: String)] = []
+    var strangers: [String] = []
     let isChanged = try await invocation.changeAccess { access in
       isFirst = access.hasNoGrants
-      return isUndo ? try access.takeBack(pairs) : try access.grant(pairs)
+      guard isUndo else { return try access.grant(pairs) }
+      for grantee in Set(pairs.map(\.grantee)).sorted() {
+        let covering = access.grants(covering: grantee)
+        if !covering.contains(where: { $0.grantee == grantee }) { strangers.append(grantee) }
+        remaining += covering.filter { grant in !(pairs + remaining).contains { $0 == grant } }
+      }
+      return try access.takeBack(pairs)
     }
+    for grantee in strangers { invocation.console.say("warning: no grant names \(grantee): check its spelling") }
+    let left = remaining.map { "Access remains: to end it, run 'quartet grant \($0.grantee) \($0.role) --undo'" }
     let verb = isUndo ? (isChanged ? "does not have" : "did not have") : (isChanged ? "has" : "had")
     let first = isFirst && isChanged ? ["From now on, what is not granted is refused."] : []
     return invocation.report(
-      [
-        "changed": .bool(isChanged), "granted": .bool(!isUndo),
-        "grants": .array(pairs.map { ["principal": .string($0.grantee), "role": .string($0.role)] }),
-      ], pairs.map { "\($0.grantee) \(verb) the role \($0.role)" } + first)
+      .object(present: [
+        "changed": .bool(isChanged), "granted": .bool(!isUndo), "grants": json(pairs),
+        "remaining": isUndo ? json(remaining) : nil,
+      ]), pairs.map { "\($0.grantee) \(verb) the role \($0.role)" } + first + left)
+  }
+
+  private static func json(_ grants: [(grantee: String, role: String)]) -> JSONValue {
+    .array(grants.map { ["principal": .string($0.grantee), "role": .string($0.role)] })
   }
 
   private static func list(_ invocation: Invocation) async throws -> ExitCode {

@@ -8,13 +8,16 @@ import QuartetRights
 /// `quartet token …`
 enum TokenCommands {
   static let spec = CommandSpec(
-    "token", "Create and revoke tokens for HTTP callers without a certificate",
+    "token", "Create, renew and revoke tokens for HTTP callers without a certificate",
     discussion: "A caller sends its token over TLS, in the header 'Authorization: Bearer TOKEN'.",
     examples: [.init("quartet token create booking-web --role booking --expires 90d", "Prints the token once.")],
-    children: [create, list, revoke])
+    children: [create, list, renew, revoke])
 
   private static let options = [CommandTree.timeoutOption, CommandTree.clusterOption]
   private static let lifeMax = Interval.seconds(3_650 * 86_400)
+
+  private static let expires = OptionSpec("--expires", "TIME", "Its lifetime. Default 90d.", .duration)
+  private static let name = ArgumentSpec("NAME", "As 'token list' prints it, or its last part.")
 
   private static let create = CommandSpec(
     "create", "Create a token and print it once",
@@ -26,7 +29,7 @@ enum TokenCommands {
     options: [
       OptionSpec("--role", "ROLES", "Its roles, comma-separated."),
       .atServeAlone,
-      OptionSpec("--expires", "TIME", "Its lifetime. Default 90d.", .duration),
+      expires,
       OptionSpec("--supplier", "NAME", "The supplier that holds it. Default: that of your certificate."),
     ] + options,
     examples: [.init("quartet token create booking-web --role booking --supplier B", "For 90 days.")],
@@ -39,7 +42,10 @@ enum TokenCommands {
       let rows = try await invocation.controlRows()
       var table = TextTable(["TOKEN", "ROLES", "EXPIRES", "STATE"])
       var list: [JSONValue] = []
-      for (hash, token) in rows.tokens.sorted(by: { $0.value.principal.description < $1.value.principal.description }) {
+      func order(_ token: AccessRules.Token) -> (String, Int64) {
+        (token.principal.description, token.expires.milliseconds)
+      }
+      for (hash, token) in rows.tokens.sorted(by: { order($0.value) < order($1.value) }) {
         let isExpired = token.expires.milliseconds <= Clock.wall().milliseconds
         let state = rows.access.tokens[hash] == nil ? "isolated" : isExpired ? "expired" : "valid"
         table.add(["\(token.principal)", token.roles.joined(separator: " "), UTCText.time(token.expires), state])
@@ -50,8 +56,23 @@ enum TokenCommands {
       return invocation.report(["tokens": .array(list)], list.isEmpty ? ["There is no token."] : table.lines)
     })
 
+  private static let renew = CommandSpec(
+    "renew", "Give a token a new secret, and print that once",
+    discussion: """
+      The token keeps its name and roles. The old secret works during the overlap, unless it expires sooner, so its \
+      holder can change over without a gap. An overlap needs feature level 4.
+      """,
+    arguments: [name],
+    options: [expires, OptionSpec("--overlap", "TIME", "How long the old secret still works. Default 7d.", .duration)]
+      + options,
+    examples: [
+      .init("quartet token renew booking-web", "For another 90 days."),
+      .init("quartet token renew booking-web --overlap 0s", "The old secret was lost."),
+    ],
+    action: .asynchronous { try await runRenewal($0) })
+
   private static let revoke = CommandSpec(
-    "revoke", "Revoke a token", arguments: [ArgumentSpec("NAME", "As 'token list' prints it, or its last part.")],
+    "revoke", "Revoke a token, with all its secrets", arguments: [name],
     options: options, examples: [.init("quartet token revoke booking-web", "Its name is free again.")],
     action: .asynchronous { invocation in
       var name = invocation.required(0).trimmed.lowercased()
@@ -73,21 +94,43 @@ enum TokenCommands {
     }
     let roles = (invocation.text("--role") ?? "").split(separator: ",").map { invocation.role(String($0)) }
     guard !roles.isEmpty else { throw CommandFailure.usage("--role ROLES is needed; see 'quartet role list'") }
-    let life = try invocation.interval("--expires") ?? .seconds(90 * 86_400)
-    guard life > .zero, life <= lifeMax else { throw CommandFailure.usage("--expires takes a time up to 3650d") }
-    let token = AccessRules.Token(
-      principal: principal, roles: Set(roles).sorted(),
-      expires: WallTime(milliseconds: Clock.wall().milliseconds + life.milliseconds))
+    let token = AccessRules.Token(principal: principal, roles: Set(roles).sorted(), expires: try expiry(invocation))
     var secret = ""
     _ = try await invocation.changeAccess { access in
       let changes: [ControlRows.Change]
       (secret, changes) = try access.create(token)
       return changes
     }
+    return report(token, secret, invocation)
+  }
+
+  private static func runRenewal(_ invocation: Invocation) async throws -> ExitCode {
+    let (expires, now) = (try expiry(invocation), Clock.wall())
+    let overlap = min(try invocation.interval("--overlap") ?? .seconds(7 * 86_400), lifeMax)
+    let overlapEnd = WallTime(milliseconds: now.milliseconds + overlap.milliseconds)
+    let level = try await invocation.withClient { client, file in try await ClusterRecord(client, file).level }
+    var renewed: (token: AccessRules.Token, secret: String, changes: [ControlRows.Change])?
+    _ = try await invocation.changeAccess { access in
+      renewed = try access.renewToken(
+        invocation.required(0).trimmed.lowercased(), until: expires, overlapEnd: overlapEnd, now: now, level: level)
+      return renewed?.changes ?? []
+    }
+    guard let renewed else { throw CommandFailure.internal("the renewal has no result") }
+    if !invocation.isJSON { invocation.console.say("The old secret ends by \(UTCText.time(overlapEnd)).") }
+    return report(renewed.token, renewed.secret, invocation)
+  }
+
+  private static func expiry(_ invocation: Invocation) throws(CommandFailure) -> WallTime {
+    let life = try invocation.interval("--expires") ?? .seconds(90 * 86_400)
+    guard life > .zero, life <= lifeMax else { throw .usage("--expires takes a time up to 3650d") }
+    return WallTime(milliseconds: Clock.wall().milliseconds + life.milliseconds)
+  }
+
+  private static func report(_ token: AccessRules.Token, _ secret: String, _ invocation: Invocation) -> ExitCode {
     var made = json(token)
     made.setMember("token", to: .string(secret))
     if !invocation.isJSON {
-      invocation.console.say("\(principal) lasts until \(UTCText.time(token.expires)). It is shown only now:")
+      invocation.console.say("\(token.principal) lasts until \(UTCText.time(token.expires)). It is shown only now:")
     }
     return invocation.report(made, [secret])
   }

@@ -13,12 +13,14 @@ enum BackupVerifyCommand {
     discussion: """
       Finds corrupt, truncated and missing files, and writers whose states differ. That needs no key. With --key it \
       also restores every keyspace into a scratch directory, compares the rows with the writers' digests, and records \
-      the result in the repository for 'prune'. Only that shows that the backups can be used. Exit code 1: it found a \
-      fault.
+      the result in the repository for 'prune'. Only that shows that the backups can be used, and to when. With \
+      the key file, it checks that services could read the restored rows. Exit code 1: it found a fault.
       """,
     arguments: [BackupCommands.repository],
     options: [
       RestoreCommand.keyOption,
+      OptionSpec("--index-keys", "FILE", "With --key: the key file to check. Default: $QUARTET_INDEX_KEYS."),
+      OptionSpec("--max-age", "TIME", "With --key: a newest recovery point older than this is a fault.", .duration),
       OptionSpec("--keyspace", "NAME", "Only this nation and 'system'.", .keyspace),
       OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /tmp."),
     ],
@@ -33,6 +35,9 @@ enum BackupVerifyCommand {
     var verdict = Repository.Verdict()
     /// It is nil if no restore was tried.
     var restoredRows: Int?
+    /// The latest time to which every keyspace of one repository can be restored.
+    var recoveryPoint: WallTime?
+    var hasCheckedKeyFile = false
 
     mutating func add(_ other: Repository.Verdict) {
       verdict.fileCount += other.fileCount
@@ -49,6 +54,11 @@ enum BackupVerifyCommand {
     let keyspaces = try RestoreCommand.keyspaces(invocation)
     let keys = try RestoreCommand.keys(invocation)
     let wantsTrial = !keys.isEmpty
+    let maxAge = try invocation.interval("--max-age")
+    if !wantsTrial, maxAge != nil || invocation.has("--index-keys") {
+      throw CommandFailure.usage("--max-age and --index-keys need --key, because they judge a trial restore")
+    }
+    let keyFile = wantsTrial ? try IndexKeyFile(invocation) : nil
 
     let scratch = RestoreCommand.scratchDirectory(invocation)
     if wantsTrial { try RestoreCommand.removeOnSignal(scratch) }
@@ -61,10 +71,21 @@ enum BackupVerifyCommand {
       }
       if wantsTrial, verdict.faults.isEmpty {
         let trial = trial(of: keyspaces, from: repository, keys: keys, console)
-        let rows = try prove(repository, by: trial, in: try WorkDirectory(for: scratch), &verdict)
-        findings.restoredRows = (findings.restoredRows ?? 0) + rows
+        let reports = try prove(repository, by: trial, keyFile, in: try WorkDirectory(for: scratch), &verdict)
+        findings.restoredRows = (findings.restoredRows ?? 0) + reports.reduce(0) { $0 + $1.rows }
+        let times = reports.filter { keyspaces.contains($0.keyspace) }.compactMap(\.completeUntil?.milliseconds)
+        if let reach = times.min(), reach > findings.recoveryPoint?.milliseconds ?? 0 {
+          findings.recoveryPoint = WallTime(milliseconds: reach)
+        }
+        findings.hasCheckedKeyFile = keyFile?.path != nil
       }
       findings.add(verdict)
+    }
+    let age = Clock.wall().milliseconds - (findings.recoveryPoint?.milliseconds ?? 0)
+    if let maxAge, findings.verdict.faults.isEmpty, age > maxAge.milliseconds {
+      let point = findings.recoveryPoint.map { "is \(UTCText.time($0))" } ?? "is unknown"
+      findings.verdict.faults.append(
+        ArchiveError(.notThere, "the newest recovery point \(point): see 'Backups are behind' in RECOVERY.md"))
     }
     console.clearProgress()
 
@@ -90,17 +111,22 @@ enum BackupVerifyCommand {
     return trial
   }
 
-  /// Runs the trial, and leaves a proof in the repository. Returns how many rows were restored.
+  /// Runs the trial, and leaves a proof in the repository. Returns no reports if it has failed.
   private static func prove(
-    _ repository: Repository, by trial: Restoring, in work: WorkDirectory,
+    _ repository: Repository, by trial: Restoring, _ keyFile: IndexKeyFile?, in work: WorkDirectory,
     _ verdict: inout Repository.Verdict
-  ) throws -> Int {
+  ) throws -> [Restoring.Report] {
+    defer { withExtendedLifetime(work) {} }
     let reports: [Restoring.Report]
     do {
-      reports = try withExtendedLifetime(work) { try trial.run(in: work.path).reports }
+      reports = try trial.run(in: work.path).reports
     } catch let error as ArchiveError {
       verdict.faults.append(error)
-      return 0
+      return []
+    }
+    if let keyFile {
+      let misfits = try RestoredStates(in: work.path).misfits(of: keyFile, readsAllRows: true)
+      verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
     }
 
     do {
@@ -109,7 +135,7 @@ enum BackupVerifyCommand {
       let reason = CommandFailure(error).message
       verdict.notes.append("no proof can be written there, so 'prune' will refuse: \(reason)")
     }
-    return reports.reduce(0) { $0 + $1.rows }
+    return reports
   }
 
   // MARK: Output
@@ -129,13 +155,20 @@ enum BackupVerifyCommand {
     if faultCount > 0, codes.isSubset(of: [.wrongKey, .unreadable]) {
       return "Faults: \(faultCount). Repeat this with all keys, as a user who can read every folder."
     }
+    if faultCount > 0, codes == [.gap] {
+      return "Faults: \(faultCount). If this was copied while a writer ran, copy it again with 'marks' first. "
+        + "Otherwise 'quartet backup create --base' makes a new full copy."
+    }
     if faultCount > 0 {
       return "Faults: \(faultCount). "
         + "While the cluster runs, 'quartet backup create --base' makes a new full copy."
     }
     if let rows = findings.restoredRows {
-      return "A trial has restored \(rows) rows. "
-        + "Services also need their index keys, which no backup holds."
+      let point = findings.recoveryPoint.map { ", with every write before \(UTCText.time($0))" } ?? ""
+      let keys =
+        findings.hasCheckedKeyFile
+        ? "The key file fits them." : "Services also need the key file, which no backup holds: --index-keys checks it."
+      return "A trial has restored \(rows) rows\(point). \(keys)"
     }
     return "None is damaged or missing. Only --key proves that they can be restored."
   }
@@ -151,6 +184,8 @@ enum BackupVerifyCommand {
       "ok": .bool(verdict.faults.isEmpty),
       "files": .integer(verdict.fileCount),
       "restored_rows": restoredRows,
+      "recovery_point": findings.recoveryPoint.map { .string(UTCText.time($0)) } ?? .null,
+      "key_file_checked": .bool(findings.hasCheckedKeyFile),
       "took_ms": .integer(took.milliseconds),
       "notes": .array(verdict.notes.map { .string($0) }),
       "faults": .array(faults),

@@ -88,7 +88,7 @@ enum RestoreCommand {
     } else {
       invocation.console.write(report.text)
     }
-    return report.undone.unreadable == 0 ? .ok : .partly
+    return report.undone.unreadable == 0 && report.keyMisfits.isEmpty ? .ok : .partly
   }
 
   private static func restore(_ restoring: Restoring, into target: String, _ keys: IndexKeyFile?) throws
@@ -106,6 +106,7 @@ enum RestoreCommand {
       guard let value = try states.value(of: key, in: keyspace), let nation = Nation(keyspace) else { return nil }
       return undone.opened(value, at: key, of: nation)
     }
+    if let keys { report.keyMisfits = try states.misfits(of: keys, readsAllRows: false) }
     report.took = Clock.now() - begun
 
     try LocalFiles.replace("\(work.path)/\(reportName)", with: Array(report.text.utf8))

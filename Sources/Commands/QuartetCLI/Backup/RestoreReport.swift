@@ -11,6 +11,8 @@ struct RestoreReport {
   /// It is nil for a plan.
   let directory: String?
   var took: Interval
+  /// Why services cannot read the restored data with the given key file.
+  var keyMisfits: [String] = []
 
   private var keyspaces: [Restoring.Report] { outcome.reports }
   private var access: RestoredAccess? { keyspaces.lazy.compactMap(\.access).first }
@@ -63,7 +65,7 @@ struct RestoreReport {
   }
 
   private var warnings: [String] {
-    var lines = outcome.warnings + keyspaces.flatMap(\.warnings)
+    var lines = keyMisfits + outcome.warnings + keyspaces.flatMap(\.warnings)
     for report in keyspaces where points[report.keyspace] == nil {
       lines.append("\(report.keyspace) begins empty, and its requests would run again")
     }

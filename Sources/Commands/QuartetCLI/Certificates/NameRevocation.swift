@@ -41,6 +41,13 @@ enum NameRevocation {
         invocation.console.say(
           "warning: a certificate made without --new-key has the old key. If this one was, repeat without --accept")
       }
+      let isMember = cluster.nodes.contains { name.description.hasSuffix("/\($0.name)") }
+      let isKnown = name.kind == .node ? isMember : editor.rows.grants[name.description] != nil
+      if old == nil, row != nil, !isKnown {
+        invocation.console.say(
+          "warning: no \(name.kind == .node ? "member" : "grant") names \(name): check its spelling, which 'quartet audit' shows"
+        )
+      }
       let text = row.map { "\(name) is revoked\($0.accepted.isEmpty ? "" : ", but for its new key")" }
       return invocation.report(
         [

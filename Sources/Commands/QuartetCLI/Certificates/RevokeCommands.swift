@@ -78,6 +78,10 @@ enum RevokeCommands {
       // Two administrators must not revoke each other at once.
       let own = check.caller.context.chain.map { ControlRows.Change.unchanged(.revoked($0.keyHash)) }
       _ = try await editor.write([.revoked(hash, row)] + own, as: check.caller.name.principal)
+      if let holder = certificate?.name?.principal, holder.kind != .node, before.revokedNames[holder] == nil {
+        invocation.console.say(
+          "Only this key is refused. To refuse every certificate of \(holder), run 'quartet cert revoke \(holder)'.")
+      }
       return report(hash, "\(name) is revoked", true, out, invocation)
     }
   }

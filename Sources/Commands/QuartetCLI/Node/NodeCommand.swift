@@ -30,6 +30,7 @@ enum NodeCommand {
       """,
     options: [
       OptionSpec("--config", "FILE", "The settings file."),
+      OptionSpec("--check", nil, "Check the settings and the certificates that they name, and exit."),
       OptionSpec("--print-config", nil, "Print a documented settings file and exit."),
       OptionSpec(
         "--power-loss-vfs", nil, "Keep unsynced writes only in memory, so that kill -9 simulates a power loss."
@@ -40,6 +41,7 @@ enum NodeCommand {
     examples: [
       .init("quartet node --print-config > england-1.conf", "Create a file to edit."),
       .init("quartet node --config england-1.conf", "Run it."),
+      .init("quartet node --config england-1.conf --check", "Before a restart, as the node's user."),
     ],
     action: .blocking { try run($0) })
 
@@ -54,6 +56,7 @@ enum NodeCommand {
     let configuration = try configuration(
       path, powerLoss: invocation.has("--power-loss-vfs"), faultFile: invocation.text("--fault-file"))
     try invocation.engine.allowDrill(configuration.storage.drillSetting)
+    if invocation.has("--check") { return try SettingsCheck.run(configuration, at: path, invocation) }
     let parent = try invocation.integer("--with-parent", in: 1...Int32.max)
     // Before any thread is made, so that every thread inherits the mask and the signals wait for the one that asks.
     var stopping = Signals.heard(among: [SIGTERM, SIGINT, SIGHUP])

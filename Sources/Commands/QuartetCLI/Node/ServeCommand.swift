@@ -58,6 +58,7 @@ enum ServeCommand {
     let own = try invocation.tlsFiles(for: found).map { try TLSCredentials($0) }
     var settings = try settings(invocation, hasTLS: own != nil)
     settings.name = own?.name.principal
+    settings.credentials = own
     let suppliers = Set(found.cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) })
     // A supplier may run a server without a node, so this is no refusal.
     for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
@@ -75,14 +76,8 @@ enum ServeCommand {
       let shown = TLSCredentials(own.context, name: own.name)
       try shown.show(certificate: certificate, key: key, trustingAs: own)
       settings.https = shown
-      _ = try WorkerThread(name: "certificate") {
-        while sleep(certificateCheckSeconds) == 0 {
-          do { try shown.show(certificate: certificate, key: key, trustingAs: own) } catch {
-            console.say("the certificate in use stays: \(error)")
-          }
-        }
-      }
     }
+    if let own { try watchCertificates(own, settings, invocation) }
     let options = QuartetClient.Options(
       name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
     let client = try QuartetClient(
@@ -115,6 +110,32 @@ enum ServeCommand {
     // The task ends this wait, and so does a second Ctrl-C.
     _ = signals.wait()
     return .ok
+  }
+
+  /// Open connections outlast a certificate, so nothing else would notice its expiry or its renewal.
+  private static func watchCertificates(
+    _ own: TLSCredentials, _ settings: FHIRServer.Settings, _ invocation: Invocation
+  )
+    throws
+  {
+    _ = try WorkerThread(name: "certificate") {
+      var told: [String] = []
+      repeat {
+        var warnings: [String] = []
+        func attempt(_ reload: () throws -> Void) {
+          do { try reload() } catch { warnings.append("the certificate in use stays: \(error)") }
+        }
+        attempt { try own.reload() }
+        if let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
+          attempt { try settings.https?.show(certificate: certificate, key: key, trustingAs: own) }
+        }
+        warnings += settings.certificates.compactMap { certificate in
+          certificate.validity.warning(at: Clock.wall()).map { "warning: \(certificate.title) \($0): renew it" }
+        }
+        for warning in warnings where !told.contains(warning) { invocation.console.say(warning) }
+        told = warnings
+      } while sleep(certificateCheckSeconds) == 0
+    }
   }
 
   private static func settings(_ invocation: Invocation, hasTLS: Bool) throws(CommandFailure) -> FHIRServer.Settings {

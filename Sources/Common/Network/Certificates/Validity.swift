@@ -8,7 +8,7 @@ package struct Validity: Hashable, Sendable {
   private static let dayMilliseconds: Int64 = 86_400_000
   private static let warningDays: Int64 = 30
 
-  init(from: WallTime, until: WallTime) {
+  package init(from: WallTime, until: WallTime) {
     self.from = from
     self.until = until
   }

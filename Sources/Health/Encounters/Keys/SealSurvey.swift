@@ -1,6 +1,6 @@
 package import QuartetBase
 import QuartetClient
-import QuartetModel
+package import QuartetModel
 
 /// Says which nations cannot be worked in with a store's index keys.
 package struct SealSurvey: Sendable {
@@ -74,5 +74,24 @@ extension EncounterError {
       .wrongIndexKeys,
       "\(cause). 'quartet kv history meta/index-keys --keyspace \(nation)' shows who wrote it, and an administrator "
         + "mends it with 'quartet encounters seal --replace --nation \(nation) --index-keys FILE'")
+  }
+}
+
+extension IndexKeys {
+  package static var sealKey: Key { Keys.indexKeys }
+
+  /// Says why these keys cannot serve a keyspace that has this stored row. It is nil if they can.
+  package func misfit(with value: Value, at key: Key, of nation: Nation) -> String? {
+    guard RowCipher.covers(key) else { return nil }
+    do {
+      let plain = try RowCipher(self, of: nation).open(value, at: key)
+      return key == Keys.indexKeys && plain.bytes != seal ? "has other index keys than '\(nation)'" : nil
+    } catch {
+      switch error {
+      case .unknownKey: return "lacks the data key \(DataKeys.text(ofKeyID: value.keyID)) of '\(nation)'"
+      case .clearNotAccepted: return "does not list \"clear\", and '\(nation)' is not encrypted"
+      case .notGenuine: return nil
+      }
+    }
   }
 }

@@ -71,7 +71,17 @@ final class NodeTLS: Sendable {
         ? "\(part.title) is revoked: other nodes refuse this one"
         : part.validity.warning(at: now).map { "\(part.title) \($0): see 'quartet cert --help'" }
     }
-    return ofChain + (state.fault.map { [$0] } ?? [])
+    return ofChain + [state.fault, Self.tokenWarning(state.rules, at: now)].compactMap(\.self)
+  }
+
+  /// One line stands for all tokens, because those that were made together are due together.
+  private static func tokenWarning(_ rules: AccessRules, at now: WallTime) -> String? {
+    let due = rules.tokenExpiries.compactMap { token, expires in
+      Validity(from: .zero, until: expires).warning(at: now).map { "the token \(token) \($0)" }
+    }
+    guard let first = due.first else { return nil }
+    let others = due.count > 1 ? ", and \(due.count - 1) more within 30 days" : ""
+    return "\(first)\(others): run 'quartet token renew' or 'quartet token revoke'"
   }
 
   func noteRevocationsKnown() { state.withLock { $0.knowsRevocations = true } }

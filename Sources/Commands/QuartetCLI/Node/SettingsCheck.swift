@@ -1,0 +1,37 @@
+import QuartetBase
+import QuartetJSON
+import QuartetNetwork
+import QuartetSystem
+import QuartetTopology
+
+/// `quartet node --check`. It opens neither the data directory nor a port, so the node may be running.
+enum SettingsCheck {
+  static func run(_ configuration: NodeConfiguration, at path: String, _ invocation: Invocation) throws -> ExitCode {
+    var warnings: [String] = []
+    do throws(TLSError) {
+      if let files = configuration.tls { warnings += try check(files, of: configuration.node) }
+      for file in configuration.backup?.certificates(for: "system") ?? [] { _ = try Certificate.all(in: file) }
+    } catch {
+      throw CommandFailure.badData("'\(path)' names a file that cannot be used: \(error)")
+    }
+    if let directory = configuration.backup?.directory, !LocalFiles.exists(directory) {
+      warnings.append("the backup directory '\(directory)' is missing: mount its storage, or make it")
+    }
+    if !invocation.isJSON {
+      for warning in warnings { invocation.console.say("warning: \(warning)") }
+    }
+    return invocation.report(
+      ["node": .string(configuration.node.id.name), "warnings": .array(warnings.map { .string($0) })],
+      ["'\(path)' has valid settings for node \(configuration.node.id)."])
+  }
+
+  /// Returns the warnings. Unlike a start, it refuses an expired certificate, because no peer would accept the node.
+  private static func check(_ files: NodeConfiguration.TLS, of node: NodeDescription) throws(TLSError) -> [String] {
+    let credentials = try TLSCredentials(TLSFiles(root: files.root, certificate: files.certificate, key: files.key))
+    let mismatch = credentials.name.mismatch(node: node.id.name, nation: "\(node.nation)", supplier: node.supplier.name)
+    if let mismatch { throw TLSError("'\(files.certificate)' does not fit the settings: \(mismatch)") }
+    return try credentials.context.roots.verify(credentials.context.chain).compactMap { certificate in
+      certificate.validity.warning(at: Clock.wall()).map { "\(certificate.title) \($0)" }
+    }
+  }
+}
