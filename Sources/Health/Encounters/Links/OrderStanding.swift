@@ -1,8 +1,8 @@
 import QuartetBase
 import QuartetJSON
 
-/// What has become of an order's call since the order was made. Whoever did that may have lacked the right to change
-/// the order, so its readers find out.
+/// The current patient link and status of an order's call. They are looked up when the order is read, because a user
+/// who corrects the call may lack the right to update the order.
 struct OrderStanding {
   var link: LinkStanding
   var callStatus: EncounterStatus?
