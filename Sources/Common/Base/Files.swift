@@ -73,10 +73,14 @@ public protocol File: AnyObject, Sendable {
   func close()
   /// Closes a file that was written to other storage than a node's disk. Some mounts report a failed write only now.
   func closeAndCheck() throws(StorageError)
+  /// Opens this file to the other users who may use the directory `root`, as ``Files/share(_:below:)`` does.
+  func share(like root: String)
 }
 
 extension File {
   public func closeAndCheck() throws(StorageError) { close() }
+
+  public func share(like root: String) {}
 
   public func startWriteback() throws(StorageError) {}
 

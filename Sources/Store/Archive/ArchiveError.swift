@@ -24,4 +24,11 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
     self.code = code
     self.description = description
   }
+
+  /// Returns an error if a path that does not exist looks like `s3://bucket` or rclone's `remote:bucket`.
+  package static func objectStorage(_ missingPath: String) -> ArchiveError? {
+    guard missingPath.utf8.contains(UInt8(ascii: ":")) else { return nil }
+    let advice = "Object storage needs a mount or a copy by rclone: see S3.md"
+    return ArchiveError(.notThere, "there is no directory '\(missingPath)'. \(advice)")
+  }
 }

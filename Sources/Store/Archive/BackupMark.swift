@@ -56,12 +56,13 @@ package struct BackupMark: Hashable, Sendable {
   }
 
   /// Writes the mark to a path like `2026-12-21/02-31-07.250.mark` in `directory`.
-  package func write(in directory: String, of repository: String, _ files: any Files) throws {
+  @discardableResult
+  package func write(in directory: String, of repository: String, _ files: any Files) throws -> LabelledFile.Written {
     let (day, clock, fraction) = UTCText.parts(milliseconds: written.milliseconds)
     let time = clock.split(separator: ":").joined(separator: "-")
     let file = LabelledFile("\(directory)/\(day)/\(time).\(padded(fraction, 3)).mark", files)
 
-    try file.write(in: repository) { writer in
+    return try file.write(in: repository) { writer in
       writer.i64(written.milliseconds)
       writer.u32(UInt32(entries.count))
       for entry in entries {

@@ -1,4 +1,5 @@
 package import QuartetBase
+import QuartetModel
 import QuartetNetwork
 package import QuartetReplica
 package import QuartetStorage
@@ -35,6 +36,8 @@ package final class BackupWriter {
     /// The open series, the newest last. An older one goes on until the newest has caught up. This
     /// is nil until the repository has been read.
     var series: [SeriesWriter]?
+    /// They are kept apart from the series, so that a failure of the storage does not cut their runs short.
+    var indexes: [SeriesName: LabelIndex.Writer] = [:]
     var lastNumber = 0
     /// The series through this number are of a state that was wrong.
     var lastWrongNumber = 0
@@ -56,6 +59,9 @@ package final class BackupWriter {
   private let files: any Files
   private var keyspaces: [String: Keyspace] = [:]
   private var lastMark: WrittenMark?
+  private var markIndex = LabelIndex.Writer()
+  /// A state has reached the feature level of indexes.
+  private var writesIndexes = false
   /// The node keeps this on its own disk, and gives it back after a restart.
   package private(set) var memory: WriterMemory
 
@@ -133,7 +139,7 @@ package final class BackupWriter {
       setting.note("begins a full copy of '\(task.source.keyspace)' as the backup series \(name)")
     }
 
-    let hasNewestEnded = try advance(&series, task, from: state)
+    let hasNewestEnded = try advance(&series, &keyspace.indexes, task, from: state)
     // The request for a renewal is cleared only now, so that a step that fails does not forget it.
     // A series that has ended is replaced in a later step, so that a compaction under way cannot
     // start one series after another.
@@ -141,6 +147,7 @@ package final class BackupWriter {
 
     if series.last?.hasCaughtUp == true { series = series.suffix(1) }
     keyspace.series = series
+    keyspace.indexes = keyspace.indexes.filter { name, _ in series.contains { $0.name == name } }
     Self.update(&keyspace.progress, from: series)
     if let newest = series.last, newest.lastFile != nil {
       memory.ends[task.source.keyspace] = WriterMemory.End(series: newest.name.number, revision: newest.position)
@@ -200,7 +207,8 @@ package final class BackupWriter {
   /// Lets each series write a file, the newest first, and drops those that cannot go on. Returns
   /// true if it has dropped the newest.
   private func advance(
-    _ series: inout [SeriesWriter], _ task: BackupPace.Task, from state: any RowExporter
+    _ series: inout [SeriesWriter], _ indexes: inout [SeriesName: LabelIndex.Writer], _ task: BackupPace.Task,
+    from state: any RowExporter
   ) throws -> Bool {
     var hasNewestEnded = false
 
@@ -208,10 +216,14 @@ package final class BackupWriter {
       let hasWork = task.isDue || series[index].hasBacklog
       guard hasWork else { continue }
 
+      let name = series[index].name
       do {
-        try series[index].step(task, from: state, setting)
+        let written = try series[index].step(task, from: state, setting)
+        if series[index].lastFile?.label.header.featureLevel ?? 0 >= LabelIndex.featureLevel { writesIndexes = true }
+        if let written, writesIndexes {
+          indexes[name, default: LabelIndex.Writer()].add(written, in: setting.repository)
+        }
       } catch let reason as SeriesWriter.Break {
-        let name = series[index].name
         setting.note(
           "the backup series \(name) of '\(task.source.keyspace)' ends: \(reason.rawValue)")
         if index == series.count - 1 { hasNewestEnded = true }
@@ -241,7 +253,8 @@ package final class BackupWriter {
     guard isMarkDue(for: positions, at: clock.now) else { return }
 
     let mark = BackupMark(written: clock.wall, entries: entries)
-    try mark.write(in: "\(directory)/marks/\(setting.writer)", of: setting.repository, files)
+    let written = try mark.write(in: "\(directory)/marks/\(setting.writer)", of: setting.repository, files)
+    if writesIndexes { markIndex.add(written, in: setting.repository) }
     lastMark = WrittenMark(writtenAt: clock.now, positions: positions)
   }
 

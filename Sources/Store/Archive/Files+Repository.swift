@@ -4,8 +4,8 @@ package import QuartetBase
 extension Files {
   func require(repository: String) throws {
     guard try exists(repository) else {
-      throw ArchiveError(
-        .notThere, "the directory '\(repository)' is missing: mount its storage, or make it")
+      throw ArchiveError.objectStorage(repository)
+        ?? ArchiveError(.notThere, "the directory '\(repository)' is missing: mount its storage, or make it")
     }
   }
 
@@ -29,7 +29,7 @@ extension Files {
   }
 
   /// Leaves out hidden files, because macOS puts one named `._NAME` beside each file that it copies.
-  package func labelledFiles(in folder: String, suffix: String) throws(StorageError) -> [LabelledFile] {
+  package func labelledFiles(in folder: String, suffix: String = "") throws(StorageError) -> [LabelledFile] {
     let own = try names(in: folder).filter { $0.hasSuffix(suffix) && !$0.hasPrefix(".") }
     return own.map { LabelledFile("\(folder)/\($0)", self) }
   }

@@ -13,11 +13,16 @@ package import QuartetBase
 /// It gets its final name at once, because write-once storage refuses a rename. So only its end
 /// shows that it is finished.
 package struct LabelledFile {
-  private struct Parts {
-    /// The reader stands behind the format version.
-    var label: ByteReader
-    let bodyBytes: Int
-    let bodyChecksum: UInt64
+  /// All that a file tells without its body. An index holds copies of these.
+  struct Summary {
+    /// The version, the label and the body's checksum.
+    let description: [UInt8]
+    let fileBytes: Int
+  }
+
+  package struct Written {
+    let file: LabelledFile
+    let summary: Summary
   }
 
   private static let version: UInt16 = 1
@@ -33,6 +38,8 @@ package struct LabelledFile {
 
   package let path: String
   package let files: any Files
+  /// An index's copy, which is read in place of the file's own.
+  var indexed: Summary?
 
   package init(_ path: String, _ files: any Files) {
     self.path = path
@@ -50,11 +57,13 @@ package struct LabelledFile {
   /// Makes the file and its directory, syncs them, and reads the file back. It refuses a file that
   /// is already there.
   /// - Parameter repository: it is never made, because its storage may have just been unmounted.
+  @discardableResult
   package func write(
     _ body: [UInt8] = [], in repository: String, mayHoldEncryptedValues: Bool = false, label: (inout ByteWriter) -> Void
-  ) throws {
+  ) throws -> Written {
     let version = mayHoldEncryptedValues ? Self.encryptableVersion : Self.version
-    let bytes = body + Self.trailer(for: body, version: version, label: label)
+    let description = Self.description(of: body, version: version, label: label)
+    let bytes = body + description + Self.tail(for: description)
 
     let directory = parentDirectory(of: path)
     if try !files.exists(directory) {
@@ -68,8 +77,9 @@ package struct LabelledFile {
 
     let file = try files.open(path, .create)
     defer { file.close() }
-    // Write-once storage may refuse a change of mode after the file is closed.
-    files.share(path, below: repository)
+    // Write-once storage may refuse a change of mode after the file is closed, and object storage cannot open it a
+    // second time until then.
+    file.share(like: repository)
     try file.write(bytes, at: 0)
     try file.sync()
     try file.closeAndCheck()
@@ -79,16 +89,19 @@ package struct LabelledFile {
       throw ArchiveError(
         .damaged, "a file does not read back from '\(repository)' as it was written: is the storage full?")
     }
+    return Written(file: self, summary: Summary(description: description, fileBytes: bytes.count))
   }
 
-  /// Returns everything that follows the body.
-  private static func trailer(for body: [UInt8], version: UInt16, label: (inout ByteWriter) -> Void) -> [UInt8] {
+  private static func description(of body: [UInt8], version: UInt16, label: (inout ByteWriter) -> Void) -> [UInt8] {
     var writer = ByteWriter()
     writer.u16(version)
     label(&writer)
     writer.u64(checksum(body))
+    return writer.bytes
+  }
 
-    let description = writer.bytes
+  private static func tail(for description: [UInt8]) -> [UInt8] {
+    var writer = ByteWriter()
     writer.u32(UInt32(description.count))
     writer.u64(checksum(description))
     writer.raw(ending)
@@ -101,33 +114,50 @@ package struct LabelledFile {
   package func label<Label>(
     _ decode: (inout ByteReader) throws -> Label
   ) throws(ArchiveError) -> (label: Label, bytes: Int) {
-    try reading { file in
-      var parts = try parts(of: file)
-      let label = try decode(&parts.label)
-      return (label, Int(try file.size()))
+    try reading {
+      let summary = try indexed ?? opened(summary(of:))
+      var reader = try labelReader(summary)
+      return (try decode(&reader), summary.fileBytes)
     }
   }
 
-  /// Reads the body, and checks it.
-  @discardableResult
-  package func body() throws(ArchiveError) -> [UInt8] {
-    try reading { file in
-      let parts = try parts(of: file)
-      let body = try file.bytes(at: 0, count: parts.bodyBytes)
-      guard Self.checksum(body) == parts.bodyChecksum else { throw damaged }
-      return body
+  /// Reads the whole file, and checks it.
+  /// - Parameter expected: the ``indexedChecksum`` of the label that the caller relies on.
+  func labelAndBody<Label>(
+    describedBy expected: UInt64? = nil, _ decode: (inout ByteReader) throws -> Label
+  ) throws(ArchiveError) -> (label: Label, body: [UInt8]) {
+    try reading {
+      try opened { file in
+        let summary = try summary(of: file)
+        var reader = try labelReader(summary)
+        if let expected, expected != Self.checksum(summary.description) {
+          let advice = "one of them was replaced. A copy without the '.index' files can be used"
+          throw ArchiveError(.damaged, "'\(path)' is not the file that its index describes: \(advice)")
+        }
+
+        let body = try file.bytes(at: 0, count: summary.fileBytes - Self.tailBytes - summary.description.count)
+        var lastField = ByteReader(Array(summary.description.suffix(Self.checksumBytes)))
+        guard try Self.checksum(body) == lastField.u64("body's checksum") else { throw damaged }
+        return (try decode(&reader), body)
+      }
     }
   }
+
+  var indexedChecksum: UInt64? { indexed.map { Self.checksum($0.description) } }
 
   package var damaged: ArchiveError {
     ArchiveError(.damaged, "'\(path)' is damaged: its bytes are not those that were written")
   }
 
-  private func reading<Result>(_ read: (any File) throws -> Result) throws(ArchiveError) -> Result {
+  private func opened<Result>(_ read: (any File) throws -> Result) throws -> Result {
+    let file = try files.open(path, .readOnly)
+    defer { file.close() }
+    return try read(file)
+  }
+
+  private func reading<Result>(_ read: () throws -> Result) throws(ArchiveError) -> Result {
     do {
-      let file = try files.open(path, .readOnly)
-      defer { file.close() }
-      return try read(file)
+      return try read()
     } catch let error as ArchiveError {
       throw error
     } catch let error as StorageError {
@@ -137,7 +167,17 @@ package struct LabelledFile {
     }
   }
 
-  private func parts(of file: any File) throws -> Parts {
+  /// Returns a reader that stands behind the format version.
+  private func labelReader(_ summary: Summary) throws -> ByteReader {
+    var reader = ByteReader(summary.description)
+    let version = try reader.u16("label's version")
+    guard [Self.version, Self.encryptableVersion].contains(version) else {
+      throw ArchiveError(.damaged, "'\(path)' was written by a newer program: use that one")
+    }
+    return reader
+  }
+
+  private func summary(of file: any File) throws -> Summary {
     let size = Int(try file.size())
     var tail = try tail(of: file, size: size)
     let descriptionBytes = Int(try tail.u32("label's length"))
@@ -149,16 +189,7 @@ package struct LabelledFile {
 
     let description = try file.bytes(at: Int64(bodyBytes), count: descriptionBytes)
     guard Self.checksum(description) == descriptionChecksum else { throw damaged }
-
-    var label = ByteReader(description)
-    let version = try label.u16("label's version")
-    guard [Self.version, Self.encryptableVersion].contains(version) else {
-      throw ArchiveError(.damaged, "'\(path)' was written by a newer program: use that one")
-    }
-
-    var lastField = ByteReader(Array(description.suffix(Self.checksumBytes)))
-    let bodyChecksum = try lastField.u64("body's checksum")
-    return Parts(label: label, bodyBytes: bodyBytes, bodyChecksum: bodyChecksum)
+    return Summary(description: description, fileBytes: size)
   }
 
   private func tail(of file: any File, size: Int) throws -> ByteReader {

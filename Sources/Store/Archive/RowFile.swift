@@ -5,7 +5,9 @@ import QuartetSQLite
 package import QuartetStorage
 
 /// A finished file of rows. Its body is a SQLite database, compressed as gzip and encrypted as CMS.
-package struct RowFile {
+///
+/// It is a class because a repository has millions, and each chain of files refers to them again.
+package final class RowFile {
   private static let schema = """
     CREATE TABLE rows(
       revision INTEGER, ordinal INTEGER, key BLOB, value BLOB, created INTEGER, version INTEGER, form INTEGER,
@@ -23,15 +25,19 @@ package struct RowFile {
     var parameter: Int32 { rawValue + 1 }
   }
 
-  package let file: LabelledFile
+  private let file: LabelledFile
+  private let indexedChecksum: UInt64?
   package let label: RowLabel
   package let bytes: Int
 
   package var path: String { file.path }
+  /// The label came from an index, so the file has not been opened.
+  package var isIndexed: Bool { indexedChecksum != nil }
 
   /// Reads the label.
   package init(_ file: LabelledFile) throws(ArchiveError) {
-    self.file = file
+    self.file = LabelledFile(file.path, file.files)
+    indexedChecksum = file.indexedChecksum
     let found = try file.label { try RowLabel(from: &$0) }
     label = found.label
     bytes = found.bytes
@@ -51,7 +57,7 @@ package struct RowFile {
   static func write(
     _ batch: RowBatch, _ label: RowLabel, to file: LabelledFile, in repository: String,
     for recipients: Recipients
-  ) throws {
+  ) throws -> LabelledFile.Written {
     try checkLibrary()
     let image = try image(of: batch, files: file.files)
 
@@ -61,7 +67,7 @@ package struct RowFile {
 
     let body = try recipients.encrypt(Gzip.compress(image))
     let isEncryptable = label.header.featureLevel >= Value.levelOfEncryption
-    try file.write(body, in: repository, mayHoldEncryptedValues: isEncryptable) { label.write(to: &$0) }
+    return try file.write(body, in: repository, mayHoldEncryptedValues: isEncryptable) { label.write(to: &$0) }
   }
 
   /// Returns the bytes of a SQLite database that holds `batch`.
@@ -126,11 +132,17 @@ package struct RowFile {
     return key
   }
 
+  /// Reads the encrypted body, and checks it.
+  @discardableResult
+  package func body() throws(ArchiveError) -> [UInt8] {
+    try file.labelAndBody(describedBy: indexedChecksum) { _ in }.body
+  }
+
   /// Reads the whole file. It returns no row unless all of them have passed the checks.
   package func batch(_ keys: [PrivateKey]) throws(ArchiveError) -> RowBatch {
     try Self.checkLibrary()
     let key = try key(among: keys)
-    guard let packed = key.decrypt(try file.body()) else { throw file.damaged }
+    guard let packed = key.decrypt(try body()) else { throw file.damaged }
     guard let image = Gzip.expand(packed, bytes: Int(label.imageBytes)) else { throw file.damaged }
     guard let batch = try? batch(in: image) else { throw file.damaged }
     guard batch.rows.count == label.rowCount else { throw file.damaged }

@@ -75,30 +75,31 @@ struct SeriesWriter {
 
   private static func labelIfWhole(_ file: LabelledFile) -> RowLabel? {
     guard let rowFile = try? RowFile(file) else { return nil }
-    let isBodyIntact = (try? file.body()) != nil
+    let isBodyIntact = (try? rowFile.body()) != nil
     return isBodyIntact ? rowFile.label : nil
   }
 
-  /// Writes at most one file.
+  /// Writes at most one file, and returns it.
   mutating func step(
     _ task: BackupPace.Task, from state: any RowExporter, _ setting: BackupWriter.Setting
-  ) throws {
+  ) throws -> LabelledFile.Written? {
     var export = try state.export(after: position)
     let isStateBehindBackup = export.header.revision < position
     if isStateBehindBackup {
       // A state may lag for a while after a restart, but not once it is confirmed as up to date.
       if let confirmed = task.source.asOf, confirmed > knownSince { throw Break.otherHistory }
       hasBacklog = false
-      return
+      return nil
     }
 
     try checkContinuity(export)
     try extend(&export, from: state, toBytes: setting.fileBytes)
 
     let isAtEnd = export.batch.through == export.header.revision
-    if export.batch.through > position { try write(export, isAtEnd: isAtEnd, task, setting) }
+    let written = export.batch.through > position ? try write(export, isAtEnd: isAtEnd, task, setting) : nil
     hasBacklog = !isAtEnd
     if isAtEnd { asOf = task.source.asOf ?? asOf }
+    return written
   }
 
   /// Returns false if the storage has lost the beginning or the end of the series.
@@ -146,7 +147,7 @@ struct SeriesWriter {
 
   private mutating func write(
     _ export: RowExport, isAtEnd: Bool, _ task: BackupPace.Task, _ setting: BackupWriter.Setting
-  ) throws {
+  ) throws -> LabelledFile.Written {
     let label = makeLabel(for: export, isAtEnd: isAtEnd, task, setting)
     let recipients = try Recipients(paths: setting.certificates(label.keyspace))
 
@@ -154,11 +155,12 @@ struct SeriesWriter {
     let file = LabelledFile("\(directory)/\(fileName)", files)
     // A write that fails uses up its number too, because it may leave a file behind.
     nextNumber += 1
-    try RowFile.write(export.batch, label, to: file, in: setting.repository, for: recipients)
+    let written = try RowFile.write(export.batch, label, to: file, in: setting.repository, for: recipients)
 
     lastFile = WrittenFile(path: file.path, label: label)
     if label.after == .zero { firstFile = lastFile }
     knownSince = setting.clock().now
+    return written
   }
 
   private func makeLabel(

@@ -12,6 +12,16 @@ struct FileChain: RowSource {
     let file: RowFile
     /// The series that the file belongs to, which may be a stand-in.
     let series: Series
+
+    /// A damaged file leaves its series, so that the next choice of a source goes around it.
+    func batch(_ keys: [PrivateKey]) throws(ArchiveError) -> RowBatch {
+      do {
+        return try file.batch(keys)
+      } catch {
+        series.discardIfDamaged(file)
+        throw error
+      }
+    }
   }
 
   let series: Series
@@ -94,7 +104,7 @@ struct FileChain: RowSource {
 
   func rows(at revision: Revision) throws -> [StateRow] {
     guard let link = links.first(where: { $0.file.label.through >= revision }) else { return [] }
-    return try link.file.batch(keys).rows.filter { $0.revision == revision }
+    return try link.batch(keys).rows.filter { $0.revision == revision }
   }
 
   /// The writers whose files give the rows through `point`.
@@ -104,15 +114,15 @@ struct FileChain: RowSource {
 
   /// Returns where reading must begin to meet the last row at or before `point`.
   func start(beforeLastRowThrough point: Revision) -> Revision {
-    let labels = links[..<gaplessCount].map(\.file.label)
-    return labels.last { $0.rowCount > 0 && $0.through <= point }?.after ?? .zero
+    let last = links[..<gaplessCount].last { $0.file.label.rowCount > 0 && $0.file.label.through <= point }
+    return last?.file.label.after ?? .zero
   }
 
   func read(after position: Revision, _ take: (RowBatch, StateHeader) throws -> Void) throws {
     var position = position
     for link in links where link.file.label.through > position {
       let label = link.file.label
-      let batch = try link.file.batch(keys)
+      let batch = try link.batch(keys)
       try take(batch.part(after: position, through: label.through), label.header)
       position = label.through
     }
@@ -137,7 +147,7 @@ struct FileChain: RowSource {
     if let firstLater {
       let followsEarlierFile = firstLater == 0 || lastEarlier == firstLater - 1
       let exact = try exactRevision(
-        at: time, in: files[firstLater], followsEarlierFile: followsEarlierFile,
+        at: time, in: links[firstLater], followsEarlierFile: followsEarlierFile,
         isAboveFloor: isAboveFloor)
       if let exact { return exact }
     }
@@ -169,9 +179,9 @@ struct FileChain: RowSource {
   /// Returns the revision before the file's first row after `time`. It returns nil unless the rows
   /// before that one are known to be no later than `time`, and `time` is not below the floor.
   private func exactRevision(
-    at time: WallTime, in file: RowFile, followsEarlierFile: Bool, isAboveFloor: Bool
+    at time: WallTime, in link: Link, followsEarlierFile: Bool, isAboveFloor: Bool
   ) throws -> Revision? {
-    let rows = try file.batch(keys).rows
+    let rows = try link.batch(keys).rows
     guard !rows.isEmpty else { return nil }
     // The file's label promises a later row. If there is none, no row counts as earlier.
     let firstLaterRow = rows.firstIndex { $0.isStamped(after: time) } ?? 0

@@ -12,6 +12,8 @@ package struct FileFault {
 struct FolderWalk {
   private let files: any Files
   private(set) var unreadable: [FileFault] = []
+  /// The indexes that could not be used. Their files were opened instead.
+  private(set) var indexFaults: [ArchiveError] = []
 
   init(_ files: any Files) { self.files = files }
 
@@ -20,17 +22,23 @@ struct FolderWalk {
   }
 
   /// Returns the files in the folders of `directory`, ascending by name.
-  mutating func labelledFiles(below directory: String, suffix: String) -> [LabelledFile] {
+  mutating func labelledFiles(below directory: String, suffix: String = "") -> [LabelledFile] {
     let folders = listing(directory) { (files) throws(StorageError) in try files.folders(in: directory) }
     return folders.flatMap { folder in
       listing(folder) { (files) throws(StorageError) in try files.labelledFiles(in: folder, suffix: suffix) }
     }
   }
 
-  /// Returns the marks of all writers.
-  mutating func marks(in directory: String) -> [LabelledFile] {
-    let writers = names(in: directory).filter { !VolumeClutter.includes($0) }
-    return writers.flatMap { labelledFiles(below: "\(directory)/\($0)", suffix: ".mark") }
+  /// Passes on the same files, descending by name, for their labels. Those come from indexes where possible.
+  mutating func visitLabels(below directory: String, suffix: String, _ take: (LabelledFile) -> Void) {
+    let all = labelledFiles(below: directory)
+    let indexes = Set(all.lazy.map(\.path).filter { $0.hasSuffix(LabelIndex.suffix) })
+    indexFaults += LabelIndex.visit(all.filter { $0.path.hasSuffix(suffix) }, indexes: indexes, take)
+  }
+
+  /// Returns the directory of each writer's marks.
+  mutating func markDirectories(in directory: String) -> [String] {
+    names(in: directory).filter { !VolumeClutter.includes($0) }.map { "\(directory)/\($0)" }
   }
 
   private mutating func listing<Item>(_ path: String, _ list: (any Files) throws(StorageError) -> [Item]) -> [Item] {

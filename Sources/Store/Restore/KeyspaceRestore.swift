@@ -110,9 +110,7 @@ final class KeyspaceRestore {
     report.completeUntil = outlines.compactMap(\.asOf).latest
 
     guard let file else {
-      // The control rows need the whole history of `system`, and the writes of a thief are counted everywhere.
-      let needsAllRows = isSystem || !restoring.distrusted.isEmpty
-      if !needsAllRows, let chain = choice.source as? FileChain { position = chain.start(beforeLastRowThrough: point) }
+      position = sources.start(of: choice)
       return
     }
     witnesses = sources.witnesses(for: choice.source).filter { $0.digest.revision <= point }[...]

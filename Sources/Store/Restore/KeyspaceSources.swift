@@ -32,10 +32,13 @@ struct KeyspaceSources {
   let series: [Series]
   let survivors: (any RowSource)?
   private let keys: [PrivateKey]
+  /// It is false for a plan that needs only the rows from the point on.
+  private let readsAllRows: Bool
   /// The sources in the order in which they are tried.
   private(set) var ranked: [any RowSource] = []
 
-  init(_ keyspace: String, series: [Series], survivors: (any RowSource)?, keys: [PrivateKey]) {
+  init(_ keyspace: String, series: [Series], survivors: (any RowSource)?, keys: [PrivateKey], readsAllRows: Bool) {
+    self.readsAllRows = readsAllRows
     self.keyspace = keyspace
     self.series = series
     self.survivors = survivors
@@ -97,22 +100,31 @@ struct KeyspaceSources {
   /// again without that file, so that another writer's can stand in.
   mutating func choose(_ point: Restoring.Point) throws -> Choice {
     while true {
+      let faultsBefore = faultCount
       let outcome = Result { try self.firstChoice(for: point) }
 
-      let sourcesToCheck: [any RowSource]
       switch outcome {
       case .success(let choice):
         // The furthest source is read too, for the time after the point.
-        sourcesToCheck = [choice.source] + ranked.prefix(1)
+        discardDamagedFiles(of: [choice.source] + ranked.prefix(1), readAfter: start(of: choice))
+        // The comparison of sources reads earlier files. Its verdict is asked for later.
+        if !readsAllRows { _ = try? disagreement(with: choice.source, through: choice.source.outline.reach) }
       case .failure:
-        // The search for a time reads a file, so damage may be the cause of the failure.
-        sourcesToCheck = ranked
+        // The refusal must not offer a revision that damage has taken.
+        discardDamagedFiles(of: ranked, readAfter: readsAllRows ? .zero : known)
       }
 
-      let foundDamage = Self.discardDamagedFiles(of: sourcesToCheck)
-      guard foundDamage else { return try outcome.get() }
+      guard faultCount > faultsBefore else { return try outcome.get() }
       rank()
     }
+  }
+
+  private var faultCount: Int { series.reduce(0) { $0 + $1.faults.count } }
+
+  /// Returns the revision after which the sources must be read.
+  func start(of choice: Choice) -> Revision {
+    guard !readsAllRows, let chain = choice.source as? FileChain else { return .zero }
+    return chain.start(beforeLastRowThrough: choice.revision)
   }
 
   /// Returns the first of the ranked sources that can restore `point`.
@@ -167,16 +179,13 @@ struct KeyspaceSources {
     series.contains { one in one.gaps.contains { $0.upperBound > revision && one.floor <= revision } }
   }
 
-  /// Checks every backup file of `sources`. Returns true if it has discarded any.
-  private static func discardDamagedFiles(of sources: [any RowSource]) -> Bool {
-    var foundDamage = false
+  /// Checks the backup files of `sources`. For those that will not be read, it takes an index's word.
+  private func discardDamagedFiles(of sources: [any RowSource], readAfter start: Revision) {
     for case let chain as FileChain in sources {
-      for link in chain.links {
-        let wasDiscarded = link.series.discardIfDamaged(link.file)
-        if wasDiscarded { foundDamage = true }
+      for link in chain.links where link.file.label.through > start || !link.file.isIndexed {
+        link.series.discardIfDamaged(link.file)
       }
     }
-    return foundDamage
   }
 
   // MARK: Witnesses

@@ -17,6 +17,7 @@ extension Repository {
     do throws(StorageError) {
       names = try files.list(path)
     } catch {
+      if error.isMissing, let refusal = ArchiveError.objectStorage(path) { throw refusal }
       throw ArchiveError(.notThere, "'\(path)' cannot be read: \(error.systemText)")
     }
 

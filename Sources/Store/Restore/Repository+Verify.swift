@@ -20,7 +20,7 @@ extension Repository {
   ) throws -> Verdict {
     var verdict = Verdict()
     verdict.faults = unreadable.map(\.error)
-    verdict.notes = nestedWarnings
+    verdict.notes = nestedWarnings + indexFaults.map { "\($0); an index holds no data" }
 
     for keyspace in keyspaces {
       let all = series[keyspace] ?? []
@@ -42,12 +42,14 @@ extension Repository {
     }
 
     var walk = FolderWalk(files)
-    for file in walk.marks(in: marksDirectory) { checkMark(file, &verdict) }
+    for writer in walk.markDirectories(in: marksDirectory) {
+      for file in walk.labelledFiles(below: writer, suffix: SeriesMarks.fileSuffix) { checkMark(file, &verdict) }
+    }
     return verdict
   }
 
   /// A damaged file is always a fault. An unfinished one is not, if its write was repeated, also by
-  /// another writer, or was still under way.
+  /// another writer, or was still under way when the file was read or copied.
   private func judgeUnusableFiles(of series: Series, among all: [Series], _ verdict: inout Verdict) {
     let hasGaps = !series.gaps.isEmpty
     let reach = hasGaps ? series.reach : all.map(\.reach).max() ?? .zero
@@ -65,9 +67,8 @@ extension Repository {
         repeated.append(error)
       } else if hasGaps {
         verdict.faults.append(error)
-      } else if !isFinishedNow(path) {
-        verdict.faults.append(
-          ArchiveError(.unfinished, "\(error), and no later file has its revisions yet"))
+      } else {
+        verdict.notes.append("\(error); no mark counts it as backed up yet")
       }
     }
 
@@ -75,11 +76,6 @@ extension Repository {
     guard let first = repeated.first else { return }
     let more = repeated.count > 1 ? ". The same holds for \(repeated.count - 1) more of this series" : ""
     verdict.notes.append("\(first); other files have its revisions\(more)")
-  }
-
-  /// A file may merely have been in the middle of its write when it was listed.
-  private func isFinishedNow(_ path: String) -> Bool {
-    (try? RowFile(LabelledFile(path, files))) != nil
   }
 
   private func reportGaps(of series: Series, _ verdict: inout Verdict) {

@@ -15,6 +15,7 @@ package struct Repository {
   package private(set) var series: [String: [Series]] = [:]
   /// The folders that cannot be read. What they hold counts as missing.
   package private(set) var unreadable: [FileFault] = []
+  private(set) var indexFaults: [ArchiveError] = []
   /// Other repositories that lie inside this one. They are not read.
   package internal(set) var nested: [String] = []
   private var lastMarkWritten = WallTime.zero
@@ -42,6 +43,7 @@ package struct Repository {
       if !found.isEmpty { series[keyspace] = found }
     }
     unreadable = walk.unreadable
+    indexFaults = walk.indexFaults
 
     for one in series.values.joined() { one.markedAsOf = provenTime(of: one.mark) }
   }

@@ -1,3 +1,4 @@
+import QuartetAdministration
 import QuartetArchive
 package import QuartetBase
 package import QuartetModel
@@ -186,6 +187,12 @@ package struct Restoring {
     allSeries(of: keyspace, in: cluster).filter(isSelected)
   }
 
+  private func sources(of keyspace: String, _ series: [Series], survivors: (any RowSource)?) -> KeyspaceSources {
+    // The control rows need the whole history of `system`, and the writes of a thief are counted everywhere.
+    let readsAllRows = !isPlan || keyspace == ControlKey.keyspace || !distrusted.isEmpty
+    return KeyspaceSources(keyspace, series: series, survivors: survivors, keys: keys, readsAllRows: readsAllRows)
+  }
+
   func isSelected(_ series: Series) -> Bool {
     let isOfWriter = writer == nil || series.name.node == writer
     return isOfWriter && !leftOut.contains(where: series.hasTitle)
@@ -212,7 +219,7 @@ package struct Restoring {
     var disagreements: [Disagreement] = []
     for (keyspace, point) in points.sorted(by: { $0.key < $1.key }) {
       let series = selectedSeries(of: keyspace, in: cluster)
-      var sources = KeyspaceSources(keyspace, series: series, survivors: nil, keys: keys)
+      var sources = sources(of: keyspace, series, survivors: nil)
       let choice = try sources.choose(point)
 
       guard let chain = choice.source as? FileChain else { continue }
@@ -231,8 +238,7 @@ package struct Restoring {
     let history = try SurvivingHistory(of: keyspace, among: survivors) { warnings.append($0) }
 
     func attempt() throws -> Report {
-      let sources = KeyspaceSources(keyspace, series: series, survivors: history, keys: keys)
-      return try restore(from: sources, in: directory)
+      try restore(from: sources(of: keyspace, series, survivors: history), in: directory)
     }
 
     var report: Report

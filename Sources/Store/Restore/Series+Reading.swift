@@ -16,7 +16,7 @@ extension Series {
     var filesByBeginning: [Int64: [RowFile]] = [:]
     var faults: [FileFault] = []
 
-    for file in walk.labelledFiles(below: directory, suffix: fileSuffix) {
+    walk.visitLabels(below: directory, suffix: fileSuffix) { file in
       do throws(ArchiveError) {
         let rowFile = try RowFile(file)
         let belongsHere = rowFile.label.cluster == repository.cluster && rowFile.label.keyspace == keyspace
@@ -30,13 +30,13 @@ extension Series {
     }
 
     var all = filesByBeginning.map { began, files in
-      Series(name, of: keyspace, began: began, in: directory, files: files)
+      Series(name, of: keyspace, began: began, in: directory, files: files.reversed())
     }
     if all.isEmpty { all = [Series(name, of: keyspace, began: 0, in: directory, files: [])] }
     all.sort { ($0.end, $0.began) < ($1.end, $1.began) }
 
     // Neither a mark nor a file without a label says which of two series it belongs to.
-    all.last?.take(mark, faults)
+    all.last?.take(mark, faults.reversed())
     if all.count > 1 {
       let everyFile = all.flatMap(\.files)
       for series in all { series.add(series.replacements(among: everyFile)) }

@@ -72,19 +72,16 @@ package final class Series {
   }
 
   /// Reads a file whole, unless it was checked before. A damaged file moves to `faults`, and counts
-  /// as missing from then on. Returns true if this call has discarded the file.
-  @discardableResult
-  func discardIfDamaged(_ file: RowFile) -> Bool {
-    guard !checkedPaths.contains(file.path) else { return false }
+  /// as missing from then on.
+  func discardIfDamaged(_ file: RowFile) {
+    guard !checkedPaths.contains(file.path) else { return }
     checkedPaths.insert(file.path)
 
     do throws(ArchiveError) {
-      try file.file.body()
-      return false
+      try file.body()
     } catch {
       faults.append(FileFault(path: file.path, error: error))
       files.removeAll { $0.path == file.path }
-      return true
     }
   }
 

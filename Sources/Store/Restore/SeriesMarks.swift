@@ -14,14 +14,18 @@ struct SeriesMarks {
     }
   }
 
+  static let fileSuffix: String = ".mark"
+
   private var furthest: [String: [SeriesName: Marked]] = [:]
   private(set) var lastWritten = WallTime.zero
 
   init(in directory: String, _ walk: inout FolderWalk) {
-    for file in walk.marks(in: directory) {
-      guard let mark = try? BackupMark(file) else { continue }
-      if mark.written.milliseconds > lastWritten.milliseconds { lastWritten = mark.written }
-      for entry in mark.entries { note(Marked(entry: entry, mark: mark)) }
+    for writer in walk.markDirectories(in: directory) {
+      walk.visitLabels(below: writer, suffix: Self.fileSuffix) { file in
+        guard let mark = try? BackupMark(file) else { return }
+        if mark.written.milliseconds > lastWritten.milliseconds { lastWritten = mark.written }
+        for entry in mark.entries { note(Marked(entry: entry, mark: mark)) }
+      }
     }
   }
 

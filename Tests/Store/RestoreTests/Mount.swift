@@ -9,6 +9,7 @@ final class Mount: Files {
     /// The folders whose paths end so cannot be listed.
     var unreadable: [String] = []
     var writeFault: WriteFault?
+    var opened = 0
   }
 
   enum WriteFault: CaseIterable {
@@ -23,6 +24,7 @@ final class Mount: Files {
 
   func open(_ path: String, _ mode: FileMode, use: FileUse) throws(StorageError) -> any File {
     let file = try disk.open(path, mode, use: use)
+    state.withLock { $0.opened += 1 }
     guard mode == .create, let fault = state.withLock({ $0.writeFault }) else { return file }
     file.close()
     return ForgetfulFile(fault: fault)

@@ -127,6 +127,8 @@ enum BackupVerifyCommand {
     if let keyFile {
       let misfits = try RestoredStates(in: work.path).misfits(of: keyFile, readsAllRows: true)
       verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
+      // Older series may be the only ones that the key file still opens, so they must not be pruned.
+      guard misfits.isEmpty else { return reports }
     }
 
     do {

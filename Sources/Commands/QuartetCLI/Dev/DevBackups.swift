@@ -1,3 +1,4 @@
+import QuartetArchive
 import QuartetBase
 import QuartetNetwork
 import QuartetRestore
@@ -15,6 +16,9 @@ struct DevBackups: Sendable {
     self.layout = layout
     repository = try invocation.text("--backup").map(LocalFiles.absolute)
     restored = try invocation.text("--restored").map(LocalFiles.absolute)
+    if let repository, !LocalFiles.exists(repository), let refusal = ArchiveError.objectStorage(repository) {
+      throw refusal
+    }
     if let restored,
       let missing = Restoring.keyspaces.map(Restoring.fileName).first(where: { !LocalFiles.exists("\(restored)/\($0)") }
       )

@@ -1,3 +1,4 @@
+import QuartetArchive
 import QuartetBase
 import QuartetJSON
 import QuartetNetwork
@@ -15,6 +16,7 @@ enum SettingsCheck {
       throw CommandFailure.badData("'\(path)' names a file that cannot be used: \(error)")
     }
     if let directory = configuration.backup?.directory, !LocalFiles.exists(directory) {
+      if let refusal = ArchiveError.objectStorage(directory) { throw CommandFailure.badData(refusal.description) }
       warnings.append("the backup directory '\(directory)' is missing: mount its storage, or make it")
     }
     if !invocation.isJSON {

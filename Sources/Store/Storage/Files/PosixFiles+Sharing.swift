@@ -22,7 +22,7 @@ extension PosixFiles {
     }
   }
 
-  private static func share(_ descriptor: Int32, like model: stat) {
+  static func share(_ descriptor: Int32, like model: stat) {
     var status = stat()
     guard fstat(descriptor, &status) == 0, status.st_uid == geteuid() else { return }
 

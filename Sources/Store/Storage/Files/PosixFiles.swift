@@ -203,6 +203,11 @@ final class PosixFile: File {
     return Int64(status.st_size)
   }
 
+  func share(like root: String) {
+    var model = stat()
+    if stat(root, &model) == 0 { PosixFiles.share(descriptor, like: model) }
+  }
+
   func close() { try? closeAndCheck() }
 
   func closeAndCheck() throws(StorageError) {
