@@ -31,6 +31,7 @@ extension ClusterScenarios {
         try await revokedByName(lab, pki)
         try await drill(lab)
         try await isolation(lab, booking.keyspace("wales"), token)
+        try await renewalPlan(lab, pki)
         try await readmission(lab, pki, token)
       }
     }
@@ -215,6 +216,21 @@ extension ClusterScenarios {
       try await lab.does("cert", "revoke", "a/service/lost", "--accept", new.certificate)
       #expect(try await [isAccepted(old), isAccepted(new)] == [false, true])
       try await lab.refuses("cert", "revoke", "health/person/operator", "--reason", "x", saying: "lock you out")
+    }
+
+    /// By now the name `a/service/lost` is revoked, and supplier B is isolated.
+    private func renewalPlan(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      for (supplier, name) in [("a", "due"), ("a", "lost"), ("b", "booking")] {
+        let folder = "\(pki.directory)/renewal/\(supplier)"
+        try LabFiles.run("mkdir", "-p", "\(folder)/\(name)")
+        try LabFiles.run("cp", pki.files(supplier).certificate, "\(folder)/authority.pem")
+        try pki.issue(supplier, "service/\(name)", Validity(days: 35), file: "renewal/\(supplier)/\(name)/service")
+      }
+      let plan = try await lab.does(
+        "cert", "renew", "\(pki.directory)/renewal/a", "\(pki.directory)/renewal/b", "--plan")
+      let lines = plan.split(separator: "\n").dropFirst()
+      let expected = ["renew until", "skip: it is revoked", "skip: its supplier is isolated", "Would renew 1 of 3"]
+      #expect(lines.count == expected.count && zip(lines, expected).allSatisfy { $0.contains($1) }, "\(plan)")
     }
 
     private func lead(_ keyspace: String, at node: String, _ lab: LabCluster) async throws {

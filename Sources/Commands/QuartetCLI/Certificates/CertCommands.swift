@@ -13,7 +13,7 @@ enum CertCommands {
       .init("quartet cert node england-1 --nation england --authority pki/a", "For each node; again to renew."),
     ],
     children: IssueCommands.all + [
-      ShowCertificate.spec, CheckCertificate.spec, RevokeCommands.revoke, RevokeCommands.revoked,
+      RenewCommand.spec, ShowCertificate.spec, CheckCertificate.spec, RevokeCommands.revoke, RevokeCommands.revoked,
     ])
 
   static let topic = """
@@ -29,6 +29,7 @@ enum CertCommands {
 
     With --json a certificate is {"kind", "uri", "addresses", "key_sha256", "valid_from", "valid_until"}.
       cert root, authority, node, service, person    that, with "files", "new_key", "replaced"
+      cert renew     {"renewed", "warnings", "certificates": [{"name", "file", "action", "reason", "valid_until"}…]}
       cert show      {"valid", "problems", "warnings", "certificates": […]}
       cert check     {"accepted", "problem", "node": {"uri", "key_sha256", "authorities_sha256", "valid_until"}}
       cert revoke    {"key_sha256", "revoked", "changed", "nodes_out": […]}

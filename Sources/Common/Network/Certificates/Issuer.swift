@@ -11,6 +11,8 @@ package struct Issuer: Sendable {
     case key(PrivateKey)
     /// A signing request. Its key, subject and key identifier are taken, but no other extension.
     case request(SmallFile)
+    /// The key and subject of a certificate that is renewed. The private key may be with its holder alone.
+    case holder(Certificate)
   }
 
   typealias Extensions = [(id: Int32, value: String)]
@@ -117,6 +119,10 @@ package struct Issuer: Sendable {
       let named = X509_NAME_add_entry_by_txt(
         X509_get_subject_name(made.pointer), "CN", V_ASN1_UTF8STRING, String(title.prefix(64)), -1, -1, 0)
       try OpenSSL.require(named == 1 && X509_set_pubkey(made.pointer, key.pointer) == 1, "the key cannot be used")
+    case .holder(let previous):
+      let named = X509_set_subject_name(made.pointer, X509_get_subject_name(previous.pointer))
+      let keyed = X509_set_pubkey(made.pointer, X509_get0_pubkey(previous.pointer))
+      try OpenSSL.require(named == 1 && keyed == 1, "the key cannot be used")
     case .request(let file):
       let request = OpenSSL.reading(file.bytes) { PEM_read_bio_X509_REQ($0, nil, OpenSSL.noPassword, nil) }
       defer { X509_REQ_free(request) }

@@ -1,0 +1,127 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetNetwork
+import QuartetSystem
+
+/// Decides which certificates in the directories of some authorities are renewed, and until when.
+struct RenewalPlan {
+  enum Action: Equatable {
+    case keep
+    case renew(Validity)
+    /// It is due, and rightly left to expire.
+    case skip(String)
+    /// It is due, and somebody must act.
+    case fail(String)
+  }
+
+  struct Item {
+    let authority: CertificateFolder
+    let folder: CertificateFolder
+    let certificate: Certificate
+    let name: TLSName
+    var action = Action.keep
+
+    var validUntil: WallTime {
+      guard case .renew(let validity) = action else { return certificate.validity.until }
+      return validity.until
+    }
+  }
+
+  /// A weekly timer then acts before the warning, which comes at 30 days.
+  static let dueDays: Int64 = 40
+  /// No lifetime is below 90 days, because warnings begin only in its last third.
+  static let lifetimes: ClosedRange<Int> = 90...110
+  private static let dayMilliseconds: Int64 = 86_400_000
+
+  private(set) var items: [Item] = []
+  private(set) var warnings: [String] = []
+  /// Why some files could not be read.
+  private(set) var unreadable: [String] = []
+  private let now = Clock.wall()
+
+  /// - Parameter people: the persons to renew, by their principal or its last part.
+  /// - Parameter rows: they say who is revoked, isolated or removed.
+  init(_ authorities: [CertificateFolder], people: [String], rows: ControlRows) throws {
+    for authority in authorities { try addHolders(of: authority) }
+    for person in people where !items.contains(where: { Self.isPerson($0.name, called: person) }) {
+      throw CommandFailure.usage("these authorities' directories hold no certificate of a person '\(person)'")
+    }
+
+    for index in items.indices where daysLeft(items[index].certificate) < Self.dueDays {
+      items[index].action = try action(for: items[index], people: people, rows: rows)
+    }
+  }
+
+  private mutating func addHolders(of authority: CertificateFolder) throws {
+    guard let own = try authority.present() else {
+      throw CommandFailure.usage("'\(authority.directory)' has no authority.pem: name a directory such as pki/a")
+    }
+    if daysLeft(own) < Self.lifetimes.upperBound {
+      warnings.append(
+        "\(own.title) ends at \(UTCText.time(own.validity.until)), and no certificate outlasts it: "
+          + "renew it with 'quartet cert authority'")
+    }
+
+    for entry in try LocalFiles.names(in: authority.directory).sorted() {
+      for kind in [TLSName.Kind.node, .service, .person] {
+        let folder = CertificateFolder("\(authority.directory)/\(entry)", stem: kind.rawValue)
+        // One unreadable file must not let all other certificates expire.
+        do {
+          guard let certificate = try folder.present(), let name = certificate.name else { continue }
+          items.append(Item(authority: authority, folder: folder, certificate: certificate, name: name))
+        } catch {
+          unreadable.append("\(error)")
+        }
+      }
+    }
+  }
+
+  private func action(for item: Item, people: [String], rows: ControlRows) throws -> Action {
+    guard let authority = try item.authority.present() else { return .fail("its authority is gone") }
+    if let reason = Self.exclusion(of: item, under: authority, rows: rows) { return .skip(reason) }
+    if item.name.kind == .person, !people.contains(where: { Self.isPerson(item.name, called: $0) }) {
+      return .skip("a person is renewed only by name: --person \(item.name.name)")
+    }
+
+    // The file may have been planted, or its key stolen together with the authority's former one.
+    guard item.certificate.isSigned(by: authority) else {
+      return .fail("this authority's key did not sign it: 'quartet cert \(item.name.kind)' gives it a new key")
+    }
+    var validity = Validity(days: lifetime(for: item.name))
+    if authority.validity.until.milliseconds < validity.until.milliseconds { validity.until = authority.validity.until }
+    guard validity.until.milliseconds > max(now.milliseconds, item.certificate.validity.until.milliseconds) else {
+      return .fail("it ends with its authority: run 'quartet cert authority' first")
+    }
+    return .renew(validity)
+  }
+
+  private static func exclusion(of item: Item, under authority: Certificate, rows: ControlRows) -> String? {
+    if rows.suppliers[item.name.supplier]?.state == .isolated { return "its supplier is isolated" }
+    let identity = TLSIdentity(
+      name: item.name, keyHash: item.certificate.keyHash, authorityHashes: [authority.keyHash],
+      expires: item.certificate.validity.until, isAdministrator: false)
+    if identity.revocation(among: rows.revocations) != nil { return "it is revoked" }
+
+    guard item.name.kind == .node, let node = NodeID(item.name.name), let row = rows.nodes[node] else { return nil }
+    return row.state == .member ? nil : "the node is \(row.state.rawValue)"
+  }
+
+  /// Returns the lifetime that ends on the day on which the fewest others do. The search begins at a place that
+  /// depends on the name, so that suppliers who renew on the same day seldom choose the same date.
+  private func lifetime(for name: TLSName) -> Int {
+    let choices = Array(Self.lifetimes)
+    let first = Int(Digest(of: Array(name.uri.utf8)).bytes[0]) % choices.count
+    let today = now.milliseconds / Self.dayMilliseconds
+    let ends = items.map { Int($0.validUntil.milliseconds / Self.dayMilliseconds - today) }
+    let endings = Dictionary(ends.map { ($0, 1) }, uniquingKeysWith: +)
+    return (choices[first...] + choices[..<first]).min { endings[$0] ?? 0 < endings[$1] ?? 0 } ?? choices[first]
+  }
+
+  private func daysLeft(_ certificate: Certificate) -> Int64 {
+    (certificate.validity.until.milliseconds - now.milliseconds) / Self.dayMilliseconds
+  }
+
+  private static func isPerson(_ name: TLSName, called word: String) -> Bool {
+    name.kind == .person && [name.name.lowercased(), name.principal.description].contains(word)
+  }
+}
