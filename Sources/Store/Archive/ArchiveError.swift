@@ -19,6 +19,8 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
   package let code: Code
   /// It says what is wrong and what to do, and never holds a key or a value.
   package let description: String
+  /// The storage gave an error for a file that it lists. The file may be intact.
+  var isReadFailure: Bool = false
 
   package init(_ code: Code, _ description: String) {
     self.code = code

@@ -159,6 +159,9 @@ package final class BackupWriter {
   private func openSeries(of name: String, in directory: String, _ keyspace: inout Keyspace) throws -> [SeriesWriter] {
     if let open = keyspace.series, open.allSatisfy(\.isInPlace) { return open }
 
+    // A full copy that was asked for must not wait for a file that may never be readable again.
+    let lastWritten = keyspace.renewal == nil ? memory.ends[name] : nil
+    try requireReadable(lastWritten, in: directory)
     let series = try resume(in: directory, &keyspace.lastNumber)
     guard let end = memory.ends[name] else { return series }
     // A number is not used again, so that a copy of the old storage can be merged with the new one.
@@ -166,10 +169,31 @@ package final class BackupWriter {
 
     let isAllThere = series.contains { ($0.name.number, $0.position) >= (end.series, end.revision) }
     if !isAllThere {
+      try requireReadable(lastWritten, in: directory)
       if memory.lossNoticed == nil { memory.lossNoticed = setting.clock().wall }
       Self.update(&keyspace.progress, from: series)
     }
     return series
+  }
+
+  /// Tells an outage from a loss: while its server is away, a mount may still list files that it cannot read. It may
+  /// also go on listing a write that failed, so one readable file with that last revision is enough.
+  private func requireReadable(_ end: WriterMemory.End?, in directory: String) throws {
+    guard let end else { return }
+    let series = SeriesName(writer: setting.writer, number: end.series)
+    var failure: ArchiveError?
+    try files.visitNewestFirst(in: "\(directory)/\(series)", suffix: "-\(end.revision).rows") { file in
+      do throws(ArchiveError) {
+        _ = try RowFile(file)
+        failure = nil
+        return false
+      } catch {
+        if error.isReadFailure { failure = error }
+        return true
+      }
+    }
+    guard let failure else { return }
+    throw ArchiveError(.unreadable, "\(failure). If the storage is sound otherwise, run 'quartet backup create --base'")
   }
 
   /// Opens this writer's newest series in the repository, and the one before it if that is the

@@ -161,7 +161,9 @@ package struct LabelledFile {
     } catch let error as ArchiveError {
       throw error
     } catch let error as StorageError {
-      throw ArchiveError(.damaged, "'\(path)' cannot be read: \(error.systemText)")
+      var failure = ArchiveError(.damaged, "'\(path)' cannot be read: \(error.systemText)")
+      failure.isReadFailure = !error.isMissing
+      throw failure
     } catch {
       throw damaged
     }

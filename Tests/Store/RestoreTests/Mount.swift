@@ -8,6 +8,8 @@ final class Mount: Files {
     var disk = MemoryFiles()
     /// The folders whose paths end so cannot be listed.
     var unreadable: [String] = []
+    /// The files whose paths end so are listed, but cannot be read.
+    var failingFiles: [String] = []
     var writeFault: WriteFault?
     var opened = 0
   }
@@ -23,6 +25,8 @@ final class Mount: Files {
   var disk: MemoryFiles { state.withLock { $0.disk } }
 
   func open(_ path: String, _ mode: FileMode, use: FileUse) throws(StorageError) -> any File {
+    let fails = mode == .readOnly && state.withLock { $0.failingFiles.contains(where: path.hasSuffix) }
+    if fails { throw .io(code: 5, what: "open") }
     let file = try disk.open(path, mode, use: use)
     state.withLock { $0.opened += 1 }
     guard mode == .create, let fault = state.withLock({ $0.writeFault }) else { return file }

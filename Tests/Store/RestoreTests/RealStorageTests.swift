@@ -133,6 +133,31 @@ struct RealStorageTests {
     #expect(node.writer?.memory.lossNoticed == nil)
   }
 
+  @Test("Storage that lists its files but cannot read them has lost nothing", arguments: [false, true])
+  func outage(restarts: Bool) throws {
+    let node = try Bench.Node("wales-1", bench)
+    try bench.write(.put("before"), on: node)
+    node.backUp()
+    bench.mount.state.withLock { $0.failingFiles = [""] }
+    if restarts { node.restart() }
+    try bench.write(.put("during"), on: node)
+    node.backUp()
+    #expect(node.problem.contains("cannot be read") && bench.rowFiles.count == 1)
+
+    bench.mount.state.withLock { $0.failingFiles = [] }
+    node.backUp()
+    #expect(node.problem.isEmpty && node.writer?.memory.lossNoticed == nil && bench.rowFiles.count == 2)
+
+    // If a file stays unreadable, a new full copy gets past it.
+    let last = try #require(bench.rowFiles.last?.split(separator: "/").last)
+    bench.mount.state.withLock { $0.failingFiles = [String(last)] }
+    node.backUp()
+    #expect(node.problem.contains("--base"))
+    try bench.write(.put("after"), on: node)
+    node.backUp(.wanted)
+    #expect(try node.problem.isEmpty && bench.restore().report.revision == node.revision)
+  }
+
   @Test("A file that the storage has not kept does not count", arguments: Mount.WriteFault.allCases)
   func notKept(_ fault: Mount.WriteFault) throws {
     try save("a")
