@@ -110,6 +110,10 @@ public struct CallFailure: Error, Hashable, Sendable {
   package var isUndone = false
   /// Why the one node that the call was for took no connection. It is nil if that node may only be slow.
   package var turnedAway: String?
+  /// Client and nodes do not accept each other's certificates, so no grant would help.
+  package var isOfCertificates = false
+  /// The nodes that answer belong to another cluster than the one that this client has worked with.
+  package var isOfOtherCluster = false
   public init(code: FailureCode, outcome: Outcome, message: String, node: String = "") {
     self.code = code
     self.outcome = outcome

@@ -14,11 +14,29 @@ extension ClientMachine {
     let known = nodes.filter { !$0.isRetired }
     guard known.allSatisfy({ $0.failures > 0 }), known.count(where: \.wasRefused) * 2 > known.count else { return }
     for id in calls.keys.sorted() where id.rawValue < Self.ownCalls {
-      var target = nodes[node]
+      // Always the same node, so that a log can recognise repeats.
+      var target = known.first(where: \.wasRefused) ?? nodes[node]
       if case .ask(_, .address(let address))? = calls[id]?.body {
         target = known.first { $0.address == address } ?? target
       }
-      end(id, .unauthorised, "no connection to \(target.address): \(target.problem)", at: now, into: &effects)
+      guard let outcome = calls[id]?.outcome else { continue }
+      var failure = CallFailure(
+        code: .unauthorised, outcome: outcome, message: "no connection to \(target.address): \(target.problem)")
+      failure.isOfCertificates = true
+      finish(id, failure, at: now, into: &effects)
+    }
+  }
+
+  /// Completes the failure of a call that ran out of time with a cause that waiting does not mend.
+  func addLastingCause(to failure: inout CallFailure) {
+    let isConnected = nodes.contains(where: \.isUsable)
+    if !isConnected, let other = nodes.first(where: { $0.isForeign && $0.state == .ready }) {
+      failure.isOfOtherCluster = true
+      failure.message +=
+        ". The cluster id has changed from \(cluster) to \(other.cluster): after a restore, restart this program"
+    } else if isConnected, let refusing = nodes.first(where: { $0.wasRefused && $0.state != .ready && !$0.isRetired }) {
+      // Connections outlast a certificate, so during a rolling restart only some of the nodes refuse it.
+      failure.message += "; no connection to \(refusing.address): \(refusing.problem)"
     }
   }
 }

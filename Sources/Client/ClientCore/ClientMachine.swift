@@ -129,6 +129,7 @@ public struct ClientMachine: Sendable {
       var failure = CallFailure(
         code: .deadlineExceeded, outcome: call.outcome, message: "no answer within \(call.timeout)\(last)")
       if let node = wantedNode(of: call), nodes[node].isTurningAway { failure.turnedAway = nodes[node].problem }
+      if wantedNode(of: call) == nil { addLastingCause(to: &failure) }
       finish(id, failure, at: now, into: &effects)
     case .retry(let id):
       guard case .backingOff? = calls[id]?.place else { return }
@@ -170,7 +171,9 @@ public struct ClientMachine: Sendable {
       guard let slot = call.slot, let teller = routes[slot].leaderlessAt else { return "no node answered" }
       return "\(teller) knows no leader of '\(routes[slot].keyspace)': it may be cut off from the majority"
     }
-    let reasons = nodes.filter { !$0.isRetired }.prefix(4).map { node in
+    // A refused certificate must not be among the reasons that are left out.
+    let known = nodes.filter { !$0.isRetired }
+    let reasons = (known.filter(\.wasRefused) + known.filter { !$0.wasRefused }).prefix(4).map { node in
       "\(node.name.isEmpty ? node.address : node.name): \(node.isForeign ? "another cluster" : node.problem)"
     }
     return "no node can be reached (\(reasons.joined(separator: "; ")))"

@@ -44,6 +44,12 @@ package struct ControlEditor {
 
   static let conflict = "conflict"
 
+  /// The cluster's feature level.
+  package func level() async throws -> UInt16 {
+    if let level = rows.level { return level }
+    return try Genesis(decoding: try await client.identity(ofLeaderOf: ControlKey.keyspace).genesis).featureLevel
+  }
+
   /// Waits a second at most until the members follow the rows of `revision`, and returns those that do not.
   package func nodesBehind(_ revision: Revision) async throws -> [String] {
     try await ClusterView.stragglers(among: try await client.cluster().nodes.map { ClusterFile.Node($0) }, client) {

@@ -19,6 +19,7 @@ final class ClientLoop: ReactorHandler {
   private let credentials: TLSCredentials?
   /// Whether this client looks for renewed files itself.
   private let reloads: Bool
+  private var renewals: RenewalNotices?
   private var machine: ClientMachine
   private var waiters: [CallID: Waiter] = [:]
   private var links: [ConnectionID: LinkID] = [:]
@@ -40,6 +41,7 @@ final class ClientLoop: ReactorHandler {
   ) {
     self.credentials = credentials
     self.reloads = reloads
+    if reloads, let credentials { renewals = RenewalNotices(credentials) }
     self.reactor = reactor
     self.mailbox = mailbox
     self.machine = machine
@@ -56,7 +58,11 @@ final class ClientLoop: ReactorHandler {
   }
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) {
-    guard let link = links[connection] else { return bytes.removeAll() }
+    guard let link = links[connection] else {
+      bytes.removeAll()
+      renewals?.received(on: connection, reactor)
+      return
+    }
     do {
       while let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
         events.append(.received(link, try ClientReply(decoding: payload)))
@@ -85,6 +91,7 @@ final class ClientLoop: ReactorHandler {
   }
 
   private func forget(_ connection: ConnectionID, _ reason: String, isRefusal: Bool = false) {
+    renewals?.closed(connection)
     guard let link = links.removeValue(forKey: connection) else { return }
     connections[link] = nil
     if isRefusal { refusals.append((link, reason)) } else { events.append(.closed(link, reason: reason)) }
@@ -115,7 +122,8 @@ final class ClientLoop: ReactorHandler {
     }
     messages.removeAll(keepingCapacity: true)
     carryOut()
-    return machine.deadline
+    renewals?.check(reactor, at: now)
+    return min(machine.deadline, renewals?.nextCheck ?? .never)
   }
 
   private func carryOut() {
@@ -126,6 +134,7 @@ final class ClientLoop: ReactorHandler {
       case .disconnect(let link):
         if let connection = connections.removeValue(forKey: link) {
           links[connection] = nil
+          renewals?.closed(connection)
           reactor.close(connection, afterFlush: true)
         }
       case .send(let link, let request):
@@ -160,7 +169,11 @@ final class ClientLoop: ReactorHandler {
       if reloads { _ = try? credentials?.reload() }
       var connection = reactor.connect(
         to: address, options: Self.options.loopbackOnly(if: credentials == nil), tls: credentials.map { TLSOptions($0) })
-      if let leader { connection = connect(to: leader, through: connection) }
+      if let leader {
+        connection = connect(to: leader, through: connection)
+      } else {
+        renewals?.opened(connection, to: address)
+      }
       links[connection] = link
       connections[link] = connection
     } catch {

@@ -33,6 +33,13 @@ extension QuartetClient {
     return status
   }
 
+  /// The identity of the keyspace's leader, which has the genesis record.
+  package func identity(ofLeaderOf keyspace: String) async throws(QuartetError) -> NodeIdentity {
+    let reply = try await perform(Call(.ask(.identity, of: .leader(keyspace))))
+    guard case .identity(let identity) = reply.body else { throw .unexpected(reply) }
+    return identity
+  }
+
   /// Makes a node write its backups now. Its status tells when they are written.
   package func hurryBackup(at address: String, wantsBase: Bool) async throws(QuartetError) {
     let reply = try await perform(Call(.ask(.backup(wantsBase: wantsBase), of: .address(address))))

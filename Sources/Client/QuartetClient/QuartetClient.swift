@@ -29,8 +29,8 @@ public final class QuartetClient: Sendable {
     public var sessionTimeToLive: Interval
     /// Writes of one keyspace that may wait for a place in the session's window; one more is refused as `overloaded`.
     public var queueMax: Int
-    /// The client's certificate; by default what the environment names. The files are read again for each new connection, so
-    /// they can be renewed. nil: plaintext, to loopback addresses alone.
+    /// The client's certificate; by default what the environment names. The files are read again for each new connection,
+    /// and each second once they are due, so they can be renewed. nil: plaintext, to loopback addresses alone.
     public var tls: TLSFiles?
 
     public init(

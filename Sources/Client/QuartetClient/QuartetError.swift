@@ -93,6 +93,10 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
   public var revision: Revision?
   /// Why the one node that the call was for took no connection. It is nil if that node may only be slow.
   package var turnedAway: String?
+  /// Client and nodes do not accept each other's certificates, so no grant would help.
+  package var isOfCertificates = false
+  /// The nodes that answer belong to another cluster than the one that this client has worked with.
+  package var isOfOtherCluster = false
 
   public init(code: Code, outcome: Outcome, message: String, node: String? = nil, revision: Revision? = nil) {
     self.code = code
@@ -111,6 +115,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
       code: failure.isUndone ? .undone : Code(failure.code), outcome: failure.outcome, message: failure.message,
       node: failure.node.isEmpty ? nil : failure.node)
     turnedAway = failure.turnedAway
+    isOfCertificates = failure.isOfCertificates
+    isOfOtherCluster = failure.isOfOtherCluster
   }
 
   init(_ invalid: CommandInvalid) {

@@ -17,6 +17,8 @@ public final class HTTPServer: Sendable {
   public struct TLS: Sendable {
     let options: TLSOptions
     let failed: @Sendable (Address, TLSError) -> Void
+    /// Told of each certificate that a client shows, on the server's thread.
+    package var shown: @Sendable (TLSIdentity) -> Void = { _ in }
 
     /// - Parameter failed: told of each connection on which TLS fails, on the server's thread.
     public init(_ credentials: TLSCredentials, failed: @escaping @Sendable (Address, TLSError) -> Void) {

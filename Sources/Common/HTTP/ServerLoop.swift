@@ -71,6 +71,7 @@ final class ServerLoop: ReactorHandler {
   // MARK: - What the reactor tells
 
   func accepted(_ id: ConnectionID, on listener: ListenerID, from peer: Address) {
+    if let identity = reactor.identity(of: id) { tls?.shown(identity) }
     if connections.count >= limits.connectionsMax { closeIdlest() }
     guard connections.count < limits.connectionsMax, stopsAt == nil else {
       if reactor.connectionCount <= connections.count + Self.refusedMax {

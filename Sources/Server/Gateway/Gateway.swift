@@ -1,7 +1,7 @@
 import QuartetBase
 public import QuartetHTTP
 import QuartetJSON
-import QuartetNetwork
+package import QuartetNetwork
 public import QuartetClient
 import QuartetRights
 public import QuartetWire
@@ -19,6 +19,9 @@ public import QuartetWire
 /// than ``GatewayLimits/rangeBytesMax`` bytes; one with a limit ends there and says `more`. Ranges within a transaction
 /// are linearizable, whatever `serializable` says.
 public final class Gateway: Sendable {
+  /// Returns the callers whose certificates the node watches.
+  package typealias CallerCertificates = @Sendable () -> [SeenCertificates.Holder]
+
   private let stores: any Stores
   private let node: String
   /// The keyspace of a plain `/v3`.
@@ -31,6 +34,7 @@ public final class Gateway: Sendable {
   private let tls: (@Sendable () -> TLSState)?
   private let noteRefusal: @Sendable (String) -> Void
   private let refusals: GatewayRefusals
+  private let certificates: CallerCertificates
   private let metrics = HTTPMetrics()
 
   /// - Parameters:
@@ -68,18 +72,21 @@ public final class Gateway: Sendable {
   package convenience init(
     client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
     noteRefusal: @escaping @Sendable (String) -> Void, refusals: GatewayRefusals, etcdKeyspace: String?,
+    certificates: @escaping CallerCertificates,
     status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
   ) {
     self.init(
       stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls,
-      noteRefusal: noteRefusal, refusals: refusals, etcdKeyspace: etcdKeyspace)
+      noteRefusal: noteRefusal, refusals: refusals, etcdKeyspace: etcdKeyspace, certificates: certificates)
   }
 
   init(
     stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
     tls: (@Sendable () -> TLSState)? = nil, noteRefusal: @escaping @Sendable (String) -> Void = { _ in },
-    refusals: GatewayRefusals = GatewayRefusals(), etcdKeyspace: String? = nil
+    refusals: GatewayRefusals = GatewayRefusals(), etcdKeyspace: String? = nil,
+    certificates: @escaping CallerCertificates = { [] }
   ) {
+    self.certificates = certificates
     self.etcdKeyspace = etcdKeyspace
     self.noteRefusal = noteRefusal
     self.refusals = refusals
@@ -346,7 +353,10 @@ public final class Gateway: Sendable {
         "certificate_expiry_timestamp_seconds", .gauge, "When the node's certificate, its authority or its root expires.",
         expiry.milliseconds / 1_000)
     }
-    if let first = tls?().rules.tokenExpiries.first {
+    let now = Clock.wall()
+    text.write(expiriesOf: certificates(), at: now)
+    let tokens = tls?().rules.lastSecrets ?? []
+    if let first = tokens.first(where: { !Validity(from: $0.issued ?? .zero, until: $0.expires).isShortAndYoung(at: now) }) {
       text.single(
         "token_expiry_timestamp_seconds", .gauge, "When the first token expires.", first.expires.milliseconds / 1_000)
     }

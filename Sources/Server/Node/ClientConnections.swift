@@ -27,6 +27,7 @@ struct ClientConnections {
   private static let rests: ClosedRange<Interval> = .milliseconds(20)...(.milliseconds(500))
 
   var count: Int { byConnection.count }
+  var names: some Sequence<Principal> { countsByName.keys }
   func count(of name: Principal) -> Int { countsByName[name] ?? 0 }
 
   mutating func accepted(_ connection: ConnectionID) {

@@ -12,7 +12,10 @@ extension NodeLoop {
   func answerOwn(_ token: ClientToken, _ body: ClientRequest.Body, at now: Moment) {
     switch body {
     case .hello(let hello): greet(token, hello)
-    case .status: answer(token, .status(status(at: now)))
+    case .status:
+      var status = status(at: now)
+      status.detail?.facts?.certificates = certificateReport(for: token)
+      answer(token, .status(status))
     case .identity: answer(token, .identity(identity))
     case .genesis(let bytes): found(token, bytes)
     default: preconditionFailure("a request for the replicas")

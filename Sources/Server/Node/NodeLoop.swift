@@ -50,6 +50,7 @@ final class NodeLoop: ReactorHandler {
   /// The revision of the control rows that handshakes are checked against.
   var certificatesAsOf = Revision.zero
   private var shownKeys = ShownKeys()
+  var connectedNoted = Moment.zero
   /// It is nil without `[backup]`.
   var backups: BackupWork?
   var shortagesLogged = Moment.zero
@@ -94,7 +95,10 @@ final class NodeLoop: ReactorHandler {
   // MARK: Connections
 
   func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
-    if let identity = reactor.identity(of: connection) { shownKeys.note(identity) }
+    if let identity = reactor.identity(of: connection) {
+      shownKeys.note(identity)
+      context.tls?.seen.note(identity, at: Clock.wall())
+    }
     if listener == peers.listener {
       peers.accepted(connection)
     } else {

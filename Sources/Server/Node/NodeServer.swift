@@ -271,10 +271,13 @@ public final class NodeServer: Sendable {
       let mailbox = mailbox
       let state = context.tls.map { tls -> @Sendable () -> Gateway.TLSState in { tls.gatewayState } }
       let refused: @Sendable (String) -> Void = { [tls = context.tls] in tls?.noteRefusal($0) }
+      let certificates: Gateway.CallerCertificates = { [tls = context.tls] in
+        tls.map { $0.seen.callers(at: Clock.wall(), revocations: $0.credentials.revocations) } ?? []
+      }
       let gateway = Gateway(
         client: client, node: configuration.node.id.name, tls: state, noteRefusal: refused,
         refusals: context.tls?.gatewayRefusals ?? GatewayRefusals(),
-        etcdKeyspace: configuration.service.etcdKeyspace?.description
+        etcdKeyspace: configuration.service.etcdKeyspace?.description, certificates: certificates
       ) { answer in
         mailbox.put(.status(StatusQuestion(answer: answer)))
       }
@@ -286,7 +289,9 @@ public final class NodeServer: Sendable {
       limits.connectionsMax = min(limits.connectionsMax, configuration.service.maxConnections)
       let text = configuration.node.httpAddress
       let tls = context.tls.map { [log = context.log] tls in
-        HTTPServer.TLS(tls.credentials) { log.failure("an HTTP connection from", $0, $1) }
+        var options = HTTPServer.TLS(tls.credentials) { log.failure("an HTTP connection from", $0, $1) }
+        options.shown = { tls.seen.note($0, at: Clock.wall()) }
+        return options
       }
       let address = try Address(parsing: text)
       let server = HTTPServer(

@@ -29,13 +29,14 @@ package final class FHIRServer: Sendable {
     package init(address: Address) { self.address = address }
 
     /// All that the server shows to nodes and callers, with their authorities.
-    package var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
+    var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
   }
 
   private struct Running {
     let server: HTTPServer
     let refreshing: Task<Void, Never>?
     let watchingRoom: Task<Void, Never>
+    let watchingCluster: Task<Void, Never>
     let recording: Task<Void, Never>
   }
 
@@ -47,6 +48,7 @@ package final class FHIRServer: Sendable {
   private let settings: Settings
   private let cluster: GuardedStore
   private let callers: Callers?
+  private let restores: RestoreWatch
   private let board: Board
   private let oversight: Oversight
   private let troubles: StoreTroubles
@@ -70,6 +72,7 @@ package final class FHIRServer: Sendable {
     let store = EncounterStore(client, secrets: settings.indexKeys)
     cluster = store.erased
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
+    restores = RestoreWatch(client)
     self.lackOfRoom = lackOfRoom
     oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name, report: log)
     troubles = StoreTroubles(cluster: cluster)
@@ -86,17 +89,22 @@ package final class FHIRServer: Sendable {
     limits.unfinishedBytesMax = Self.unfinishedBytesMax
     limits.unfinishedOfCaller.bytes = Self.unfinishedBytesMax / 16
     limits.stopTimeout = .seconds(2)
+    var tls = settings.https.map { HTTPServer.TLS($0) { _, _ in } }
+    tls?.shown = { [callers] in callers?.note($0) }
     let server = HTTPServer(
-      address: settings.address, limits: limits, tls: settings.https.map { HTTPServer.TLS($0) { _, _ in } },
+      address: settings.address, limits: limits, tls: tls,
       proving: callers?.name(of:), refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
     let address = try server.start()
     let refreshing = callers.map { callers in Task { await keepRefreshing(callers) } }
     let watchingRoom = Task { await keepWatchingRoom() }
+    let watchingCluster = Task { await restores.keepWatching(log: log) }
     let recording = Task {
       await oversight.log.keepWriting { [log] in log("reads in \($0) cannot be recorded now: \($1.message)") }
     }
     running.withLock {
-      $0 = Running(server: server, refreshing: refreshing, watchingRoom: watchingRoom, recording: recording)
+      $0 = Running(
+        server: server, refreshing: refreshing, watchingRoom: watchingRoom, watchingCluster: watchingCluster,
+        recording: recording)
     }
     return address
   }
@@ -105,6 +113,7 @@ package final class FHIRServer: Sendable {
     guard let running = running.withLock({ $0.take() }) else { return }
     running.refreshing?.cancel()
     running.watchingRoom.cancel()
+    running.watchingCluster.cancel()
     board.close()
     running.server.stop()
     running.recording.cancel()
@@ -115,6 +124,24 @@ package final class FHIRServer: Sendable {
     do { try await oversight.log.flush(timeout: .seconds(2)) } catch {
       log("\(oversight.log.waitingCount) reads may not be on record: \(error.message)")
     }
+  }
+
+  /// Goes on with the keys of a changed key file.
+  ///
+  /// - Throws: why the old keys stay. The text follows the file's name.
+  package func adopt(_ keys: IndexKeys) async throws(KeyFileError) {
+    try await cluster.adopt(keys, timeout: .seconds(1))
+  }
+
+  /// Says which of this server's certificates are due, and in one more line which of its callers'.
+  package var expiryWarnings: [String] {
+    let now = Clock.wall()
+    let own = settings.certificates.compactMap { certificate in
+      certificate.validity.warning(at: now).map { "\(certificate.title) \($0): renew it" }
+    }
+    let due = (callers?.certificates(at: now) ?? []).compactMap { $0.warning(at: now) }
+    guard let summary = Validity.summary(of: due) else { return own }
+    return own + ["\(summary): see 'A caller must renew its certificate' in RECOVERY.md"]
   }
 
   private func keepRefreshing(_ callers: Callers) async {
@@ -174,7 +201,8 @@ package final class FHIRServer: Sendable {
     }
     let base = try settings.address(seenBy: request) + "/fhir/R4"
     func call() throws -> Call {
-      Call(
+      if let problem = restores.problem { throw problem }
+      return Call(
         request: request, pass: try callers?.admit(request), base: base, cluster: cluster,
         timeout: settings.timeout, oversight: oversight)
     }
@@ -232,12 +260,19 @@ package final class FHIRServer: Sendable {
   }
 
   private func readiness() async -> HTTPResponse {
+    var response: HTTPResponse
     do {
-      if let problem = callers?.problem { throw problem }
-      return try await troubles.readiness()
+      if let problem = restores.problem ?? callers?.problem { throw problem }
+      response = try await troubles.readiness()
     } catch {
-      return .text(.serviceUnavailable, "not ready: \(Problem(error).message)\n")
+      response = .text(.serviceUnavailable, "not ready: \(Problem(error).message)\n")
     }
+    // Open connections still work, and all servers may expire together, so this alone takes none out of use.
+    for certificate in settings.certificates {
+      guard let problem = certificate.validity.problem(at: Clock.wall()) else { continue }
+      response.body += "new connections fail: \(certificate.title) \(problem)\n".utf8
+    }
+    return response
   }
 
   private func metrics() -> HTTPResponse {
@@ -258,6 +293,8 @@ package final class FHIRServer: Sendable {
         "certificate_expiry_timestamp_seconds", .gauge, "When the first of the server's certificates expires.",
         expiry / 1_000)
     }
+    let now = Clock.wall()
+    text.write(expiriesOf: callers?.certificates(at: now) ?? [], at: now)
     return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))
   }
 }

@@ -55,7 +55,7 @@ struct Problem: Error, Sendable {
       (rule, outcome) = (error.rule, error.outcome)
       if error.code == .unauthorised {
         code = "unavailable"
-        message = "the cluster refuses this server's own certificate, which needs the role serve: \(error.message)"
+        message = "the cluster refuses this server, which needs a valid certificate with role serve: \(error.message)"
       }
     default:
       self.init(.internalServerError, "internal", "the server failed with \(type(of: error))")

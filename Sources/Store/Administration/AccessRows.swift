@@ -66,12 +66,14 @@ extension AccessRules.Token {
         Principal($0).flatMap { $0.kind == .token ? $0 : nil }
       },
       roles: try reader.roleNames(), expires: WallTime(milliseconds: try reader.milliseconds("expires_ms")))
+    // Older programs accept the row whatever this field holds, and all nodes must agree.
+    issued = (try? reader.milliseconds("issued_ms")).map { WallTime(milliseconds: $0) }
   }
 
   var json: JSONValue {
-    [
+    .object(present: [
       "name": .string(principal.description), "roles": .array(roles.map { .string($0) }),
-      "expires_ms": .integer(expires.milliseconds),
-    ]
+      "expires_ms": .integer(expires.milliseconds), "issued_ms": issued.map { .integer($0.milliseconds) },
+    ])
   }
 }

@@ -14,6 +14,8 @@ public struct AccessRules: Hashable, Sendable {
     public var principal: Principal
     public var roles: [String]
     public var expires: WallTime
+    /// When the secret was made. It is nil if that was below feature level 4.
+    package var issued: WallTime?
 
     public init(principal: Principal, roles: [String], expires: WallTime) {
       self.principal = principal
@@ -69,12 +71,20 @@ public struct AccessRules: Hashable, Sendable {
     self.tokens = tokens
   }
 
-  /// When each token's last secret expires, the soonest first. A renewed token has several secrets.
-  package var tokenExpiries: [(token: Principal, expires: WallTime)] {
-    let last = Dictionary(tokens.values.map { ($0.principal, $0.expires.milliseconds) }, uniquingKeysWith: max)
-    return last.sorted { ($0.value, $0.key.description) < ($1.value, $1.key.description) }.map {
-      ($0.key, WallTime(milliseconds: $0.value))
+  /// The secret of each token that lasts longest, the soonest to expire first. A renewed token has several secrets.
+  package var lastSecrets: [Token] {
+    let last = Dictionary(tokens.values.map { ($0.principal, $0) }) {
+      $0.expires.milliseconds < $1.expires.milliseconds ? $1 : $0
     }
+    return last.values.sorted {
+      ($0.expires.milliseconds, $0.principal.description) < ($1.expires.milliseconds, $1.principal.description)
+    }
+  }
+
+  /// Whether the caller may list everybody's tokens and certificates. It must be able to read all of `system`.
+  package func maySeeCredentials(_ caller: Caller) -> Bool {
+    let everything = Act.read(.range(RangeQuery(range: .all)))
+    return caller.principal.kind != .node && refusal(of: everything, in: Self.system, by: caller) == nil
   }
 
   public mutating func dropTokens(ofSupplier label: String) {

@@ -114,6 +114,7 @@ extension ClientReply {
     switch body {
     case .status(var status):
       status.detail?.facts?.callers = nil
+      status.detail?.facts?.certificates = nil
       reply.body = .status(status)
     case .failed(var failure):
       failure.isOverRate = false

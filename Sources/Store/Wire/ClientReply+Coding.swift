@@ -4,7 +4,7 @@ import QuartetModel
 /// | bytes | what |
 /// |---|---|
 /// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed, 10 changes, 11 cut |
-/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, or 3 or 4 for a status with facts |
+/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, or 3 to 5 for a status with facts |
 /// | 8 | number of the request |
 /// | … | header: keyspace, revision (8), node, nation, cluster (16), term (8) |
 /// | … | ``fullVersion``: the cluster's time (optional, 8) |
@@ -12,6 +12,7 @@ import QuartetModel
 /// | … | ``fullVersion`` of a status: its detail (optional) |
 /// | … | version 3: the same, and then the facts |
 /// | … | version 4: the same, and then the callers (a list) |
+/// | … | version 5: the same, and then the certificates |
 extension ClientReply: WireForm {
   /// Without anything that protocol 2 adds.
   public static let version: UInt16 = 1
@@ -20,12 +21,14 @@ extension ClientReply: WireForm {
 
   fileprivate static let factsVersion: UInt16 = 3
   fileprivate static let callersVersion: UInt16 = 4
+  fileprivate static let certificatesVersion: UInt16 = 5
 
   /// The lowest version that holds all of this reply.
   private var versionNeeded: UInt16 {
     if case .status(let status) = body, let detail = status.detail {
       guard let facts = detail.facts else { return Self.fullVersion }
-      return facts.callers == nil ? Self.factsVersion : Self.callersVersion
+      guard facts.callers != nil else { return Self.factsVersion }
+      return facts.certificates == nil ? Self.callersVersion : Self.certificatesVersion
     }
     return header.time == nil ? Self.version : Self.fullVersion
   }
@@ -55,6 +58,7 @@ extension ClientReply: WireForm {
         status.detail?.write(to: &writer)
         status.detail?.facts?.write(to: &writer)
         if let callers = status.detail?.facts?.callers { writer.list(callers) }
+        if version >= Self.certificatesVersion { status.detail?.facts?.certificates?.write(to: &writer) }
       }
     case .identity(let identity): identity.write(to: &writer)
     case .done: break
@@ -74,7 +78,7 @@ extension ClientReply: WireForm {
     var reader = ByteReader(bytes)
     let tag = try reader.u8("reply kind")
     let version = try reader.u16("reply version")
-    guard (Self.version...Self.callersVersion).contains(version) else { throw .unknownVersion(version) }
+    guard (Self.version...Self.certificatesVersion).contains(version) else { throw .unknownVersion(version) }
     number = try reader.u64("reply number")
     header = try ReplyHeader(from: &reader)
     if version >= Self.fullVersion, try reader.bool("whether the reply has a time") {
@@ -121,6 +125,9 @@ extension ClientReply.Body {
         if version >= ClientReply.callersVersion {
           let limit = 2 * Bounds.groupsMax * CallerUse.namesMax
           detail.facts?.callers = try reader.list("status' callers", limit: limit, each: CallerUse.byteCountMin)
+        }
+        if version >= ClientReply.certificatesVersion {
+          detail.facts?.certificates = try CertificateReport(from: &reader)
         }
         status.detail = detail
       }

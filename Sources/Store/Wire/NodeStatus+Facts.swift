@@ -23,6 +23,8 @@ extension NodeStatus {
     package var restored: [Restoration.Start] = []
     /// Who uses how much. It is nil from a node of protocol 3.
     package var callers: [CallerUse]?
+    /// Only callers of protocol 5 that may see credentials get it, and only from a node with TLS.
+    package var certificates: CertificateReport?
 
     package init() {}
   }

@@ -8,6 +8,7 @@ package struct AccessChange {
   private let rows: ControlRows
 
   private static let overlapLevel: UInt16 = 4
+  private static let issueTimeLevel: UInt16 = 4
 
   package init(_ rows: ControlRows) { self.rows = rows }
 
@@ -96,12 +97,14 @@ package struct AccessChange {
     throw .refused("the role \(name) is built in and cannot be changed: make one with another name")
   }
 
-  package func create(_ token: AccessRules.Token) throws(OperatingError) -> (secret: String, [ControlRows.Change]) {
+  package func create(_ token: AccessRules.Token, now: WallTime, level: UInt16)
+    throws(OperatingError) -> (secret: String, [ControlRows.Change])
+  {
     for name in token.roles { _ = try role(name) }
     guard !rows.tokens.values.contains(where: { $0.principal == token.principal }) else {
       throw .refused("there is a token \(token.principal): run 'quartet token renew', or choose another name")
     }
-    return try newSecret(of: token)
+    return try newSecret(of: token, now: now, level: level)
   }
 
   /// Gives a token a second secret. The earlier ones end by `overlapEnd`, and those that have expired are deleted.
@@ -117,7 +120,7 @@ package struct AccessChange {
     let earlier = try secrets(ofToken: name)
     var token = earlier[0].token
     token.expires = expires
-    var (secret, changes) = try newSecret(of: token)
+    var (secret, changes) = try newSecret(of: token, now: now, level: level)
     for (hash, old) in earlier {
       var old = old
       old.expires = WallTime(milliseconds: min(old.expires.milliseconds, overlapEnd.milliseconds))
@@ -132,7 +135,11 @@ package struct AccessChange {
   }
 
   /// The secret is 256 random bits. The row holds only its hash.
-  private func newSecret(of token: AccessRules.Token) throws(OperatingError) -> (String, [ControlRows.Change]) {
+  private func newSecret(of token: AccessRules.Token, now: WallTime, level: UInt16)
+    throws(OperatingError) -> (String, [ControlRows.Change])
+  {
+    var token = token
+    token.issued = level >= Self.issueTimeLevel ? now : nil
     guard rows.suppliers[token.principal.supplier]?.state != .isolated else {
       throw .refused("supplier \(token.principal.supplier) is isolated, so its tokens are refused")
     }

@@ -7,7 +7,7 @@ extension ClusterView {
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
-      + leaderWarnings + drainWarnings + accessWarnings
+      + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings
   }
 
   private var leaderWarnings: [String] {

@@ -1,6 +1,7 @@
 package import QuartetAdministration
 package import QuartetBase
 import QuartetModel
+package import QuartetNetwork
 package import QuartetTopology
 package import QuartetWire
 
@@ -43,6 +44,8 @@ package struct ClusterView: Sendable {
   package let rows: ControlRows
   /// The nodes that follow a leader and have a change of members that these rows lack.
   var dissenters: [String]
+  /// The dates of the asker's own certificate, its authorities and the root, if it wants to be warned of them.
+  package var ownChain: [Validity] = []
 
   package init(nodes all: [NodeAnswer]) {
     let answers = NodeAnswer.ofOneCluster(all)

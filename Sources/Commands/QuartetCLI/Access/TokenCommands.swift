@@ -37,10 +37,13 @@ enum TokenCommands {
 
   private static let list = CommandSpec(
     "list", "List the tokens, without their secrets", options: options,
-    examples: [.init("quartet token list", "With their roles, and when they expire.")],
+    examples: [.init("quartet token list", "With their roles, their expiry, and who created or renewed them.")],
     action: .asynchronous { invocation in
-      let rows = try await invocation.controlRows()
-      var table = TextTable(["TOKEN", "ROLES", "EXPIRES", "STATE"])
+      let (rows, issuers) = try await invocation.withClient { client, _ in
+        let editor = try await ControlEditor(client)
+        return (editor.rows, try await editor.tokenIssuers())
+      }
+      var table = TextTable(["TOKEN", "ROLES", "EXPIRES", "STATE", "ISSUER"])
       var list: [JSONValue] = []
       func order(_ token: AccessRules.Token) -> (String, Int64) {
         (token.principal.description, token.expires.milliseconds)
@@ -48,9 +51,11 @@ enum TokenCommands {
       for (hash, token) in rows.tokens.sorted(by: { order($0.value) < order($1.value) }) {
         let isExpired = token.expires.milliseconds <= Clock.wall().milliseconds
         let state = rows.access.tokens[hash] == nil ? "isolated" : isExpired ? "expired" : "valid"
-        table.add(["\(token.principal)", token.roles.joined(separator: " "), UTCText.time(token.expires), state])
+        let roles = token.roles.joined(separator: " ")
+        table.add(["\(token.principal)", roles, UTCText.time(token.expires), state, issuers[hash] ?? "-"])
         var one = json(token)
         one.setMember("state", to: .string(state))
+        one.setMember("issuer", to: issuers[hash].map { .string($0) } ?? .null)
         list.append(one)
       }
       return invocation.report(["tokens": .array(list)], list.isEmpty ? ["There is no token."] : table.lines)
@@ -95,10 +100,11 @@ enum TokenCommands {
     let roles = (invocation.text("--role") ?? "").split(separator: ",").map { invocation.role(String($0)) }
     guard !roles.isEmpty else { throw CommandFailure.usage("--role ROLES is needed; see 'quartet role list'") }
     let token = AccessRules.Token(principal: principal, roles: Set(roles).sorted(), expires: try expiry(invocation))
+    let level = try await featureLevel(invocation)
     var secret = ""
     _ = try await invocation.changeAccess { access in
       let changes: [ControlRows.Change]
-      (secret, changes) = try access.create(token)
+      (secret, changes) = try access.create(token, now: Clock.wall(), level: level)
       return changes
     }
     return report(token, secret, invocation)
@@ -108,7 +114,7 @@ enum TokenCommands {
     let (expires, now) = (try expiry(invocation), Clock.wall())
     let overlap = min(try invocation.interval("--overlap") ?? .seconds(7 * 86_400), lifeMax)
     let overlapEnd = WallTime(milliseconds: now.milliseconds + overlap.milliseconds)
-    let level = try await invocation.withClient { client, file in try await ClusterRecord(client, file).level }
+    let level = try await featureLevel(invocation)
     var renewed: (token: AccessRules.Token, secret: String, changes: [ControlRows.Change])?
     _ = try await invocation.changeAccess { access in
       renewed = try access.renewToken(
@@ -118,6 +124,10 @@ enum TokenCommands {
     guard let renewed else { throw CommandFailure.internal("the renewal has no result") }
     if !invocation.isJSON { invocation.console.say("The old secret ends by \(UTCText.time(overlapEnd)).") }
     return report(renewed.token, renewed.secret, invocation)
+  }
+
+  private static func featureLevel(_ invocation: Invocation) async throws -> UInt16 {
+    try await invocation.withClient { client, _ in try await ControlEditor(client).level() }
   }
 
   private static func expiry(_ invocation: Invocation) throws(CommandFailure) -> WallTime {

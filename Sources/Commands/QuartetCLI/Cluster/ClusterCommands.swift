@@ -16,8 +16,10 @@ enum ClusterCommands {
       .init("quartet cluster status --watch", "Leaders, lag and fault tolerance, every second."),
       .init("quartet cluster verify", "Recompute every digest on every node and compare."),
     ],
-    children: [StatusCommand.spec, CallersCommand.spec, VerifyCommand.spec, transfer, DrainCommand.spec, initialise]
-      + MembershipCommands.specs + SupplierCommands.specs)
+    children: [
+      StatusCommand.spec, CallersCommand.spec, CredentialsCommand.spec, VerifyCommand.spec, transfer, DrainCommand.spec,
+      initialise,
+    ] + MembershipCommands.specs + SupplierCommands.specs)
 
   private static let transfer = CommandSpec(
     "transfer", "Transfer the leadership of a keyspace",

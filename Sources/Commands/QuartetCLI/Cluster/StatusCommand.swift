@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetNetwork
 import QuartetOperating
 
 /// `quartet cluster status`. `ClusterView` judges the cluster, and this command shows the result.
@@ -30,7 +31,10 @@ enum StatusCommand {
     while true {
       // Read again each time: a node that was started again may have another address.
       let cluster = try invocation.findCluster().cluster
-      let view = await ClusterView.askUntilSure(client, cluster)
+      var view = await ClusterView.askUntilSure(client, cluster)
+      if let own = try? invocation.credentials()?.context {
+        view.ownChain = own.roots.holder(of: own.chain)?.chain.map(\.validity) ?? []
+      }
       if !invocation.has("--watch") {
         if invocation.isJSON { console.json(view.json) } else { console.write(view.text) }
         return view.exit

@@ -13,7 +13,8 @@ enum EncryptCommand {
       does not use it. Services keep running. If it is interrupted, run it again. It needs an administrator and \
       feature level 3.
 
-      First add the new key to the key file of every service, and restart them: one that lacks it stops working. \
+      First add the new key to the key file of every service: one that lacks it stops working. 'quartet serve' logs \
+      that it has reloaded the file, and other services need a restart. \
       Afterwards remove "clear" or the old key from the files. Earlier values stay in the history and on the disks. \
       cluster/ENCRYPTION.md has all the steps. Exit code 75 if rows could not be decrypted and were skipped.
       """,

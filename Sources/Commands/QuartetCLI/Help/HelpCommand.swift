@@ -119,6 +119,9 @@ enum HelpCommand {
       cluster callers   {"callers": [{"name", "keyspace", "used", "share", "refused", "met": […]}],
                         "untold": […]}; "used" and "share" have "bytes", "sessions", "leases",
                         "watchers" and "remembered", and a null quota ("share") is unlimited.
+      cluster credentials
+                        {"credentials": [{"name", "kind", "expires", "state", "issuer", "key_sha256", "last_seen"}],
+                        "nodes": [{"name", "since", "missing"}], "truncated": […]}; what is unknown is null.
       cluster isolate   {"state", "steps": […], "margin", "took_ms", "pause_ms", "nodes_unaware": […],
                         "nodes_lacking_entries": […], "keyspaces_without_writes": […], "changes_waiting": […]};
                         readmit and drill have those of them that apply.

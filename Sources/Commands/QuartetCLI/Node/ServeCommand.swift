@@ -14,7 +14,7 @@ enum ServeCommand {
     discussion: """
       FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board. The process stores \
       nothing on disk, and you can run several. Access log records wait in its memory until written. It has /livez, \
-      /readyz and /metrics. SIGTERM or Ctrl-C stops it.
+      /readyz and /metrics. It reloads its certificates and its key file every second. SIGTERM or Ctrl-C stops it.
 
       If the cluster has TLS, this process needs a service's certificate with the role serve. Callers then present a \
       certificate or a token, and their own roles apply. Off loopback it also needs --http-certificate and real index \
@@ -51,8 +51,6 @@ enum ServeCommand {
     return option
   }
 
-  private static let certificateCheckSeconds: UInt32 = 60
-
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let (found, console) = (try invocation.findCluster(), invocation.console)
     let own = try invocation.tlsFiles(for: found).map { try TLSCredentials($0) }
@@ -77,7 +75,6 @@ enum ServeCommand {
       try shown.show(certificate: certificate, key: key, trustingAs: own)
       settings.https = shown
     }
-    if let own { try watchCertificates(own, settings, invocation) }
     let options = QuartetClient.Options(
       name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
     let client = try QuartetClient(
@@ -91,6 +88,7 @@ enum ServeCommand {
       throw CommandFailure(
         .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Take another --listen")
     }
+    try ServerFiles(server, settings, invocation).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
       ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board")],
@@ -110,32 +108,6 @@ enum ServeCommand {
     // The task ends this wait, and so does a second Ctrl-C.
     _ = signals.wait()
     return .ok
-  }
-
-  /// Open connections outlast a certificate, so nothing else would notice its expiry or its renewal.
-  private static func watchCertificates(
-    _ own: TLSCredentials, _ settings: FHIRServer.Settings, _ invocation: Invocation
-  )
-    throws
-  {
-    _ = try WorkerThread(name: "certificate") {
-      var told: [String] = []
-      repeat {
-        var warnings: [String] = []
-        func attempt(_ reload: () throws -> Void) {
-          do { try reload() } catch { warnings.append("the certificate in use stays: \(error)") }
-        }
-        attempt { try own.reload() }
-        if let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
-          attempt { try settings.https?.show(certificate: certificate, key: key, trustingAs: own) }
-        }
-        warnings += settings.certificates.compactMap { certificate in
-          certificate.validity.warning(at: Clock.wall()).map { "warning: \(certificate.title) \($0): renew it" }
-        }
-        for warning in warnings where !told.contains(warning) { invocation.console.say(warning) }
-        told = warnings
-      } while sleep(certificateCheckSeconds) == 0
-    }
   }
 
   private static func settings(_ invocation: Invocation, hasTLS: Bool) throws(CommandFailure) -> FHIRServer.Settings {

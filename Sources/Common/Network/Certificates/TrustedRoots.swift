@@ -88,10 +88,18 @@ package final class TrustedRoots: @unchecked Sendable {
         code: X509_V_ERR_PERMITTED_VIOLATION,
         reason: "\(chain[0].title) is not from an authority that the root has limited to \(name.host)")
     }
-    return TLSIdentity(
-      name: name, keyHash: chain[0].keyHash, authorityHashes: chain.dropFirst().dropLast().map(\.keyHash),
-      expires: WallTime(milliseconds: chain.map(\.validity.until.milliseconds).min() ?? 0),
+    let parts = chain.map { TLSIdentity.Part(keyHash: $0.keyHash, validity: $0.validity) }
+    var identity = TLSIdentity(
+      name: name, keyHash: parts[0].keyHash, authorityHashes: parts.dropFirst().dropLast().map(\.keyHash),
+      expires: WallTime(milliseconds: parts.map(\.validity.until.milliseconds).min() ?? 0),
       isAdministrator: name.kind == .person && chain[chain.count - 2].certifiesAdministrators)
+    identity.chain = parts
+    return identity
+  }
+
+  /// What a handshake would learn from this chain, whatever its dates. It is nil if the chain would be refused.
+  package func holder(of chain: [Certificate]) -> TLSIdentity? {
+    try? Self.identity(of: try verify(chain, checksDates: false))
   }
 
   private static func refusal(of context: OpaquePointer) -> Refusal {

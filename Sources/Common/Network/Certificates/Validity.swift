@@ -38,4 +38,28 @@ package struct Validity: Hashable, Sendable {
     let left = days == 0 ? "less than a day" : days == 1 ? "1 day" : "\(days) days"
     return "expires in \(left), at \(UTCText.time(until))"
   }
+
+  /// It ends within 30 days only because it is short-lived. Metrics leave it out, or it would alert all its life.
+  package func isShortAndYoung(at now: WallTime) -> Bool {
+    until.milliseconds - now.milliseconds < Self.warningDays * Self.dayMilliseconds && warning(at: now) == nil
+  }
+
+  /// One line stands for all warnings, because credentials that were made together are due together.
+  package static func summary(of warnings: [String]) -> String? {
+    guard let first = warnings.first else { return nil }
+    return warnings.count > 1 ? "\(first), and \(warnings.count - 1) more within \(warningDays) days" : first
+  }
+
+  /// The warning about the first part of a holder's chain that is due. The root comes last in `chain`.
+  package static func warning(ofChain chain: [Validity], heldBy holder: String, at now: WallTime) -> String? {
+    let soonestFirst = chain.enumerated().sorted {
+      ($0.element.until.milliseconds, $0.offset) < ($1.element.until.milliseconds, $1.offset)
+    }
+    for (place, validity) in soonestFirst {
+      guard let warning = validity.warning(at: now) else { continue }
+      let part = place == 0 ? "certificate" : place == chain.count - 1 ? "root certificate" : "authority"
+      return "the \(part) of \(holder) \(warning)"
+    }
+    return nil
+  }
 }

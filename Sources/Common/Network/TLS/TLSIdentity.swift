@@ -11,6 +11,18 @@ public struct TLSIdentity: Hashable, Sendable {
   public let expires: WallTime
   /// A person under an authority that the root has made for administrators.
   public let isAdministrator: Bool
+  /// The certificate, its authorities and the root, in that order.
+  package var chain: [Part] = []
+
+  package struct Part: Hashable, Sendable {
+    package let keyHash: Digest
+    package let validity: Validity
+
+    package init(keyHash: Digest, validity: Validity) {
+      self.keyHash = keyHash
+      self.validity = validity
+    }
+  }
 
   package init(name: TLSName, keyHash: Digest, authorityHashes: [Digest], expires: WallTime, isAdministrator: Bool) {
     self.name = name

@@ -13,6 +13,7 @@ package final class KeyspaceCipher: Sendable {
   }
 
   private struct State {
+    var rows: RowCipher
     /// The place of the current form in the list. It is nil until the seal was seen, and it never goes back.
     var place: Int?
     /// It is nil if the keyspace has no seal.
@@ -24,16 +25,27 @@ package final class KeyspaceCipher: Sendable {
   /// It is more than ``RecentRows`` holds. A digest that is forgotten costs one more try.
   private static let generationMax: Int = 16_384
 
-  package let rows: RowCipher
-  private let state: Mutex<State> = Mutex(State())
+  private let state: Mutex<State>
 
-  package init(_ secrets: IndexKeys, of nation: Nation) { rows = RowCipher(secrets, of: nation) }
+  package init(_ secrets: IndexKeys, of nation: Nation) { state = Mutex(State(rows: RowCipher(secrets, of: nation))) }
+
+  package var rows: RowCipher { state.withLock { $0.rows } }
+
+  /// Takes another list of data keys. New values keep their form, so requests in flight are not affected.
+  func replace(_ rows: RowCipher) {
+    state.withLock { state in
+      state.place = state.place.flatMap { rows.keys.place(ofKeyID: state.rows.keys.forms[$0].keyID) }
+      // Without its form, the seal's digest must not let a write pass.
+      if state.place == nil { state.seal = nil }
+      state.rows = rows
+    }
+  }
 
   /// Whether the list has one form only, or the seal has told which one counts.
   var knowsSeal: Bool { !hasKeys || state.withLock { $0.place != nil } }
   var hasKeys: Bool { rows.keys.newestKeyID != nil }
   /// The id of the key of new values. It is zero if they stay in clear.
-  var currentKeyID: UInt32 { rows.keys.forms[state.withLock { $0.place } ?? 0].keyID }
+  var currentKeyID: UInt32 { state.withLock { $0.rows.keys.forms[$0.place ?? 0].keyID } }
 
   var hasUnopenedSeal: Bool { state.withLock { $0.seal?.plain == .zero } }
 
@@ -46,12 +58,15 @@ package final class KeyspaceCipher: Sendable {
   /// Takes the seal's row as it is stored, or nil if there is none.
   package func learn(seal stored: Value?) {
     guard hasKeys else { return }
-    let plain = stored.flatMap { try? rows.open($0, at: Keys.indexKeys) }
-    // Anybody can store a seal that does not open, so that one moves no desk to another key.
-    let place = stored.flatMap { plain == nil ? nil : rows.keys.place(ofKeyID: $0.isEncrypted ? $0.keyID : 0) } ?? 0
-    // The form comes first, so that no transaction has the new seal's digest and the old form.
-    advance(to: stored == nil && !rows.keys.acceptsClear ? rows.keys.count - 1 : place)
-    state.withLock { $0.seal = stored.map { Digests(plain: plain?.digest ?? .zero, stored: $0.digest) } }
+    // One lock covers it all, so that no transaction has the new seal's digest and the old form or list.
+    state.withLock { state in
+      let rows = state.rows
+      let plain = stored.flatMap { try? rows.open($0, at: Keys.indexKeys) }
+      // Anybody can store a seal that does not open, so that one moves no desk to another key.
+      let place = stored.flatMap { plain == nil ? nil : rows.keys.place(ofKeyID: $0.isEncrypted ? $0.keyID : 0) } ?? 0
+      state.place = max(state.place ?? 0, stored == nil && !rows.keys.acceptsClear ? rows.keys.count - 1 : place)
+      state.seal = stored.map { Digests(plain: plain?.digest ?? .zero, stored: $0.digest) }
+    }
   }
 
   /// Makes new values take this form of the list, unless they have a later one.
@@ -60,8 +75,11 @@ package final class KeyspaceCipher: Sendable {
   /// Returns the row's plain value.
   package func open(_ stored: Value, at key: Key) throws(RowCipher.Fault) -> Value {
     if key == Keys.indexKeys { learn(seal: stored) }
+    let rows = rows
     let plain = try rows.open(stored, at: key)
-    if hasKeys, RecentRows.keeps(key) { remember([(key, Digests(plain: plain.digest, stored: stored.digest))]) }
+    if rows.keys.newestKeyID != nil, RecentRows.keeps(key) {
+      remember([(key, Digests(plain: plain.digest, stored: stored.digest))])
+    }
     return plain
   }
 
@@ -69,8 +87,8 @@ package final class KeyspaceCipher: Sendable {
   package func encrypting(_ transaction: Transaction) -> Transaction {
     guard hasKeys else { return transaction }
     var sent = transaction
-    let form = state.withLock { state in
-      let form = rows.keys.forms[state.place ?? 0]
+    let (rows, form) = state.withLock { state in
+      let form = state.rows.keys.forms[state.place ?? 0]
       for place in sent.compares.indices {
         let key = sent.compares[place].key
         guard case .value(let digest) = sent.compares[place].target, RowCipher.covers(key) else { continue }
@@ -79,7 +97,7 @@ package final class KeyspaceCipher: Sendable {
         let otherwise = form.keyID == 0 ? digest : .zero
         sent.compares[place].target = .value(known.flatMap { $0.plain == digest ? $0.stored : nil } ?? otherwise)
       }
-      return form
+      return (state.rows, form)
     }
     var written: [(Key, Digests)] = []
     func encrypt(_ operation: Operation) -> Operation {

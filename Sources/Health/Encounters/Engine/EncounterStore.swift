@@ -2,6 +2,7 @@ public import QuartetBase
 import QuartetModel
 import QuartetNetwork
 public import QuartetClient
+import Synchronization
 
 /// What services work with: patients, encounters, dispatch, callbacks, bookings and prescriptions of four nations, over
 /// one keyspace each.
@@ -20,7 +21,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   private(set) var longRows: LongRows
   var damageReport: (@Sendable (DamagedRow) -> Void)?
 
-  package var secrets: IndexKeys { shared.secrets }
+  package var secrets: IndexKeys { shared.secrets.withLock { $0 } }
   var clock: @Sendable () -> Instant { shared.clock }
   var sealed: SealedKeyspaces { shared.sealed }
   var times: ClusterTimes { shared.times }
@@ -72,6 +73,12 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     EncryptedKeyspace(
       store: rawStore(of: nation), nation: nation, cipher: shared.ciphers[Int(nation.rawValue) - 1], report: damageReport,
       keepsBadRows: keepsBadRows)
+  }
+
+  /// Gives all copies of this store other data keys. The index keys must be the same.
+  func replace(_ secrets: IndexKeys) {
+    for nation in Nation.allCases { store(of: nation).cipher.replace(RowCipher(secrets, of: nation)) }
+    shared.secrets.withLock { $0 = secrets }
   }
 
   func rawStore(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }
@@ -282,7 +289,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 
 /// A store is copied at every step of a request, so what never differs between copies is behind one reference.
 private final class SharedByCopies: Sendable {
-  let secrets: IndexKeys
+  let secrets: Mutex<IndexKeys>
   let ciphers: [KeyspaceCipher]
   let clock: @Sendable () -> Instant
   let sealed = SealedKeyspaces()
@@ -291,7 +298,7 @@ private final class SharedByCopies: Sendable {
   let knownQueues = KnownQueues()
 
   init(_ secrets: IndexKeys, clock: @escaping @Sendable () -> Instant) {
-    self.secrets = secrets
+    self.secrets = Mutex(secrets)
     ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
     self.clock = clock
   }

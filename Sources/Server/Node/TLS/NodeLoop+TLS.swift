@@ -96,10 +96,23 @@ extension NodeLoop {
     return (refusal.code, refusal.message)
   }
 
+  /// The list is long, so it goes only to those who have a use for it.
+  func certificateReport(for token: ClientToken) -> CertificateReport? {
+    guard let tls = context.tls, clients.version(token.connection) >= 5,
+      let caller = clients.connection(token.connection).flatMap({ clients.caller($0) }),
+      replicas.controlView.access.maySeeCredentials(caller)
+    else { return nil }
+    return CertificateReport(tls.seen, revocations: replicas.controlView.revocations, at: Clock.wall())
+  }
+
   // MARK: Each turn
 
   func tendCertificates(at now: Moment) {
     guard context.tls != nil, record.genesis != nil else { return }
+    if now - connectedNoted >= .seconds(1) {
+      connectedNoted = now
+      context.tls?.seen.noteConnected(clients.names, at: Clock.wall())
+    }
     // A member's supplier can change while the view stays the same.
     if certificatesAsOf != replicas.controlRevision { expectCertificates() }
     if let revision = revocationWait?.revision, replicas.followsControl(through: revision) { endRevocationWait() }

@@ -10,6 +10,7 @@ import Synchronization
 final class NodeTLS: Sendable {
   let credentials: TLSCredentials
   let gatewayRefusals = GatewayRefusals()
+  let seen = SeenCertificates()
   private let principal: Principal
   private let log: NodeLog
   private let state: Mutex<State>
@@ -40,6 +41,13 @@ final class NodeTLS: Sendable {
     }
     principal = credentials.name.principal
     state = Mutex(State(chain: try Self.chain(of: credentials.context)))
+    noteOwnCertificate()
+  }
+
+  /// A node without peers makes no handshake that would show its renewal.
+  private func noteOwnCertificate() {
+    let context = credentials.context
+    if let own = context.roots.holder(of: context.chain) { seen.note(own, at: Clock.wall()) }
   }
 
   /// Dates do not keep a node from starting: its clock may not be set yet, and a renewal needs no restart.
@@ -55,6 +63,7 @@ final class NodeTLS: Sendable {
       if try credentials.reload() {
         let chain = try Self.chain(of: credentials.context)
         state.withLock { $0.chain = chain }
+        noteOwnCertificate()
         log.info("uses renewed TLS files, valid until \(UTCText.time(gatewayState.expires))")
       }
       state.withLock { $0.fault = nil }
@@ -74,14 +83,13 @@ final class NodeTLS: Sendable {
     return ofChain + [state.fault, Self.tokenWarning(state.rules, at: now)].compactMap(\.self)
   }
 
-  /// One line stands for all tokens, because those that were made together are due together.
   private static func tokenWarning(_ rules: AccessRules, at now: WallTime) -> String? {
-    let due = rules.tokenExpiries.compactMap { token, expires in
-      Validity(from: .zero, until: expires).warning(at: now).map { "the token \(token) \($0)" }
+    let due = rules.lastSecrets.compactMap { token in
+      Validity(from: token.issued ?? .zero, until: token.expires).warning(at: now).map {
+        "the token \(token.principal) \($0)"
+      }
     }
-    guard let first = due.first else { return nil }
-    let others = due.count > 1 ? ", and \(due.count - 1) more within 30 days" : ""
-    return "\(first)\(others): run 'quartet token renew' or 'quartet token revoke'"
+    return Validity.summary(of: due).map { "\($0): run 'quartet token renew' or 'quartet token revoke'" }
   }
 
   func noteRevocationsKnown() { state.withLock { $0.knowsRevocations = true } }

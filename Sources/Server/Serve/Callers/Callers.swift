@@ -34,6 +34,7 @@ final class Callers: Sendable {
 
   private let system: any KeyValueStore
   private let server: Principal
+  private let seen: SeenCertificates = SeenCertificates()
   private let known = Mutex<Result<Known, Problem>>(.failure(.unavailable("this server has not yet read who may call")))
 
   init(system: any KeyValueStore, server: Principal) {
@@ -46,6 +47,16 @@ final class Callers: Sendable {
 
   /// The labels of the suppliers that are isolated.
   var isolatedSuppliers: [String] { known.withLock { (try? $0.get().isolated) ?? [] } }
+
+  private var revocations: Revocations { known.withLock { (try? $0.get().revocations) ?? Revocations() } }
+
+  /// Handshakes here accept revoked certificates, and such a one must not hide its successor.
+  func note(_ identity: TLSIdentity) {
+    if identity.revocation(among: revocations) == nil { seen.note(identity, at: Clock.wall()) }
+  }
+
+  /// The callers whose certificates this server watches, the soonest to expire first.
+  func certificates(at now: WallTime) -> [SeenCertificates.Holder] { seen.callers(at: now, revocations: revocations) }
 
   /// Reads the control rows. Without a majority, a node's own rows count if they are no older than those read before.
   func refresh() async {
@@ -63,7 +74,8 @@ final class Callers: Sendable {
       }
     } catch {
       guard before == nil || error.code == .unauthorised else { return }
-      let advice = error.code == .unauthorised ? ". An administrator runs 'quartet grant \(server) serve'" : ""
+      let lacksRole = error.code == .unauthorised && !error.isOfCertificates
+      let advice = lacksRole ? ". An administrator runs 'quartet grant \(server) serve'" : ""
       return known.withLock {
         $0 = .failure(.unavailable("this server cannot read who may call: \(error.message)\(advice)"))
       }
@@ -118,7 +130,9 @@ final class Callers: Sendable {
     let now = Clock.wall().milliseconds
     if let identity = request.identity {
       if let reason = identity.revocation(among: known.revocations) { throw refusal(reason) }
-      guard now < identity.expires.milliseconds else { throw refusal("the certificate has expired") }
+      guard now < identity.expires.milliseconds else {
+        throw refusal("the certificate has expired, at \(UTCText.time(identity.expires)): connect with a renewed one")
+      }
     }
     guard let header = request.headers["authorization"] else {
       guard let identity = request.identity else {

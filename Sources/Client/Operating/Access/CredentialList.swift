@@ -1,0 +1,86 @@
+package import QuartetAdministration
+package import QuartetBase
+import QuartetNetwork
+import QuartetRights
+import QuartetWire
+
+/// All tokens, and the certificates that nodes have seen.
+package struct CredentialList: Sendable {
+  /// What one node has contributed.
+  package enum Contribution: Hashable, Sendable {
+    /// It keeps what it sees in memory, so it knows nothing from before its start.
+    case seen(since: WallTime)
+    case missing(reason: String)
+  }
+
+  /// The soonest to expire comes first.
+  package let credentials: [Credential]
+  package let nodes: [(name: String, contribution: Contribution)]
+  /// The prefixes of principals that have more holders than a node keeps.
+  package let overflowed: [String]
+
+  /// - Parameter issuers: who made each token's secret, by its hash.
+  package init(_ view: ClusterView, rows: ControlRows, issuers: [Digest: String], at now: WallTime) {
+    let holders = view.certificateHolders
+    let all =
+      Self.tokens(rows, issuers, at: now) + holders.compactMap { Self.certificate(of: $0, rows, at: now) }
+      + Set(holders.flatMap { Self.authorities(above: $0, rows, at: now) })
+    credentials = all.sorted { ($0.expires.milliseconds, $0.name) < ($1.expires.milliseconds, $1.name) }
+    nodes = view.nodes.map { ($0.name, Self.contribution(of: $0, at: now)) }
+    overflowed = Set(view.nodes.flatMap { $0.status?.detail?.facts?.certificates?.overflowed ?? [] }).sorted()
+  }
+
+  private static func contribution(of node: NodeAnswer, at now: WallTime) -> Contribution {
+    guard let status = node.status else { return .missing(reason: "it does not answer: \(node.failure)") }
+    guard status.detail?.facts?.certificates != nil else {
+      let cause = status.version == Versions.program ? "does not know your role yet" : "may be too old to tell"
+      return .missing(reason: "it runs \(status.version), and \(cause)")
+    }
+    return .seen(since: WallTime(milliseconds: now.milliseconds - status.uptime.milliseconds))
+  }
+
+  private static func tokens(_ rows: ControlRows, _ issuers: [Digest: String], at now: WallTime) -> [Credential] {
+    let last = Set(rows.access.lastSecrets)
+    return rows.tokens.map { hash, token in
+      var state = Credential.State([Validity(from: token.issued ?? .zero, until: token.expires)], at: now)
+      if rows.access.tokens[hash] == nil {
+        state = shutOut(token.principal.supplier, rows)
+      } else if state != .expired, !last.contains(token) {
+        state = .replaced
+      }
+      return Credential(
+        name: token.principal.description, kind: .token, expires: token.expires, state: state, issuer: issuers[hash])
+    }
+  }
+
+  private static func certificate(of holder: CertificateReport.Holder, _ rows: ControlRows, at now: WallTime)
+    -> Credential?
+  {
+    guard let name = Principal(holder.name), let kind = Credential.Kind(rawValue: name.kind.rawValue) else {
+      return nil
+    }
+    return Credential(
+      name: holder.name, kind: kind, expires: holder.expires,
+      state: holder.isRevoked ? shutOut(name.supplier, rows) : Credential.State(holder.chain.map(\.validity), at: now),
+      issuer: "\(name.supplier)/authority", keyHash: holder.chain[0].keyHash, lastSeen: holder.lastSeen)
+  }
+
+  /// A renewed authority is listed twice for as long as some holder shows its old certificate.
+  private static func authorities(above holder: CertificateReport.Holder, _ rows: ControlRows, at now: WallTime)
+    -> [Credential]
+  {
+    guard let supplier = Principal(holder.name)?.supplier else { return [] }
+    let (authority, rootPlace) = ("\(supplier)/authority", holder.chain.count - 1)
+    return holder.chain.enumerated().dropFirst().map { place, part in
+      let isRoot = place == rootPlace
+      return Credential(
+        name: isRoot ? "root" : authority, kind: isRoot ? .root : .authority, expires: part.until,
+        state: part.isRevoked ? shutOut(supplier, rows) : Credential.State([part.validity], at: now),
+        issuer: isRoot ? nil : place + 1 == rootPlace ? "root" : authority, keyHash: part.keyHash)
+    }
+  }
+
+  private static func shutOut(_ supplier: String, _ rows: ControlRows) -> Credential.State {
+    rows.suppliers[supplier]?.state == .isolated ? .isolated : .revoked
+  }
+}

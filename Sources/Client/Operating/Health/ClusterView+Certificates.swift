@@ -1,0 +1,44 @@
+import QuartetBase
+import QuartetNetwork
+import QuartetWire
+
+/// What the nodes together have seen of certificates.
+extension ClusterView {
+  /// One for each name, the soonest to expire first.
+  ///
+  /// A holder need not come to every node, so a renewal counts as soon as one node has seen it.
+  var certificateHolders: [CertificateReport.Holder] {
+    let all = nodes.flatMap { $0.status?.detail?.facts?.certificates?.holders ?? [] }
+    func rank(_ holder: CertificateReport.Holder) -> (Int, Int64, Int64) {
+      (holder.isRevoked ? 0 : 1, holder.expires.milliseconds, holder.lastSeen.milliseconds)
+    }
+    let newest = Dictionary(grouping: all, by: \.name).values.compactMap { sightings in
+      // A node that is cut off may not know of a revocation.
+      let revoked = Set(sightings.filter(\.isRevoked).map(\.chain[0].keyHash))
+      return sightings.filter { $0.isRevoked || !revoked.contains($0.chain[0].keyHash) }.max { rank($0) < rank($1) }
+    }
+    return newest.sorted { ($0.expires.milliseconds, $0.name) < ($1.expires.milliseconds, $1.name) }
+  }
+
+  /// Nodes warn of their own certificates themselves.
+  var certificateWarnings: [String] {
+    let now = Clock.wall()
+    let callers = certificateHolders.filter { Principal($0.name)?.kind != .node && !$0.isRevoked && !$0.isGone }
+    let due = callers.compactMap { Validity.warning(ofChain: $0.chain.map(\.validity), heldBy: $0.name, at: now) }
+    let own = Validity.warning(ofChain: ownChain, heldBy: "this command's user", at: now)
+    return [
+      own.map { "\($0): renew it, or you will be locked out" },
+      Validity.summary(of: due).map { "\($0): run 'quartet cluster credentials' and 'quartet cert renew'" },
+    ].compactMap(\.self)
+  }
+}
+
+extension CertificateReport.Holder {
+  var isRevoked: Bool { chain[0].isRevoked }
+  /// When the first certificate of the chain expires.
+  var expires: WallTime { WallTime(milliseconds: chain.map(\.until.milliseconds).min() ?? 0) }
+}
+
+extension CertificateReport.Part {
+  var validity: Validity { Validity(from: from, until: until) }
+}

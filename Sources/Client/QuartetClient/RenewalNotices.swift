@@ -1,0 +1,54 @@
+import QuartetBase
+import QuartetNetwork
+import QuartetWire
+
+/// Shows a renewed certificate to the nodes, which would otherwise go on warning of the one that opened the connections.
+///
+/// Each node gets a short connection of its own, so that no call in flight is disturbed.
+struct RenewalNotices {
+  private static let checkInterval: Interval = .seconds(1)
+  private static let options: ConnectionOptions = ConnectionOptions(outputBytesMax: 64 << 10, inputBytesMax: 64 << 10)
+
+  private let credentials: TLSCredentials
+  /// The addresses of the client's direct connections, and what each has shown.
+  private var open: [ConnectionID: (address: Address, shown: TLSContext)] = [:]
+  private var notices: Set<ConnectionID> = []
+  private(set) var nextCheck: Moment = .zero
+
+  init(_ credentials: TLSCredentials) { self.credentials = credentials }
+
+  mutating func opened(_ connection: ConnectionID, to address: Address) {
+    open[connection] = (address, credentials.context)
+  }
+
+  mutating func closed(_ connection: ConnectionID) {
+    open[connection] = nil
+    notices.remove(connection)
+  }
+
+  /// The answer to a notice's greeting proves that the node has taken the certificate.
+  mutating func received(on connection: ConnectionID, _ reactor: Reactor) {
+    if notices.remove(connection) != nil { reactor.close(connection) }
+  }
+
+  mutating func check(_ reactor: Reactor, at now: Moment) {
+    guard now >= nextCheck else { return }
+    nextCheck = now + Self.checkInterval
+    // This thread carries all calls, so it reads the disk only while a renewal is due.
+    let (before, date) = (credentials.context, Clock.wall())
+    if (before.chain + before.roots.certificates).contains(where: { $0.validity.warning(at: date) != nil }) {
+      _ = try? credentials.reload()
+    }
+    let context = credentials.context
+    for (connection, link) in open where link.shown !== context {
+      open[connection]?.shown = context
+      let notice = reactor.connect(to: link.address, options: Self.options, tls: TLSOptions(credentials))
+      notices.insert(notice)
+      var greeting = ByteWriter()
+      greeting.raw(ConnectionPreamble(role: .client).encoded)
+      let hello = ClientHello(versions: Versions.protocolRange, name: "renewed certificate")
+      QuartetWire.Frame.append(ClientRequest(number: 1, body: .hello(hello)), to: &greeting)
+      reactor.send(notice, greeting.bytes)
+    }
+  }
+}

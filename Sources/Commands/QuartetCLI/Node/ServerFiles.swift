@@ -1,0 +1,85 @@
+import Glibc
+import QuartetBase
+import QuartetEncounters
+import QuartetNetwork
+import QuartetServe
+import QuartetSystem
+
+/// Takes up the changed certificates and key file of `quartet serve`, and logs what needs attention.
+struct ServerFiles: Sendable {
+  private let server: FHIRServer
+  private let settings: FHIRServer.Settings
+  private let invocation: Invocation
+  /// It is nil for the development keys, and for a pipe, which can be read only once.
+  private let keyPath: String?
+  /// The hash of the key file that was last taken up.
+  private var keysInUse: Digest?
+
+  init(_ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation) {
+    self.server = server
+    self.settings = settings
+    self.invocation = invocation
+    keyPath = IndexKeyFile.path(in: invocation).flatMap { Self.isRegularFile($0) ? $0 : nil }
+  }
+
+  /// The disk may hang, so this has a thread of its own.
+  func keepReloading() throws {
+    _ = try WorkerThread(name: "files") {
+      var files = self
+      var told: [String] = []
+      while true {
+        let warnings = files.reloadCertificates() + files.reloadKeys() + server.expiryWarnings
+        for warning in warnings where !told.contains(warning) { invocation.console.say("warning: \(warning)") }
+        told = warnings
+        sleep(1)
+      }
+    }
+  }
+
+  /// Returns why files are not used.
+  private func reloadCertificates() -> [String] {
+    guard let own = settings.credentials else { return [] }
+    var warnings: [String] = []
+    func attempt(_ reload: () throws -> Void) {
+      do { try reload() } catch { warnings.append("the certificate in use stays: \(error)") }
+    }
+    attempt { try own.reload() }
+    if let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
+      attempt { try settings.https?.show(certificate: certificate, key: key, trustingAs: own) }
+    }
+    return warnings
+  }
+
+  /// Returns why the file is not used. One that does not fit is tried again, because the cluster may come to fit it.
+  private mutating func reloadKeys() -> [String] {
+    guard let keyPath else { return [] }
+    do {
+      let bytes = try LocalFiles.contents(of: keyPath)
+      let digest = Digest(of: bytes)
+      guard digest != keysInUse else { return [] }
+      if let misfit = adopt(try IndexKeyFile.read(bytes, keyPath)) {
+        return ["the keys in use stay: '\(keyPath)' \(misfit)"]
+      }
+      if keysInUse != nil { invocation.console.say("uses the changed key file '\(keyPath)'") }
+      keysInUse = digest
+      return []
+    } catch {
+      return ["the keys in use stay: \(CommandFailure(error).message)"]
+    }
+  }
+
+  /// Blocks until the server has decided. Returns nil if it uses the keys.
+  private func adopt(_ keys: IndexKeys) -> KeyFileError? {
+    let refusals = BlockingQueue<KeyFileError>()
+    Task { [server] in
+      do throws(KeyFileError) { try await server.adopt(keys) } catch { refusals.put(error) }
+      refusals.close()
+    }
+    return refusals.takeFirst()
+  }
+
+  private static func isRegularFile(_ path: String) -> Bool {
+    var facts = stat()
+    return stat(path, &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG
+  }
+}

@@ -1,0 +1,84 @@
+package import QuartetBase
+import Synchronization
+
+/// Remembers the certificate that each holder showed in its last handshake, so that a server can warn of its expiry.
+package final class SeenCertificates: Sendable {
+  package struct Holder: Sendable {
+    package let identity: TLSIdentity
+    package var lastSeen: WallTime
+
+    package var name: String { identity.name.principal.description }
+
+    /// Its certificate expired a week ago, and it has not been here since. Nobody misses it, so it does not warn.
+    package func isGone(at now: WallTime) -> Bool {
+      now.milliseconds - max(identity.expires.milliseconds, lastSeen.milliseconds) > 7 * 86_400_000
+    }
+
+    package func warning(at now: WallTime) -> String? {
+      Validity.warning(ofChain: identity.chain.map(\.validity), heldBy: name, at: now)
+    }
+  }
+
+  /// A supplier can make any number of names, so each has room of its own for its nodes, services and persons.
+  private struct Group: Hashable {
+    let supplier: String
+    let kind: Principal.Kind
+
+    init(_ name: Principal) { (supplier, kind) = (name.supplier, name.kind) }
+  }
+
+  private struct State {
+    var holders: [Group: [Principal: Holder]] = [:]
+    var overflowed: Set<Group> = []
+  }
+
+  /// For each supplier and kind.
+  package static let holdersMax: Int = 200
+
+  private let state: Mutex<State> = Mutex(State())
+
+  package init() {}
+
+  /// Call it after each handshake.
+  package func note(_ identity: TLSIdentity, at now: WallTime) {
+    let name = identity.name.principal
+    let group = Group(name)
+    state.withLock { state in
+      state.holders[group, default: [:]][name] = Holder(identity: identity, lastSeen: now)
+      guard state.holders[group, default: [:]].count > Self.holdersMax else { return }
+      func unimportance(_ holder: Holder) -> Int64 {
+        holder.isGone(at: now) ? .max : holder.identity.expires.milliseconds
+      }
+      guard let last = state.holders[group]?.max(by: { unimportance($0.value) < unimportance($1.value) }) else {
+        return
+      }
+      state.holders[group]?[last.key] = nil
+      if !last.value.isGone(at: now) { state.overflowed.insert(group) }
+    }
+  }
+
+  /// A connection outlasts its certificate, and its holder needs the warning for as long.
+  package func noteConnected(_ names: some Sequence<Principal>, at now: WallTime) {
+    state.withLock { state in
+      for name in names { state.holders[Group(name)]?[name]?.lastSeen = now }
+    }
+  }
+
+  /// The soonest to expire comes first.
+  package var holders: [Holder] {
+    state.withLock { $0.holders.values.flatMap(\.values) }.map { ($0.identity.expires.milliseconds, $0.name, $0) }
+      .sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
+  }
+
+  /// The prefixes, such as `a/person/`, of which some holders did not fit. Those that expire last were dropped.
+  package var overflowed: [String] {
+    state.withLock { $0.overflowed.map { "\($0.supplier)/\($0.kind.rawValue)/" } }.sorted()
+  }
+
+  /// The services and persons whose expiry would surprise somebody. Nodes watch their own certificates.
+  package func callers(at now: WallTime, revocations: Revocations) -> [Holder] {
+    holders.filter {
+      $0.identity.name.kind != .node && !$0.isGone(at: now) && $0.identity.revocation(among: revocations) == nil
+    }
+  }
+}

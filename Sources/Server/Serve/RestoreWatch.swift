@@ -1,0 +1,30 @@
+import QuartetBase
+import QuartetClient
+import Synchronization
+
+/// Notices that the nodes belong to another cluster now, as they do after a restore.
+///
+/// A client never moves to another cluster, because what it has cached may have been undone there.
+final class RestoreWatch: Sendable {
+  private static let message: String =
+    "this server needs a restart: the cluster id has changed, as it does in a restore"
+
+  private let client: QuartetClient
+  private let hasChanged: Atomic<Bool> = Atomic(false)
+
+  init(_ client: QuartetClient) { self.client = client }
+
+  var problem: Problem? { hasChanged.load(ordering: .relaxed) ? .unavailable(Self.message) : nil }
+
+  func keepWatching(log: @Sendable (String) -> Void) async {
+    while !Task.isCancelled {
+      do throws(QuartetError) {
+        _ = try await client.cluster(timeout: .seconds(1))
+        if hasChanged.exchange(false, ordering: .relaxed) { log("the earlier cluster answers again") }
+      } catch {
+        if error.isOfOtherCluster, !hasChanged.exchange(true, ordering: .relaxed) { log(Self.message) }
+      }
+      try? await Task.sleep(for: .seconds(1))
+    }
+  }
+}
