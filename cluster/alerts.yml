@@ -137,6 +137,17 @@ groups:
           summary: A certificate of {{ $labels.instance }} expires within three days, or has expired.
           runbook: RECOVERY.md#a-certificate-expires
 
+      - alert: QuartetCallerCertificateExpiresSoon
+        # A caller need not come to every node or server, so its newest certificate counts.
+        expr: >-
+          min by (job) (max by (job, caller) (quartet_caller_certificate_expiry_timestamp_seconds))
+          - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate of a service or person expires within 30 days, or has expired.
+          runbook: RECOVERY.md#a-caller-must-renew-its-certificate
+
       - alert: QuartetRequestMemoryIsFilling
         expr: >-
           max by (job, keyspace) (quartet_group_remembered_requests

@@ -186,6 +186,24 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetTokenExpiresSoon"}', value: 1}
 
+  - name: a caller's certificate is due until any one node sees its successor
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x2}
+      - series: 'quartet_caller_certificate_expiry_timestamp_seconds{job="q", instance="a", caller="a/service/x"}'
+        values: 2678400 2505600 2505600
+      - series: 'quartet_caller_certificate_expiry_timestamp_seconds{job="q", instance="b", caller="a/service/x"}'
+        values: 2678400 2505600 7776000
+      - series: 'quartet_caller_certificate_expiry_timestamp_seconds{job="q", instance="b", caller="a/service/y"}'
+        values: 7776000x2
+    promql_expr_test:
+      - {expr: *firing, eval_time: 0m}
+      - expr: *firing
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="QuartetCallerCertificateExpiresSoon"}', value: 1}
+      - {expr: *firing, eval_time: 2m}
+
   - name: one FHIR server goes down and then the other, and a node that is down is none of them
     interval: 1m
     input_series:

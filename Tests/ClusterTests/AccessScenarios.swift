@@ -109,12 +109,13 @@ extension ClusterScenarios {
         }
         return results
       }
+      #expect(try await lab.does("cluster", "status").contains("/token/old expired at"))
+      try await lab.does("token", "renew", "old")
+      #expect(try await !lab.does("cluster", "status").contains("token/old"))
       try await lab.does("token", "revoke", "old")
       let first = try await lab.does("token", "create", "due", "--role", "booking", "--expires", "1h")
-      #expect(try await lab.does("cluster", "status").contains("the token health/token/due expires in less than a day"))
       let second = try await lab.does("token", "renew", "due")
       #expect(try await working(first, second) == [true, true])
-      #expect(try await !lab.does("cluster", "status").contains("token/due"))
       let third = try await lab.does("token", "renew", "due", "--overlap", "0s")
       let fourth = try await lab.does("token", "renew", "due")
       #expect(try await working(first, second, third, fourth) == [false, false, true, true])

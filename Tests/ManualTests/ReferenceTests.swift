@@ -44,7 +44,8 @@ struct ReferenceTests {
   }
 
   @Test func metricsAndAlerts() throws {
-    let metrics = try matches(of: #"(single\(|begin\(|write\(\s*groups,)\s*"\K\w+(?=")"#, in: "Sources/Server")
+    let pattern = #"(single\(|begin\(|write\(\s*groups,)\s*"\K\w+(?=")"#
+    let metrics = try matches(of: pattern, in: "Sources/Server").union(matches(of: pattern, in: "Sources/Common/HTTP"))
     try compare(Set(metrics.map { "quartet_" + $0 }), with: "cluster/MONITORING.md", "## Metrics")
     let alerts = try matches(of: #"alert: \K\w+"#, in: "cluster", files: "alerts.yml")
     try compare(alerts, with: "cluster/MONITORING.md", "## Alerts")

@@ -355,10 +355,10 @@ public final class Gateway: Sendable {
     }
     let now = Clock.wall()
     text.write(expiriesOf: certificates(), at: now)
-    let tokens = tls?().rules.lastSecrets ?? []
-    if let first = tokens.first(where: { !Validity(from: $0.issued ?? .zero, until: $0.expires).isShortAndYoung(at: now) }) {
+    let tokens = (tls?().rules.lastSecrets ?? []).map { Validity(issued: $0.issued, expires: $0.expires, at: now) }
+    if let first = tokens.first(where: { !$0.isShortAndYoung(at: now) }) {
       text.single(
-        "token_expiry_timestamp_seconds", .gauge, "When the first token expires.", first.expires.milliseconds / 1_000)
+        "token_expiry_timestamp_seconds", .gauge, "When the first token expires.", first.until.milliseconds / 1_000)
     }
     let load = admission.load
     text.single("http_requests_under_way", .gauge, "HTTP requests in flight.", load.requests)

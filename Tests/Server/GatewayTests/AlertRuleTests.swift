@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetNetwork
 import QuartetRights
 import QuartetSystem
 import QuartetTestSupport
@@ -35,9 +36,13 @@ struct AlertRuleTests {
     var tls = Gateway.TLSState(expires: .zero, knowsRevocations: true)
     let token = AccessRules.Token(principal: Principal("b/token/web")!, roles: [], expires: .zero)
     tls.rules = AccessRules(tokens: [.zero: token])
+    let seen = SeenCertificates()
+    let name = TLSName(uri: "spiffe://b.test/service/booking")!
+    seen.note(
+      TLSIdentity(name: name, keyHash: .zero, authorityHashes: [], expires: .zero, isAdministrator: false), at: .zero)
     let gateway = Gateway(
       stores: FakeCluster(), node: FakeCluster.nodeName, limits: GatewayLimits(),
-      status: { [status] in $0(status, true) }, tls: { [tls] in tls })
+      status: { [status] in $0(status, true) }, tls: { [tls] in tls }, certificates: { seen.holders })
     return await gateway.get("/metrics").text.split(separator: "\n").filter { !$0.hasPrefix("#") }
   }
 

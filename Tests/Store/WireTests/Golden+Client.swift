@@ -118,6 +118,7 @@ extension Golden {
     reply("status", .status(detailedStatus), version: 2),
     reply("status", .status(statusWithFacts), version: 3),
     reply("status", .status(statusWithCallers), version: 4),
+    reply("status", .status(statusWithCertificates), version: 5),
     reply("identity", .identity(identity)),
     reply("done", .done),
     reply("done", .done, version: 2, time: WallTime(milliseconds: 1_767_225_600_000)),
@@ -162,6 +163,15 @@ extension Golden {
     (use.refusals, use.met) = (7, [.sessions])
     var status = statusWithFacts
     status.detail?.facts?.callers = [use]
+    return status
+  }
+
+  static var statusWithCertificates: NodeStatus {
+    let (from, until) = (WallTime(milliseconds: 1_767_225_600_000), WallTime(milliseconds: 1_775_001_600_000))
+    let chain = [true, false].map { CertificateReport.Part(keyHash: digest, from: from, until: until, isRevoked: $0) }
+    let holder = CertificateReport.Holder(name: "b/service/booking", chain: chain, lastSeen: from, isGone: true)
+    var status = statusWithCallers
+    status.detail?.facts?.certificates = CertificateReport(holders: [holder], overflowed: ["b/person/"])
     return status
   }
 

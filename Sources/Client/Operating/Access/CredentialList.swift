@@ -42,7 +42,7 @@ package struct CredentialList: Sendable {
   private static func tokens(_ rows: ControlRows, _ issuers: [Digest: String], at now: WallTime) -> [Credential] {
     let last = Set(rows.access.lastSecrets)
     return rows.tokens.map { hash, token in
-      var state = Credential.State([Validity(from: token.issued ?? .zero, until: token.expires)], at: now)
+      var state = Credential.State([Validity(issued: token.issued, expires: token.expires, at: now)], at: now)
       if rows.access.tokens[hash] == nil {
         state = shutOut(token.principal.supplier, rows)
       } else if state != .expired, !last.contains(token) {

@@ -20,6 +20,12 @@ package struct Validity: Hashable, Sendable {
     until = WallTime(milliseconds: now + Int64(days) * Self.dayMilliseconds)
   }
 
+  /// The lifetime of a token, which works at once even if its issuer's clock is ahead of `now`.
+  package init(issued: WallTime?, expires: WallTime, at now: WallTime) {
+    from = WallTime(milliseconds: min(issued?.milliseconds ?? 0, now.milliseconds))
+    until = expires
+  }
+
   /// When it was issued, if it begins a day before that, as ours do.
   package var made: WallTime { WallTime(milliseconds: from.milliseconds + Self.dayMilliseconds) }
 

@@ -85,7 +85,7 @@ final class NodeTLS: Sendable {
 
   private static func tokenWarning(_ rules: AccessRules, at now: WallTime) -> String? {
     let due = rules.lastSecrets.compactMap { token in
-      Validity(from: token.issued ?? .zero, until: token.expires).warning(at: now).map {
+      Validity(issued: token.issued, expires: token.expires, at: now).warning(at: now).map {
         "the token \(token.principal) \($0)"
       }
     }

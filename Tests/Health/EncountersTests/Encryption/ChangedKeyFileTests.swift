@@ -1,0 +1,62 @@
+import QuartetBase
+import QuartetClient
+import QuartetModel
+import QuartetTesting
+import Testing
+
+@testable import QuartetEncounters
+
+@Suite("A running desk takes up a changed key file")
+struct ChangedKeyFileTests {
+  private let ward: Ward = Ward()
+  private let timeout: Interval = .seconds(60)
+
+  private var keyIDs: Set<UInt32> {
+    Set(ward.keyspaces.flatMap(\.rows).filter { RowCipher.covers($0.key) }.compactMap(\.value?.keyID))
+  }
+
+  @Test("It works through the first encryption and a rotation, and writes only the current form")
+  func rotation() async throws {
+    let desk = ward.desk(try .numbered(clear: true))
+    // A feed holds its keyspace for as long as it runs.
+    let held = desk.store(of: .england)
+    try await ward.incident(at: desk)
+    for (both, last) in [(try IndexKeys.numbered(1, clear: true), 1), (try .numbered(1, 2), 2)] as [(IndexKeys, UInt8)]
+    {
+      let before = keyIDs
+      try await desk.adopt(both, timeout: timeout)
+      try await ward.incident(at: desk)
+      #expect(keyIDs == before)
+      _ = try await ward.desk(both).encrypt(timeout: timeout)
+      try await ward.incident(at: desk)
+      try await desk.adopt(try .numbered(last), timeout: timeout)
+      try await held.put(Keys.knownQueue("RX7"), [])
+      try await ward.incident(at: desk)
+      #expect(keyIDs == [try #require(both.data.newestKeyID)])
+    }
+    #expect(try await desk.dispatchQueue(of: Ward.ambulance).count == 7)
+  }
+
+  @Test("A desk that was idle during the rotation writes under the new key once the old one is dropped")
+  func idle() async throws {
+    let desk = ward.desk(try .numbered(1, 2))
+    try await ward.incident(at: ward.desk(try .numbered(1)))
+    try await ward.incident(at: desk)
+    _ = try await ward.desk(desk.secrets).encrypt(timeout: timeout)
+    try await desk.adopt(try .numbered(2), timeout: timeout)
+    try await ward.incident(at: desk)
+    #expect(keyIDs == [try #require(desk.secrets.data.newestKeyID)])
+  }
+
+  @Test("It keeps its keys if the new ones lack the key in use, or have other index keys")
+  func misfits() async throws {
+    let desk = ward.desk(try .numbered(1))
+    try await ward.incident(at: desk)
+    let others = IndexKeys(nations: [[1], [2], [3], [4]], demographics: [5], data: desk.secrets.data)
+    for (keys, reason) in [(try IndexKeys.numbered(2), "lacks the data key"), (others, "has other index keys")] {
+      let error = await #expect(throws: KeyFileError.self) { try await desk.adopt(keys, timeout: timeout) }
+      #expect(error?.description.hasPrefix(reason) == true)
+      try await ward.incident(at: desk)
+    }
+  }
+}
