@@ -1,7 +1,9 @@
 # Sourced by the scripts that build Quartet. It installs the system libraries that they need, and the tools that they name.
 
-# What Tests/Machines/net and cluster/package need.
-machine_tools=(ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter dpkg-shlibdeps:dpkg-dev)
+# What Tests/Machines, cluster/package and cluster/deploy need.
+machine_tools=(
+  ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter dpkg-shlibdeps:dpkg-dev curl jq openssl
+)
 
 install_prerequisites() {
   if ! command -v swift >/dev/null 2>&1; then
@@ -39,4 +41,18 @@ build_quickly() {
   echo "building; the first time takes a few minutes" >&2
   QUARTET_BUILD=quick swift build --product quartet "${build_options[@]}" >&2
   quartet=$PWD/.build/release/quartet
+}
+
+# Sets 'prometheus_tools' to a directory with prometheus and promtool. Call it in the project's root. The packages are
+# unpacked and not installed, because installing them would start a server.
+unpack_prometheus() {
+  local folder=$PWD/.build/promtool packages=(prometheus)
+  prometheus_tools=$folder/usr/bin
+  [ -x "$prometheus_tools/prometheus" ] && [ -x "$prometheus_tools/promtool" ] && return 0
+  command -v apt-get >/dev/null || { echo "Put prometheus and promtool into $prometheus_tools" >&2; return 69; }
+  [ "$(id -u)" != 0 ] || apt-get update -qq
+  # Newer releases of Debian give the tool a package of its own.
+  [ -z "$(apt-cache search --names-only '^promtool$')" ] || packages+=(promtool)
+  mkdir -p "$folder"
+  (cd "$folder" && apt-get download -qq "${packages[@]}" && printf '%s\n' ./*.deb | xargs -I {} dpkg-deb -x {} . && rm ./*.deb)
 }

@@ -6,6 +6,21 @@ import QuartetNetwork
 import QuartetTopology
 import Testing
 
+@Suite("The set-up in MACHINES.md")
+struct SetUpLengthTests {
+  @Test("A dispatcher can work after at most 25 commands")
+  func commands() throws {
+    let page = LabFiles.text(of: Lab.package + "/cluster/MACHINES.md")
+    let setUp = try #require(page.firstMatch(of: /(?s)## Before you begin\n.*## Sign in a dispatcher\n.*?\n##/))
+    let blocks = setUp.output.matches(of: /(?s)```\w*\n(.*?)```/).map { String($0.1) }
+    let commands = blocks.flatMap { $0.replacing(/(?s)<<END\n.*?\nEND/, with: "").split(separator: "\n") }
+    #expect(commands.last?.hasPrefix("quartet token create") == true)
+    #expect(commands.count <= 25)
+    // A loop, a list or a pipe would hide further commands in one line.
+    #expect(commands.filter { $0.contains(/[;&|`]|\$\(|^(for|while|until)\b/) } == [])
+  }
+}
+
 extension ClusterScenarios {
   @Suite("Seven machines", .serialized, .enabled("needs network namespaces") { try Machines.arePossible() })
   struct SevenMachines {
@@ -18,6 +33,8 @@ extension ClusterScenarios {
         #expect(withoutKeys.contains("wrong-index-keys"))
         // The kernel gives these files to root if it will not dump the process.
         #expect(try await machines.shell("stat -c %u /proc/$(cat england-1/pid)/status") == "0\n")
+        try await signInDispatcher(machines)
+        try await checkRefusals(machines)
         try await MachineDesks.working(on: machines) { desks in
           var replacements: [Interval] = []
           for name in Lab.isLong ? machines.names : ["england-2"] {
@@ -25,7 +42,7 @@ extension ClusterScenarios {
           }
           Lab.report("cluster replace", replacements)
           try await growAndShrink(machines)
-          try await machines.manual("Renew a certificate")
+          try await renew(machines)
           try await machines.manual("Upgrade a node")
           try await machines.untilStatus()
           try await machines.manual("Finish an upgrade")
@@ -47,6 +64,48 @@ extension ClusterScenarios {
       #expect(control.contains("libsqlite3-0 (>=") && control.contains("changelog.gz") && !control.contains("\nlib\n"))
       let page = try await machines.shell("zcat package/usr/share/man/man1/quartet.1.gz")
       #expect(page.contains("quartet cluster replace NODE") && page.contains("\\-\\-accept\\-loss\\-of"))
+    }
+
+    /// Monitoring and the timers are left to `Tests/Year`.
+    private func signInDispatcher(_ machines: Machines) async throws {
+      try await machines.manual("Start the FHIR servers")
+      let token = try await machines.manual("Sign in a dispatcher").split(separator: "\n").joined()
+      for server in ["fhir-1.example.org", "fhir-2.example.org"] {
+        let queue = try await eventually("\(server) knows the token", within: .seconds(30)) {
+          try? await machines.shell(
+            "curl -sSf --oauth2-bearer \(token) 'https://\(server)/fhir/R4/Task?dispatch-queue=england/RX6'")
+        }
+        #expect(queue.contains("searchset"))
+      }
+    }
+
+    private func checkRefusals(_ machines: Machines) async throws {
+      let wrongSettings = try await machines.shell(
+        """
+        cp wales-1/etc/quartet/node.conf before.conf
+        printf '[retention]\\nhistroy = 35d\\n' > wales-1.settings
+        quartet-deploy prepare wales-1 2>&1 || echo "exit code $?"
+        rm wales-1.settings
+        cmp wales-1/etc/quartet/node.conf before.conf
+        """)
+      #expect(wrongSettings.contains("histroy") && wrongSettings.contains("exit code"))
+      let serverOnNode = try await machines.shell(
+        """
+        cp -r servers/fhir-1.example.org servers/wales-1
+        quartet-deploy servers wales-1 || echo "exit code $?"
+        rm -r servers/wales-1
+        ls wales-1/etc/quartet-serve
+        """)
+      #expect(serverOnNode.hasSuffix("exit code 77\n"))
+    }
+
+    private func renew(_ machines: Machines) async throws {
+      let deployed = machines.directory + "/england-1/etc/quartet/tls/node.pem"
+      let before = LabFiles.text(of: deployed)
+      try await machines.shell("quartet cert node england-1 --nation england --authority pki/a --days 35")
+      try await machines.manual("Renew a certificate")
+      #expect(LabFiles.text(of: deployed) != before)
+      try await machines.shell("openssl x509 -in \(deployed) -checkend $((50 * 86400))")
     }
 
     private func replace(_ name: String, _ machines: Machines) async throws -> Interval {

@@ -32,28 +32,29 @@ struct Machines: Sendable {
       if Lab.environment("QUARTET_KEEP") == nil { try? LabFiles.remove(machines.directory) }
     }
     try await machines.network("up")
-    try await machines.shell(
-      """
-      cp '\(topology)' nodes.topology
-      mv "$('\(Lab.package)/cluster/package' --binary '\(Lab.binary ?? "")')" quartet.deb
-      dpkg-deb --extract quartet.deb package
-      ln -s package/usr/bin bin
-      """)
-    try await machines.manual("Make certificates")
-    for name in machines.names { try await machines.manual("Prepare a machine", node: name) }
+    try await machines.network("run", [Lab.package + "/Tests/Machines/equip", Lab.binary ?? ""])
+    for heading in ["Make certificates", "Make the keys", "Choose settings", "Prepare a machine"] {
+      try await machines.manual(heading)
+    }
     try await body(machines)
   }
 
   var names: [String] { nodes.map(\.id.name) }
 
   func start(isMoved: Bool = false) async throws {
-    for name in names { try await manual("Start a node", node: name) }
+    try await manual("Start a node")
     try await manual("Bootstrap the cluster")
     if isMoved { try await manual("Finish an upgrade") }
-    try await manual("Grant roles")
-    try await manual("Make the keys")
+    try await manual("Secure the cluster")
+    // The scenarios' own services, which write at the nodes.
     try await shell(
-      "quartet role set probe 'write:*:probe' && quartet grant care/service/calls probe b/service/booking booking")
+      """
+      for service in calls dispatch; do quartet cert service $service --authority pki/care; done
+      quartet cert service booking --authority pki/b
+      quartet role set probe 'write:*:probe'
+      quartet grant care/service/calls call-handling care/service/calls probe care/service/dispatch dispatch \\
+        b/service/booking booking
+      """)
   }
 
   @discardableResult
@@ -78,7 +79,9 @@ struct Machines: Sendable {
   @discardableResult
   func manual(_ heading: String, of page: String = "MACHINES", node: String? = nil) async throws -> String {
     let lines = try Lab.commands(under: heading, of: page).map { line in
-      node.flatMap { line.hasPrefix("node=") ? "node=\($0)" : nil } ?? line
+      guard let node else { return line }
+      if line.hasPrefix("node=") { return "node=\(node)" }
+      return ["quartet-deploy prepare", "quartet-deploy start"].contains(line) ? "\(line) \(node)" : line
     }
     return try await shell(lines.joined(separator: "\n"))
   }
