@@ -230,3 +230,15 @@ groups:
         annotations:
           summary: The FHIR server at {{ $labels.instance }} fails over a tenth of its requests.
           runbook: RECOVERY.md#a-fhir-server-fails
+
+      - alert: QuartetTimerFails
+        # The node exporter on the administrator's machine has this metric.
+        expr: >-
+          node_systemd_unit_state{job="quartet-timers", name=~"quartet-.*[.]service", state="failed"} == 1
+          or up{job="quartet-timers"} == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: At {{ $labels.instance }}, the timer's job {{ $labels.name }} has failed or cannot be watched.
+          runbook: RECOVERY.md#a-timer-fails

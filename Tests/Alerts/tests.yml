@@ -237,3 +237,25 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="QuartetFHIRRequestsFail", instance="c"}', value: 1}
+
+  - name: a timer's job fails, and another machine with timers does not answer
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x20}
+      - {series: 'quartet_backup_lag_seconds{job="q", instance="a"}', values: 5x20}
+      - {series: 'quartet_backup_lag_seconds{job="q", instance="b"}', values: 5x20}
+      - series: 'node_systemd_unit_state{job="quartet-timers", instance="m", name="quartet-renew.service", state="failed"}'
+        values: 0 1x19
+      - series: 'node_systemd_unit_state{job="quartet-timers", instance="n", name="apt-daily.service", state="failed"}'
+        values: 1x20
+      - {series: 'up{job="quartet-timers", instance="o"}', values: 1x2 0x17}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="QuartetTimerFails", instance="m"}', value: 1}
+      - expr: *firing
+        eval_time: 19m
+        exp_samples:
+          - {labels: '{alertname="QuartetTimerFails", instance="m"}', value: 1}
+          - {labels: '{alertname="QuartetTimerFails", instance="o"}', value: 1}

@@ -132,6 +132,20 @@ extension ClusterScenarios {
       #expect(try await lab.quartet("grant", "c/person/levaer", "dispatch", "--undo").errors.contains("spelling"))
       #expect(
         try await lab.quartet("cert", "revoke", "c/person/levaer", "--reason", "left").errors.contains("spelling"))
+
+      let pki = try #require(lab.certificates)
+      let deputy = try pki.issue("health", "person/deputy")
+      try await lab.does("grant", "health/person/deputy", "administrator")
+      for name in ["deputy", "desk"] {
+        try await lab.does("token", "create", name, "--role", "booking", "--tls-certificate", deputy.certificate)
+      }
+      #expect(try await lab.quartet("token", "revoke", "deputy").errors.contains("cert revoke health/person/deputy"))
+      try await lab.does("token", "create", "deputy", "--role", "booking")
+      try await lab.does("grant", "health/person/deputy", "administrator", "--undo")
+      let told = try await lab.quartet("cert", "revoke", "health/person/deputy", "--reason", "left").errors
+      #expect(told.contains("token revoke health/token/deputy") && told.contains("token renew health/token/desk"))
+      #expect(!told.contains("spelling") && !told.contains("token renew health/token/deputy"), "\(told)")
+      for name in ["deputy", "desk"] { try await lab.does("token", "revoke", name) }
     }
 
     /// Returns a token of supplier B.

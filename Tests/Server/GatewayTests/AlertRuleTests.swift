@@ -49,8 +49,8 @@ struct AlertRuleTests {
   @Test("Each rule uses only metrics and labels that a node exports")
   func metrics() async {
     let samples = await samples()
-    // `ServeScenarios` looks for the metrics of a FHIR server.
-    for rule in rules where !rule.contains("quartet_serve_") {
+    // `ServeScenarios` looks for the metrics of a FHIR server. Those of timers are the node exporter's.
+    for rule in rules where !rule.contains("quartet_serve_") && !rule.contains("node_systemd_") {
       let selectors = rule.matches(of: /(quartet_\w+)(?:\{(.*?)\})?/)
       #expect(!selectors.isEmpty, "\(rule)")
       var exported: [Substring] = []

@@ -62,6 +62,18 @@ package struct AccessChange {
       .sorted { $0.key < $1.key }.flatMap { name, roles in roles.map { (name, $0) } }
   }
 
+  /// Returns the commands that end the access of the same last name in its other forms. Somebody who leaves often has
+  /// both a token and a certificate.
+  package func commandsForNamesakes(of holder: Principal) -> [String] {
+    func isNamesake(_ other: Principal) -> Bool {
+      other != holder && other.description.split(separator: "/").last == holder.description.split(separator: "/").last
+    }
+    let tokens = Set(rows.access.tokens.values.map(\.principal).filter(isNamesake))
+    let granted = rows.grants.keys.compactMap { Principal($0) }.filter(isNamesake)
+    let certified = granted.filter { rows.revokedNames[$0]?.accepted.isEmpty != true }
+    return tokens.map { "quartet token revoke \($0)" }.sorted() + certified.map { "quartet cert revoke \($0)" }.sorted()
+  }
+
   private func changes(to grants: [String: [String]]) -> [ControlRows.Change] {
     Set(grants.keys).union(rows.grants.keys).filter { grants[$0] != rows.grants[$0] }.map { grantee in
       grants[grantee].map { .grant(grantee, roles: $0) } ?? .deletion(.grant(grantee))

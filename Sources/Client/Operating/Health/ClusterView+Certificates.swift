@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import QuartetNetwork
 import QuartetWire
 
@@ -19,6 +19,8 @@ extension ClusterView {
     }
     return newest.sorted { ($0.expires.milliseconds, $0.name) < ($1.expires.milliseconds, $1.name) }
   }
+
+  package func hasSeen(_ name: Principal) -> Bool { certificateHolders.contains { $0.name == name.description } }
 
   /// Nodes warn of their own certificates themselves.
   var certificateWarnings: [String] {

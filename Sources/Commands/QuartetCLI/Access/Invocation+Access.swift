@@ -49,6 +49,13 @@ extension Invocation {
     }
   }
 
+  /// Tells somebody who has taken a holder's access away what the same last name can still do.
+  func tellOfNamesakes(of holder: Principal, _ access: AccessChange) {
+    for command in access.commandsForNamesakes(of: holder) {
+      console.say("Access remains under a similar name. If it is the same holder's, run '\(command)'")
+    }
+  }
+
   func report(_ json: JSONValue, _ lines: [String]) -> ExitCode {
     if isJSON { console.json(json) } else { for line in lines { console.line(line) } }
     return .ok

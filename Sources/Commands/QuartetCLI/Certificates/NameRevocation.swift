@@ -3,6 +3,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetNetwork
 import QuartetOperating
+import QuartetRights
 
 /// `quartet cert revoke NAME`. The attacker's key is not known, so every key of the name is refused but those listed.
 enum NameRevocation {
@@ -41,12 +42,9 @@ enum NameRevocation {
         invocation.console.say(
           "warning: a certificate made without --new-key has the old key. If this one was, repeat without --accept")
       }
-      let isMember = cluster.nodes.contains { name.description.hasSuffix("/\($0.name)") }
-      let isKnown = name.kind == .node ? isMember : editor.rows.grants[name.description] != nil
-      if old == nil, row != nil, !isKnown {
-        invocation.console.say(
-          "warning: no \(name.kind == .node ? "member" : "grant") names \(name): check its spelling, which 'quartet audit' shows"
-        )
+      if row != nil, successor == nil {
+        if old == nil { await warnIfUnknown(name, editor, cluster, invocation) }
+        if name.kind != .node { await tellWhatRemains(of: name, editor, invocation) }
       }
       let text = row.map { "\(name) is revoked\($0.accepted.isEmpty ? "" : ", but for its new key")" }
       return invocation.report(
@@ -54,6 +52,29 @@ enum NameRevocation {
           "name": .string(name.description), "revoked": .bool(row != nil), "changed": .bool(row != old),
           "nodes_out": .array(out.map { .string($0) }),
         ], [text ?? "\(name) \(old == nil ? "was not revoked" : "is accepted again")"])
+    }
+  }
+
+  private static func warnIfUnknown(
+    _ name: Principal, _ editor: ControlEditor, _ cluster: ClusterFile, _ invocation: Invocation
+  ) async {
+    let isMember = name.kind == .node && cluster.nodes.contains { name.description.hasSuffix("/\($0.name)") }
+    if isMember || editor.rows.grants[name.description] != nil { return }
+    if await ClusterView.ask(editor.client, cluster).hasSeen(name) { return }
+    invocation.console.say(
+      "warning: no node has seen \(name), and no grant names it: check its spelling in 'quartet cluster credentials'")
+  }
+
+  /// The revocation is made, so a failure to look at the tokens must not be reported as its own.
+  private static func tellWhatRemains(of name: Principal, _ editor: ControlEditor, _ invocation: Invocation) async {
+    invocation.tellOfNamesakes(of: name, AccessChange(editor.rows))
+    guard let issuers = try? await editor.tokenIssuers() else {
+      return invocation.console.say("warning: see 'quartet token list' for any tokens that \(name) has issued")
+    }
+    let issued = editor.rows.access.tokens.filter { issuers[$0.key] == name.description }
+    for token in Set(issued.values.map(\.principal.description)).sorted() {
+      invocation.console.say(
+        "\(name) has seen a secret that still works: run 'quartet token renew \(token) --overlap 0s'")
     }
   }
 
