@@ -165,7 +165,8 @@ extension ClusterScenarios {
         .foundWhenListening()
       try await untilLog(of: server, has: "this server needs a restart")
       for path in ["/readyz", "/fhir/R4/Task/1"] {
-        let answer = try await RawConnection.http(server.address, path, as: desk).text
+        let request = "GET \(path) HTTP/1.1\r\nhost: \(server.address)\r\nconnection: close\r\n\r\n"
+        let answer = try await RawConnection(to: server.address, as: desk, sending: Array(request.utf8)).end().text
         #expect(answer.hasPrefix("HTTP/1.1 503") && answer.contains("the cluster id has changed"), "\(answer)")
       }
     }
