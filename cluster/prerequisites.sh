@@ -54,5 +54,10 @@ unpack_prometheus() {
   # Newer releases of Debian give the tool a package of its own.
   [ -z "$(apt-cache search --names-only '^promtool$')" ] || packages+=(promtool)
   mkdir -p "$folder"
-  (cd "$folder" && apt-get download -qq "${packages[@]}" && printf '%s\n' ./*.deb | xargs -I {} dpkg-deb -x {} . && rm ./*.deb)
+  (cd "$folder" && apt-get download -qq "${packages[@]}")
+  local file
+  for file in "$folder"/*.deb; do
+    dpkg-deb -x "$file" "$folder"
+    rm "$file"
+  done
 }

@@ -83,12 +83,12 @@ extension ClusterScenarios {
       let wrongSettings = try await machines.shell(
         """
         cp wales-1/etc/quartet/node.conf before.conf
-        printf '[retention]\\nhistroy = 35d\\n' > wales-1.settings
+        printf '[raft]\\nhartbeat = 50ms\\n' > wales-1.settings
         quartet-deploy prepare wales-1 2>&1 || echo "exit code $?"
         rm wales-1.settings
         cmp wales-1/etc/quartet/node.conf before.conf
         """)
-      #expect(wrongSettings.contains("histroy") && wrongSettings.contains("exit code"))
+      #expect(wrongSettings.contains("hartbeat") && wrongSettings.contains("exit code"))
       let serverOnNode = try await machines.shell(
         """
         cp -r servers/fhir-1.example.org servers/wales-1

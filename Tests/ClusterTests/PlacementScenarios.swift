@@ -231,7 +231,7 @@ extension ClusterScenarios {
         for step in ["Prepare a machine", "Start a node"] { try await machines.manual(step, node: home[1]) }
         try await machines.manual("Add it")
         #expect(try await machines.manual("Set up a local quorum", of: "PLACEMENT").contains("Proven:"))
-        try await machines.shell("quartet grant a/service/calls records")
+        try await machines.shell("quartet grant care/service/calls records")
         let keys = try IndexKeys(file: LabFiles.bytes(of: machines.directory + "/index-keys.json"))
         let client = try await machines.client(on: home[0])
         defer { client.close() }
@@ -276,7 +276,7 @@ extension Machines {
         --http-certificate pki/a/serve/service.pem --http-key pki/a/serve/service.key >&2 &
       trap "kill $!" EXIT
       curl -sSk --noproxy '*' --fail-with-body --retry 30 --retry-delay 1 --retry-connrefused \\
-        --cert pki/a/calls/service.pem --key pki/a/calls/service.key --data @call.json \\
+        --cert pki/care/calls/service.pem --key pki/care/calls/service.key --data @call.json \\
         -H 'Content-Type: application/json' -H 'X-Request-ID: \(Identifier.random())' \\
         'https://127.0.0.1:8443/fhir/R4/Encounter/$openEncounter'
       """
