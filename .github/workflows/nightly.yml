@@ -28,6 +28,7 @@ jobs:
           - clients
           - alerts
           - rehearsal
+          - repository
           - year
           - object-lock
           - upgrade

@@ -133,6 +133,10 @@ extension ClusterScenarios {
       #expect(
         try await lab.quartet("cert", "revoke", "c/person/levaer", "--reason", "left").errors.contains("spelling"))
 
+      let mistyped = try await lab.quartet("token", "create", "slip", "--role", "booking", "--supplier", "bb")
+      #expect(mistyped.errors.contains("nothing else names the supplier 'bb'"))
+      try await lab.does("token", "revoke", "slip")
+
       let pki = try #require(lab.certificates)
       let deputy = try pki.issue("health", "person/deputy")
       try await lab.does("grant", "health/person/deputy", "administrator")
@@ -239,7 +243,8 @@ extension ClusterScenarios {
         let folder = "\(pki.directory)/renewal/\(supplier)"
         try LabFiles.run("mkdir", "-p", "\(folder)/\(name)")
         try LabFiles.run("cp", pki.files(supplier).certificate, "\(folder)/authority.pem")
-        try pki.issue(supplier, "service/\(name)", Validity(days: 35), file: "renewal/\(supplier)/\(name)/service")
+        let due = Validity(fromDay: -56, days: 35)
+        try pki.issue(supplier, "service/\(name)", due, file: "renewal/\(supplier)/\(name)/service")
       }
       let plan = try await lab.does(
         "cert", "renew", "\(pki.directory)/renewal/a", "\(pki.directory)/renewal/b", "--plan")

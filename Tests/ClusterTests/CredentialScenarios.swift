@@ -29,6 +29,9 @@ extension ClusterScenarios {
         let keys = "\(lab.directory)/keys.json"
         try write(data: ["clear"], to: keys)
         let (own, web) = (try pki.issue("a", "service/serve"), try pki.issue("a", "node/wales/web"))
+        let check = ["serve", "--check", "--tls-certificate", own.certificate, "--http-certificate", web.certificate]
+        #expect(try await lab.quartet(words: check + ["--http-key", web.key]).code == 0)
+        #expect(try await lab.quartet(words: check + ["--http-key", own.key]).code == 65)
         let server = try await LabServer(
           lab,
           ["--tls-certificate", own.certificate, "--index-keys", keys]
@@ -161,6 +164,10 @@ extension ClusterScenarios {
       try await lab.kill(lab.nodes.map(\.name).filter(lab.isRunning))
       for node in lab.nodes { try LabFiles.remove(lab.data(node.name)) }
       try lab.startAll()
+      _ = try await eventually("verify refuses blank nodes") {
+        let result = try await lab.quartet("cluster", "verify")
+        return result.code == 4 && result.errors.contains("nothing was verified") ? true : nil
+      }
       _ = try await ClusterFounder(nodes: lab.nodes.map(\.mapNode), timeout: .seconds(5), tls: lab.certificates?.person)
         .foundWhenListening()
       try await untilLog(of: server, has: "this server needs a restart")

@@ -109,7 +109,7 @@ class DeploymentTest(unittest.TestCase):
 
     def heed_warnings(self):
         """The calendar expects only this warning."""
-        if any("health/person/on-call" in text for text in self.warnings()):
+        if any("this command's user" in text for text in self.warnings()):
             self.say("status warns of the operator's certificate")
             self.do(PEOPLE)
 

@@ -13,7 +13,7 @@ class Neglect(DeploymentTest):
         for desk in self.desks:
             desk.patience = 10
         self.neglect("tokens", "j.jones", "quartet_token_", task=TOKENS)
-        self.neglect("persons", "on-call", "health/person/on-call", task=PEOPLE)
+        self.neglect("persons", "this command's user", "health/person/on-call", task=PEOPLE)
         self.neglect("services", "care/service/cad", "care/service/cad", holders="care/cad")
         self.neglect("servers", "care/service/fhir-", "quartet_certificate_.* fhir-", holders="care/fhir-*")
         self.neglect("nodes", r"(england|scotland|wales|ireland)-\d", "quartet_certificate_.* 10", holders="[abcd]/*")
@@ -22,7 +22,7 @@ class Neglect(DeploymentTest):
         """Leaves out a task of the calendar, or keeps the timer from copying these holders' certificates."""
         notes = {path: path.read_text() for path in HOME.glob(f"pki/{holders}/deployed-to")} if holders else {}
         for path in notes:
-            path.unlink()
+            path.write_text("")
         for server in SERVERS:
             (HOME / server / "log").write_text("")
         warned_on = None
@@ -44,9 +44,10 @@ class Neglect(DeploymentTest):
 
     def is_warned_of(self, name, alert):
         """An alert fires, and status or a server's log names the holder."""
+        alerts = self.expiry_alerts()
         logs = [line for server in SERVERS for line in (HOME / server / "log").read_text().splitlines()]
         is_named = any("expire" in text and re.search(name, text) for text in self.warnings() + logs)
-        return is_named and any(re.search(alert, text) for text in self.expiry_alerts())
+        return is_named and any(re.search(alert, text) for text in alerts)
 
     def fortnight(self, leaving_out):
         self.advance()

@@ -29,7 +29,7 @@ package final class FHIRServer: Sendable {
     package init(address: Address) { self.address = address }
 
     /// All that the server shows to nodes and callers, with their authorities.
-    var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
+    package var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
   }
 
   private struct Running {
@@ -126,12 +126,8 @@ package final class FHIRServer: Sendable {
     }
   }
 
-  /// Goes on with the keys of a changed key file.
-  ///
-  /// - Throws: why the old keys stay. The text follows the file's name.
-  package func adopt(_ keys: IndexKeys) async throws(KeyFileError) {
-    try await cluster.adopt(keys, timeout: .seconds(1))
-  }
+  /// Takes the data keys that a changed key file adds. Returns false if its other changes need a restart.
+  package func addKeys(of file: IndexKeys) throws(KeyFileError) -> Bool { try cluster.addKeys(of: file) }
 
   /// Says which of this server's certificates are due, and in one more line which of its callers'.
   package var expiryWarnings: [String] {

@@ -131,8 +131,7 @@ package struct LabelledFile {
         let summary = try summary(of: file)
         var reader = try labelReader(summary)
         if let expected, expected != Self.checksum(summary.description) {
-          let advice = "one of them was replaced. A copy without the '.index' files can be used"
-          throw ArchiveError(.damaged, "'\(path)' is not the file that its index describes: \(advice)")
+          throw ArchiveError(.damaged, "'\(path)' is not the file that its index describes")
         }
 
         let body = try file.bytes(at: 0, count: summary.fileBytes - Self.tailBytes - summary.description.count)
@@ -142,6 +141,8 @@ package struct LabelledFile {
       }
     }
   }
+
+  package var withoutIndex: LabelledFile { LabelledFile(path, files) }
 
   var indexedChecksum: UInt64? { indexed.map { Self.checksum($0.description) } }
 

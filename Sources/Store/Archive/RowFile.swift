@@ -36,7 +36,7 @@ package final class RowFile {
 
   /// Reads the label.
   package init(_ file: LabelledFile) throws(ArchiveError) {
-    self.file = LabelledFile(file.path, file.files)
+    self.file = file.withoutIndex
     indexedChecksum = file.indexedChecksum
     let found = try file.label { try RowLabel(from: &$0) }
     label = found.label
@@ -130,6 +130,15 @@ package final class RowFile {
         .wrongKey, "wrong key: '\(path)' is encrypted to the key \(wanted), and not to \(given)")
     }
     return key
+  }
+
+  /// Whether the revisions in the label are those in the file's name.
+  package var fitsName: Bool { path.hasSuffix(".\(label.after)-\(label.through).rows") }
+
+  /// Returns the file with its own label, if only its index was wrong.
+  package func withOwnLabel() -> RowFile? {
+    guard isIndexed, let own = try? RowFile(file), (try? own.body()) != nil else { return nil }
+    return own.label.cluster == label.cluster && own.label.keyspace == label.keyspace ? own : nil
   }
 
   /// Reads the encrypted body, and checks it.

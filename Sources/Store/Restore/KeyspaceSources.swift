@@ -119,7 +119,7 @@ struct KeyspaceSources {
     }
   }
 
-  private var faultCount: Int { series.reduce(0) { $0 + $1.faults.count } }
+  private var faultCount: Int { series.reduce(0) { $0 + $1.faults.count + $1.misindexed.count } }
 
   /// Returns the revision after which the sources must be read.
   func start(of choice: Choice) -> Revision {

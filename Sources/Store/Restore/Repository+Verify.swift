@@ -34,6 +34,7 @@ extension Repository {
           verdict.fileCount += 1
           progress(verdict.fileCount)
         }
+        if let warning = series.indexWarning { verdict.faults.append(ArchiveError(.damaged, warning)) }
         judgeUnusableFiles(of: series, among: all, &verdict)
         reportGaps(of: series, &verdict)
         checkKeys(keys, fit: series, &verdict)

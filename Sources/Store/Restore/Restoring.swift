@@ -284,6 +284,7 @@ package struct Restoring {
       report.warnings += warningsOfEnd(of: choice.source, in: sources.keyspace, before: time)
     }
     report.warnings += warningsOfUnusedFiles(in: sources.series, known: report.known)
+    report.warnings += sources.series.compactMap(\.indexWarning)
     return report
   }
 }

@@ -16,13 +16,20 @@ extension Series {
     var filesByBeginning: [Int64: [RowFile]] = [:]
     var faults: [FileFault] = []
 
+    func read(_ file: LabelledFile) throws(ArchiveError) -> RowFile {
+      let rowFile = try RowFile(file)
+      let belongsHere = rowFile.label.cluster == repository.cluster && rowFile.label.keyspace == keyspace
+      guard belongsHere else {
+        throw ArchiveError(.damaged, "'\(file.path)' belongs to another cluster or keyspace")
+      }
+      return rowFile
+    }
+
     walk.visitLabels(below: directory, suffix: fileSuffix) { file in
       do throws(ArchiveError) {
-        let rowFile = try RowFile(file)
-        let belongsHere = rowFile.label.cluster == repository.cluster && rowFile.label.keyspace == keyspace
-        guard belongsHere else {
-          throw ArchiveError(.damaged, "'\(file.path)' belongs to another cluster or keyspace")
-        }
+        // Anybody who can add a file can add an index, so one must neither condemn a file nor hide its revisions.
+        let trusted = (try? read(file)).flatMap { $0.fitsName ? $0 : nil }
+        let rowFile = if let trusted { trusted } else { try read(file.withoutIndex) }
         filesByBeginning[rowFile.label.began.milliseconds, default: []].append(rowFile)
       } catch {
         faults.append(FileFault(path: file.path, error: error))

@@ -26,6 +26,8 @@ package final class Series {
   package private(set) var files: [RowFile] = []
   /// The files that cannot be used.
   package private(set) var faults: [FileFault] = []
+  /// The files that are intact, but whose index has another label.
+  private(set) var misindexed: [String] = []
   private var checkedPaths: Set<String> = []
   /// The last revision that the series once had, by its labels, its mark and the names of its
   /// damaged files.
@@ -80,9 +82,22 @@ package final class Series {
     do throws(ArchiveError) {
       try file.body()
     } catch {
-      faults.append(FileFault(path: file.path, error: error))
-      files.removeAll { $0.path == file.path }
+      files.removeAll { $0 === file }
+      if let own = file.withOwnLabel() {
+        misindexed.append(file.path)
+        add([own])
+      } else {
+        faults.append(FileFault(path: file.path, error: error))
+      }
     }
+  }
+
+  /// It is nil if no index was found to be wrong.
+  var indexWarning: String? {
+    guard let first = misindexed.first else { return nil }
+    let others = misindexed.count > 1 ? " and \(misindexed.count - 1) more" : ""
+    return "an index misdescribes '\(first)'\(others), so somebody has replaced or added files: "
+      + "remove the '.index' files of that series"
   }
 
   /// Returns the last file that has the revision after `position`.

@@ -15,10 +15,19 @@ import Testing
     directory = try TemporaryDirectory()
     try await cert("root --cluster encounters.example --out @")
     try await cert("authority a --root @")
-    try await cert("node wales-1 --nation wales --authority @/a --address 10.1.3.2 --days 35")
-    for name in ["one", "two", "three"] { try await cert("service \(name) --authority @/a --days 35") }
+    try await cert("node wales-1 --nation wales --authority @/a --address 10.1.3.2")
+    for name in ["one", "two", "three"] { try await cert("service \(name) --authority @/a") }
     try await cert("service fresh --authority @/a")
-    try await cert("person j.jones --authority @/a --days 35")
+    try await cert("person j.jones --authority @/a")
+    for name in Self.due + ["j.jones/person"] { try age(name) }
+  }
+
+  /// Leaves a certificate 35 of its 90 days.
+  private func age(_ name: String) throws {
+    let (old, issuer) = (try certificate(name), try CertificateFolder("\(pki)/a", stem: "authority").issuer().issuer)
+    let made = try issuer.certificate(
+      of: try #require(old.name), .holder(old), Validity(fromDay: -56, days: 35), addresses: old.addresses)
+    try LocalFiles.replace("\(pki)/a/\(name).pem", with: made.pem + issuer.certificate.pem)
   }
 
   /// `@` stands for the directory.
@@ -65,10 +74,35 @@ import Testing
   func failures() async throws {
     try LocalFiles.replace("\(pki)/a/one/service.pem", with: Array("nothing".utf8))
     try await cert("authority a --root @ --new-key")
-    try await cert("service two --authority @/a --days 35")
+    try await cert("service two --authority @/a")
+    try age("two/service")
     let text = try await cert("renew @/a --offline", ends: .partly)
     #expect(text.contains("one/service.pem") && text.contains("did not sign it"))
     #expect(try daysLeft("two/service") >= 90 && daysLeft("three/service") == 35)
+  }
+
+  @Test("A short life that somebody chose is not extended, but one that the authority cut short is")
+  func shortLived() async throws {
+    try await cert("service one --authority @/a --days 7")
+    try await cert("authority a --root @ --days 30")
+    try await cert("service two --authority @/a")
+    try await cert("authority a --root @")
+    try await cert("renew @/a --offline")
+    #expect(try daysLeft("one/service") == 7 && daysLeft("two/service") >= 90)
+  }
+
+  @Test("Repeating a command keeps a key that has gone to its holder")
+  func absentKeys() async throws {
+    for (name, command) in [
+      ("j.jones/person", "person j.jones --authority @/a"), ("authority", "authority a --root @"),
+    ] {
+      let before = try certificate(name)
+      try LocalFiles.remove("\(pki)/a/\(name).key")
+      try await cert(command)
+      #expect(try certificate(name).keyHash == before.keyHash && certificate(name).pem != before.pem)
+      #expect(!LocalFiles.exists("\(pki)/a/\(name).key"))
+    }
+    try await cert("show @/a/one/service.pem")
   }
 
   @Test("An authority that ends soon is named")

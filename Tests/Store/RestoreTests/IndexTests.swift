@@ -1,4 +1,3 @@
-import QuartetArchive
 import QuartetBase
 import QuartetModel
 import QuartetRestore
@@ -6,6 +5,8 @@ import QuartetRig
 import QuartetStorage
 import Synchronization
 import Testing
+
+@testable import QuartetArchive
 
 @Suite("Indexes save opening files, and change no answer")
 struct IndexTests {
@@ -88,8 +89,30 @@ struct IndexTests {
     try write()
     let (path, other) = (bench.rowFiles[5], bench.rowFiles[6])
     try bench.copy([String(path.dropFirst(Bench.repository.count)): try #require(bench.disk.contents(other))])
-    #expect(try bench.verify().faults.contains { $0.description.contains("not the file that its index describes") })
-    #expect(bench.refusal()?.code == .damaged)
+    #expect(try bench.verify().faults.contains { $0.description.contains("an index misdescribes") })
+    #expect(bench.refusal()?.code == .gap)
+  }
+
+  enum Forgery: CaseIterable { case unreadable, earlier, otherSeries, compacted }
+
+  @Test("An added index takes nothing away", arguments: Forgery.allCases)
+  func forged(_ forgery: Forgery) throws {
+    let node = try write()
+    var index = LabelIndex.Writer()
+    for path in bench.rowFiles.suffix(20) {
+      let file = LabelledFile(path, bench.disk)
+      var label = try RowFile(forgery == .earlier ? LabelledFile(bench.rowFiles[0], bench.disk) : file).label
+      if forgery == .otherSeries { label.began = .zero }
+      if forgery == .compacted { label.swept = RowID(lastOf: Revision(1_000)) }
+      var description = ByteWriter()
+      description.u16(forgery == .unreadable ? 99 : 2)
+      label.write(to: &description)
+      description.u64(0)
+      let summary = LabelledFile.Summary(description: description.bytes, fileBytes: 1_000)
+      index.add(LabelledFile.Written(file: file, summary: summary), in: Bench.repository)
+    }
+    #expect(indexes.count == 5)
+    #expect(try bench.restore().state.header.setHash == node.store.header.setHash)
   }
 
   @Test("A copy that has caught a file in the middle of its write is sound")

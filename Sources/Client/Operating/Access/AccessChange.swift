@@ -1,6 +1,7 @@
 package import QuartetAdministration
 package import QuartetBase
 package import QuartetRights
+import QuartetTopology
 
 /// Turns what an administrator says about roles, grants and tokens into control rows. An empty result means that it is
 /// so already. The leader refuses what would lock the administrator out.
@@ -60,6 +61,13 @@ package struct AccessChange {
   package func grants(covering grantee: String) -> [(grantee: String, role: String)] {
     rows.grants.filter { $0.key == grantee || $0.key.hasSuffix("/") && grantee.hasPrefix($0.key) }
       .sorted { $0.key < $1.key }.flatMap { name, roles in roles.map { (name, $0) } }
+  }
+
+  /// Whether a grant, a token or a member's row names this supplier.
+  package func knows(supplier label: String) -> Bool {
+    rows.grants.keys.contains { $0.hasPrefix("\(label)/") }
+      || rows.tokens.values.contains { $0.principal.supplier == label }
+      || rows.nodes.values.contains { Principal.label(ofSupplier: $0.node.supplier.name) == label }
   }
 
   /// Returns the commands that end the access of the same last name in its other forms. Somebody who leaves often has

@@ -29,7 +29,7 @@ extension ClusterView {
     let due = callers.compactMap { Validity.warning(ofChain: $0.chain.map(\.validity), heldBy: $0.name, at: now) }
     let own = Validity.warning(ofChain: ownChain, heldBy: "this command's user", at: now)
     return [
-      own.map { "\($0): renew it, or you will be locked out" },
+      own.map { "\($0): renew it with 'quartet cert person', or you will be locked out" },
       Validity.summary(of: due).map { "\($0): run 'quartet cluster credentials' and 'quartet cert renew'" },
     ].compactMap(\.self)
   }

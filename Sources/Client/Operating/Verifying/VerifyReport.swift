@@ -32,6 +32,12 @@ package struct VerifyReport: Sendable {
     say: @escaping @Sendable (String) -> Void
   ) async throws -> VerifyReport {
     var names = try await client.cluster(timeout: timeout).keyspaces.map(\.name)
+    guard !names.isEmpty else {
+      throw QuartetError(
+        code: .unavailable, outcome: .notApplied,
+        message:
+          "nothing was verified, because the node that answered belongs to no cluster: see 'quartet cluster status'")
+    }
     if let keyspace {
       guard names.contains(keyspace) else {
         throw OperatingError(.notApplied, "unknownKeyspace", "there is no keyspace '\(keyspace)'")

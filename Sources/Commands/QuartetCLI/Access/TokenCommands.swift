@@ -102,11 +102,18 @@ enum TokenCommands {
     guard !roles.isEmpty else { throw CommandFailure.usage("--role ROLES is needed; see 'quartet role list'") }
     let token = AccessRules.Token(principal: principal, roles: Set(roles).sorted(), expires: try expiry(invocation))
     let level = try await featureLevel(invocation)
+    let ofNodes = try invocation.findCluster().cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) }
+    var isKnown = supplier == caller.name.supplier || ofNodes.contains(supplier)
     var secret = ""
     _ = try await invocation.changeAccess { access in
       let changes: [ControlRows.Change]
       (secret, changes) = try access.create(token, now: Clock.wall(), level: level)
+      isKnown = isKnown || access.knows(supplier: supplier)
       return changes
+    }
+    if !isKnown {
+      invocation.console.say(
+        "warning: nothing else names the supplier '\(supplier)'. If it is mistyped, revoke the token")
     }
     return report(token, secret, invocation)
   }
@@ -123,7 +130,9 @@ enum TokenCommands {
       return renewed?.changes ?? []
     }
     guard let renewed else { throw CommandFailure.internal("the renewal has no result") }
-    if !invocation.isJSON { invocation.console.say("The old secret ends by \(UTCText.time(overlapEnd)).") }
+    if !invocation.isJSON {
+      invocation.console.say("The old secret ends at its expiry, or at \(UTCText.time(overlapEnd)) if that is sooner.")
+    }
     return report(renewed.token, renewed.secret, invocation)
   }
 

@@ -9,7 +9,7 @@ enum BackupListCommand {
     "list", "Show what a repository can restore",
     discussion: """
       Prints a line for each series, which is one writer's full backup of a keyspace with the changes since. It \
-      reports gaps and unfinished files. It needs no key, and reads only the files' labels and indexes.
+      reports missing files. It needs no key and opens few files, so only 'verify' finds all damage.
       """,
     arguments: [BackupCommands.repository],
     examples: [.init("quartet backup list /mnt/backup/quartet", "The restorable periods, by writer.")],

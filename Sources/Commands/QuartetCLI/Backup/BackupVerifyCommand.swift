@@ -20,7 +20,8 @@ enum BackupVerifyCommand {
     options: [
       RestoreCommand.keyOption,
       OptionSpec("--index-keys", "FILE", "With --key: the key file to check. Default: $QUARTET_INDEX_KEYS."),
-      OptionSpec("--max-age", "TIME", "With --key: a newest recovery point older than this is a fault.", .duration),
+      OptionSpec(
+        "--max-age", "TIME", "With --key: a newest recovery point older than this at the start is a fault.", .duration),
       OptionSpec("--keyspace", "NAME", "Only this nation and 'system'.", .keyspace),
       OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /tmp."),
     ],
@@ -51,6 +52,8 @@ enum BackupVerifyCommand {
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     let begun = Clock.now()
+    // The files are listed now, and the trial may take hours.
+    let listed = Clock.wall()
     let keyspaces = try RestoreCommand.keyspaces(invocation)
     let keys = try RestoreCommand.keys(invocation)
     let wantsTrial = !keys.isEmpty
@@ -81,7 +84,7 @@ enum BackupVerifyCommand {
       }
       findings.add(verdict)
     }
-    let age = Clock.wall().milliseconds - (findings.recoveryPoint?.milliseconds ?? 0)
+    let age = listed.milliseconds - (findings.recoveryPoint?.milliseconds ?? 0)
     if let maxAge, findings.verdict.faults.isEmpty, age > maxAge.milliseconds {
       let point = findings.recoveryPoint.map { "is \(UTCText.time($0))" } ?? "is unknown"
       findings.verdict.faults.append(

@@ -82,6 +82,9 @@ enum RestoreCommand {
       report = try plan(restoring, scratch: scratchDirectory(invocation), keys)
     }
     invocation.console.clearProgress()
+    if isPlan, keys?.path != nil {
+      invocation.console.say("A plan does not check the key file. 'quartet backup verify --key' does.")
+    }
 
     if invocation.isJSON {
       invocation.console.json(report.json)

@@ -29,7 +29,8 @@ enum CertCommands {
 
     With --json a certificate is {"kind", "uri", "addresses", "key_sha256", "valid_from", "valid_until"}.
       cert root, authority, node, service, person    that, with "files", "new_key", "replaced"
-      cert renew     {"renewed", "warnings", "certificates": [{"name", "file", "action", "reason", "valid_until"}…]}
+      cert renew     {"renewed", "warnings", "certificates": [{"name", "file", "action", "reason", "excluded",
+                     "valid_until"}…]}; the action is renew, keep or skip
       cert show      {"valid", "problems", "warnings", "certificates": […]}
       cert check     {"accepted", "problem", "node": {"uri", "key_sha256", "authorities_sha256", "valid_until"}}
       cert revoke    {"key_sha256", "revoked", "changed", "nodes_out": […]}

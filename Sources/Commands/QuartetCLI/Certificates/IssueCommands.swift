@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetNetwork
+import QuartetSystem
 
 /// `quartet cert root`, `authority`, `node`, `service` and `person`.
 enum IssueCommands {
@@ -125,7 +126,7 @@ enum IssueCommands {
       invocation.console.say(
         "The authority has a new key, so this \(stem) has one too. Copy the key with the certificate.")
     }
-    let hasKey = !invocation.has("--request")
+    let hasKey = !invocation.has("--request") && LocalFiles.exists(files.key)
     if invocation.isJSON {
       var document = issued.certificate.json
       var paths = files.json
@@ -140,6 +141,7 @@ enum IssueCommands {
     invocation.console.write(issued.certificate.text)
     invocation.console.line("  certificate  \(files.certificate)")
     if hasKey { invocation.console.line("  key          \(files.key) (\(issued.hasNewKey ? "new" : "kept"))") }
+    if !hasKey { invocation.console.line("  key          with its holder; --new-key replaces a lost one") }
     if issued.certificate.name?.kind == .person, !issued.isAdministrator {
       invocation.console.line("This person cannot administer the cluster: the authority lacks --administrators.")
     }

@@ -103,6 +103,8 @@ struct Issuing {
   private func subject(after previous: Certificate?, isNew: Bool) throws -> (Issuer.Subject, PrivateKey?) {
     let hasKey = LocalFiles.exists(folder.files.key)
     if hasKey, !isNew { return (.key(try PrivateKey(path: folder.files.key)), nil) }
+    // The key has gone to its holder, whom a certificate for another key would lock out.
+    if let previous, !isNew { return (.holder(previous), nil) }
     guard !hasKey || previous != nil else {
       throw CommandFailure(.notApplied, "exists", "'\(folder.files.key)' exists without a certificate: move it away")
     }

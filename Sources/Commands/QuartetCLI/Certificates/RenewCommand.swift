@@ -12,7 +12,7 @@ enum RenewCommand {
       Looks at the directories in the authority's directory. A certificate is due in its last \(RenewalPlan.dueDays) \
       days. It keeps its key and addresses, and gets a lifetime of \(RenewalPlan.lifetimes.lowerBound) to \
       \(RenewalPlan.lifetimes.upperBound) days, so that few end together. Revoked, isolated and removed holders are \
-      skipped, and so are people whom you do not name. Afterwards, copy each renewed .pem file to its holder. Exit \
+      skipped, and so are short-lived certificates and people whom you do not name. Afterwards, copy each renewed .pem file to its holder. Exit \
       code 75: one that is due could not be renewed.
       """,
     arguments: [ArgumentSpec("AUTHORITY", "The directory of an authority.", .any)],
@@ -118,7 +118,7 @@ enum RenewCommand {
     [
       "name": .string("\(item.name.principal)"), "file": .string(item.folder.files.certificate),
       "action": .string(item.action.word), "reason": item.action.reason.isEmpty ? .null : .string(item.action.reason),
-      "valid_until": .string(UTCText.time(item.validUntil)),
+      "excluded": .bool(item.action.isExclusion), "valid_until": .string(UTCText.time(item.validUntil)),
     ]
   }
 }
@@ -128,17 +128,18 @@ extension RenewalPlan.Action {
     switch self {
     case .keep: "keep"
     case .renew: "renew"
-    case .skip, .fail: "skip"
+    case .exclude, .skip, .fail: "skip"
     }
   }
 
   fileprivate var reason: String {
     switch self {
     case .keep, .renew: ""
-    case .skip(let reason), .fail(let reason): reason
+    case .exclude(let reason), .skip(let reason), .fail(let reason): reason
     }
   }
 
   fileprivate var isRenewal: Bool { if case .renew = self { true } else { false } }
+  fileprivate var isExclusion: Bool { if case .exclude = self { true } else { false } }
   fileprivate var isFailure: Bool { if case .fail = self { true } else { false } }
 }

@@ -8,6 +8,8 @@ struct RenewalPlan {
   enum Action: Equatable {
     case keep
     case renew(Validity)
+    /// Its holder is revoked, isolated or removed.
+    case exclude(String)
     /// It is due, and rightly left to expire.
     case skip(String)
     /// It is due, and somebody must act.
@@ -47,7 +49,7 @@ struct RenewalPlan {
       throw CommandFailure.usage("these authorities' directories hold no certificate of a person '\(person)'")
     }
 
-    for index in items.indices where daysLeft(items[index].certificate) < Self.dueDays {
+    for index in items.indices {
       items[index].action = try action(for: items[index], people: people, rows: rows)
     }
   }
@@ -78,9 +80,14 @@ struct RenewalPlan {
 
   private func action(for item: Item, people: [String], rows: ControlRows) throws -> Action {
     guard let authority = try item.authority.present() else { return .fail("its authority is gone") }
-    if let reason = Self.exclusion(of: item, under: authority, rows: rows) { return .skip(reason) }
-    if item.name.kind == .person, !people.contains(where: { Self.isPerson(item.name, called: $0) }) {
-      return .skip("a person is renewed only by name: --person \(item.name.name)")
+    if let reason = Self.exclusion(of: item, under: authority, rows: rows) { return .exclude(reason) }
+    guard daysLeft(item.certificate) < Self.dueDays else { return .keep }
+    if item.name.kind == .person {
+      let isNamed = people.contains { Self.isPerson(item.name, called: $0) }
+      guard isNamed else { return .skip("a person is renewed only by name: --person \(item.name.name)") }
+    } else if try Self.isTemporary(item) {
+      return .skip(
+        "it was made for under \(Self.lifetimes.lowerBound) days: 'quartet cert \(item.name.kind)' extends it")
     }
 
     // The file may have been planted, or its key stolen together with the authority's former one.
@@ -93,6 +100,14 @@ struct RenewalPlan {
       return .fail("it ends with its authority: run 'quartet cert authority' first")
     }
     return .renew(validity)
+  }
+
+  /// Somebody chose its short life, unless it ends with the authority's certificate in its file.
+  private static func isTemporary(_ item: Item) throws -> Bool {
+    let validity = item.certificate.validity
+    let days = (validity.until.milliseconds - validity.from.milliseconds) / dayMilliseconds
+    let authorities = try Certificate.all(in: item.folder.files.certificate).filter(\.isAuthority)
+    return days < lifetimes.lowerBound && !authorities.contains { $0.validity.until == validity.until }
   }
 
   private static func exclusion(of item: Item, under authority: Certificate, rows: ControlRows) -> String? {

@@ -18,7 +18,7 @@ enum EncryptCommand {
       Afterwards remove "clear" or the old key from the files. Earlier values stay in the history and on the disks. \
       cluster/ENCRYPTION.md has all the steps. Exit code 75 if rows could not be decrypted and were skipped.
       """,
-    options: DeskWords.reading,
+    options: DeskWords.reading + [OptionSpec("--yes", nil, "Do not ask for confirmation.")],
     examples: [.init("quartet encounters encrypt --index-keys index-keys.json", "Once every service has this file.")],
     work: { try await run($0) })
 
@@ -41,6 +41,11 @@ enum EncryptCommand {
         failure.message = "only an administrator may encrypt the store"
       }
       throw failure
+    }
+    if !desk.invocation.has("--yes") {
+      let risk =
+        "Every service and FHIR server whose key file lacks the key \(DataKeys.text(ofKeyID: keyID)) will stop."
+      try Confirmation(risk).obtain(desk.console)
     }
     let nations: [EncryptionProgress]
     let timeout = try desk.invocation.timeout()

@@ -31,6 +31,7 @@ enum ServeCommand {
       OptionSpec("--guard-restricted", nil, "Require a reason in X-Break-Glass to show a restricted patient's record."),
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
+      OptionSpec("--check", nil, "Check the options and the files that they name, and exit."),
       OptionSpec("--with-parent", "PID", "Stop when this parent process exits.", .wholeNumber),
       IndexKeyFile.option, CommandTree.clusterOption,
     ],
@@ -58,6 +59,7 @@ enum ServeCommand {
     settings.name = own?.name.principal
     settings.credentials = own
     let suppliers = Set(found.cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) })
+      .union([own?.name.supplier].compactMap(\.self))
     // A supplier may run a server without a node, so this is no refusal.
     for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
       console.say(
@@ -75,6 +77,7 @@ enum ServeCommand {
       try shown.show(certificate: certificate, key: key, trustingAs: own)
       settings.https = shown
     }
+    if invocation.has("--check") { return try check(settings, invocation) }
     let options = QuartetClient.Options(
       name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
     let client = try QuartetClient(
@@ -108,6 +111,17 @@ enum ServeCommand {
     // The task ends this wait, and so does a second Ctrl-C.
     _ = signals.wait()
     return .ok
+  }
+
+  /// Everything is loaded by now. A start would accept an expired certificate, but nobody else would.
+  private static func check(_ settings: FHIRServer.Settings, _ invocation: Invocation) throws(CommandFailure)
+    -> ExitCode
+  {
+    for certificate in settings.certificates {
+      guard let problem = certificate.validity.problem(at: Clock.wall()) else { continue }
+      throw .badData("\(certificate.title) \(problem)")
+    }
+    return invocation.report(["valid": true], ["The options are valid, and their files can be used."])
   }
 
   private static func settings(_ invocation: Invocation, hasTLS: Bool) throws(CommandFailure) -> FHIRServer.Settings {

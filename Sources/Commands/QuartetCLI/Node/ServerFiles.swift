@@ -50,32 +50,23 @@ struct ServerFiles: Sendable {
     return warnings
   }
 
-  /// Returns why the file is not used. One that does not fit is tried again, because the cluster may come to fit it.
+  /// Returns why the file is not used.
   private mutating func reloadKeys() -> [String] {
     guard let keyPath else { return [] }
     do {
       let bytes = try LocalFiles.contents(of: keyPath)
       let digest = Digest(of: bytes)
       guard digest != keysInUse else { return [] }
-      if let misfit = adopt(try IndexKeyFile.read(bytes, keyPath)) {
-        return ["the keys in use stay: '\(keyPath)' \(misfit)"]
-      }
-      if keysInUse != nil { invocation.console.say("uses the changed key file '\(keyPath)'") }
+      let isComplete = try server.addKeys(of: try IndexKeyFile.read(bytes, keyPath))
+      let rest = isComplete ? "" : ", but removes or reorders entries of 'data' only at a restart"
+      if keysInUse != nil { invocation.console.say("uses the changed key file '\(keyPath)'\(rest)") }
       keysInUse = digest
       return []
+    } catch let misfit as KeyFileError {
+      return ["the keys in use stay: '\(keyPath)' \(misfit)"]
     } catch {
       return ["the keys in use stay: \(CommandFailure(error).message)"]
     }
-  }
-
-  /// Blocks until the server has decided. Returns nil if it uses the keys.
-  private func adopt(_ keys: IndexKeys) -> KeyFileError? {
-    let refusals = BlockingQueue<KeyFileError>()
-    Task { [server] in
-      do throws(KeyFileError) { try await server.adopt(keys) } catch { refusals.put(error) }
-      refusals.close()
-    }
-    return refusals.takeFirst()
   }
 
   private static func isRegularFile(_ path: String) -> Bool {

@@ -54,6 +54,12 @@ public struct DataKeys: Sendable {
   /// Returns the form's place in the list, or nil if it is not listed.
   func place(ofKeyID id: UInt32) -> Int? { forms.firstIndex { $0.keyID == id } }
 
+  /// Appends the keys that `newer` lists after the last entry of both. It returns nil if they have none in common.
+  func extended(by newer: DataKeys) -> DataKeys? {
+    guard let common = newer.forms.lastIndex(where: { place(ofKeyID: $0.keyID) != nil }) else { return nil }
+    return DataKeys(forms: forms + newer.forms[(common + 1)...])
+  }
+
   /// Returns the id as people see it in messages.
   package static func text(ofKeyID id: UInt32) -> String {
     let digits = String(id, radix: 16)

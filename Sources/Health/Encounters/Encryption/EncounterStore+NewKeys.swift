@@ -1,28 +1,18 @@
-package import QuartetBase
-import QuartetClient
-import QuartetModel
-
 extension EncounterStore {
-  /// Goes on with the keys of a changed key file, unless they would stop the work in some nation.
+  /// Takes the data keys that a changed key file adds. It drops none, because only a read of every row would show
+  /// that none needs it, and all servers would lose those rows at once.
   ///
-  /// - Throws: why the old keys stay. The text follows the file's name.
-  package func adopt(_ new: IndexKeys, timeout: Interval) async throws(KeyFileError) {
-    let old = secrets
-    guard new.seal == old.seal else { throw KeyFileError("has other index keys than this process was started with") }
-    // A list that only grows reads whatever the old one did, so it needs no nation to answer.
-    if old.data.forms.contains(where: { new.data.place(ofKeyID: $0.keyID) == nil }) {
-      for nation in Nation.allCases { try await requireFit(of: new, in: nation, timeout) }
+  /// - Returns: false if the store now has other entries than the file.
+  /// - Throws: why nothing has changed. The text follows the file's name.
+  @discardableResult
+  package func addKeys(of file: IndexKeys) throws(KeyFileError) -> Bool {
+    var keys = secrets
+    guard file.seal == keys.seal else { throw KeyFileError("has other index keys than this process was started with") }
+    guard let data = keys.data.extended(by: file.data) else {
+      throw KeyFileError("lacks the data keys in use: append a new key to them")
     }
-    replace(new)
-  }
-
-  private func requireFit(of new: IndexKeys, in nation: Nation, _ timeout: Interval) async throws(KeyFileError) {
-    let seal: Value?
-    do {
-      seal = try await rawStore(of: nation).get(Keys.indexKeys, options: ReadOptions(timeout: timeout)).value?.value
-    } catch {
-      throw KeyFileError("drops an entry of 'data', and '\(nation)' cannot be asked whether it still needs that")
-    }
-    if let seal, let misfit = new.misfit(with: seal, at: Keys.indexKeys, of: nation) { throw KeyFileError(misfit) }
+    keys.data = data
+    replace(keys)
+    return data.forms.map(\.keyID) == file.data.forms.map(\.keyID)
   }
 }

@@ -31,15 +31,8 @@ package final class KeyspaceCipher: Sendable {
 
   package var rows: RowCipher { state.withLock { $0.rows } }
 
-  /// Takes another list of data keys. New values keep their form, so requests in flight are not affected.
-  func replace(_ rows: RowCipher) {
-    state.withLock { state in
-      state.place = state.place.flatMap { rows.keys.place(ofKeyID: state.rows.keys.forms[$0].keyID) }
-      // Without its form, the seal's digest must not let a write pass.
-      if state.place == nil { state.seal = nil }
-      state.rows = rows
-    }
-  }
+  /// Takes a longer list of data keys. New values keep their form, so requests in flight are not affected.
+  func replace(_ rows: RowCipher) { state.withLock { $0.rows = rows } }
 
   /// Whether the list has one form only, or the seal has told which one counts.
   var knowsSeal: Bool { !hasKeys || state.withLock { $0.place != nil } }

@@ -75,7 +75,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       keepsBadRows: keepsBadRows)
   }
 
-  /// Gives all copies of this store other data keys. The index keys must be the same.
+  /// Gives all copies of this store further data keys. The other keys must stay as they are.
   func replace(_ secrets: IndexKeys) {
     for nation in Nation.allCases { store(of: nation).cipher.replace(RowCipher(secrets, of: nation)) }
     shared.secrets.withLock { $0 = secrets }

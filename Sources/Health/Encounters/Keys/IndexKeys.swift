@@ -10,7 +10,7 @@ public struct IndexKeys: Sendable {
   /// made, so that rows of two keys never stand beside each other and a question by other keys is not answered "nobody".
   let seal: [UInt8]
   /// The forms in which values are stored. They are no part of the seal, because they change.
-  package let data: DataKeys
+  package internal(set) var data: DataKeys
 
   /// - Parameters:
   ///   - nations: one secret for the numbers of each nation's registry, in the order of `Nation.allCases`.

@@ -24,12 +24,12 @@ struct ChangedKeyFileTests {
     for (both, last) in [(try IndexKeys.numbered(1, clear: true), 1), (try .numbered(1, 2), 2)] as [(IndexKeys, UInt8)]
     {
       let before = keyIDs
-      try await desk.adopt(both, timeout: timeout)
+      try desk.addKeys(of: both)
       try await ward.incident(at: desk)
       #expect(keyIDs == before)
       _ = try await ward.desk(both).encrypt(timeout: timeout)
       try await ward.incident(at: desk)
-      try await desk.adopt(try .numbered(last), timeout: timeout)
+      try desk.addKeys(of: try .numbered(last))
       try await held.put(Keys.knownQueue("RX7"), [])
       try await ward.incident(at: desk)
       #expect(keyIDs == [try #require(both.data.newestKeyID)])
@@ -37,15 +37,13 @@ struct ChangedKeyFileTests {
     #expect(try await desk.dispatchQueue(of: Ward.ambulance).count == 7)
   }
 
-  @Test("A desk that was idle during the rotation writes under the new key once the old one is dropped")
-  func idle() async throws {
-    let desk = ward.desk(try .numbered(1, 2))
-    try await ward.incident(at: ward.desk(try .numbered(1)))
+  @Test("A key that is removed too early still reads its rows")
+  func removedKey() async throws {
+    let desk = ward.desk(try .numbered(1))
     try await ward.incident(at: desk)
-    _ = try await ward.desk(desk.secrets).encrypt(timeout: timeout)
-    try await desk.adopt(try .numbered(2), timeout: timeout)
-    try await ward.incident(at: desk)
-    #expect(keyIDs == [try #require(desk.secrets.data.newestKeyID)])
+    #expect(try desk.addKeys(of: try .numbered(1, 2)))
+    #expect(try !desk.addKeys(of: try .numbered(2)))
+    #expect(try await desk.dispatchQueue(of: Ward.ambulance).count == 1)
   }
 
   @Test("It keeps its keys if the new ones lack the key in use, or have other index keys")
@@ -54,7 +52,7 @@ struct ChangedKeyFileTests {
     try await ward.incident(at: desk)
     let others = IndexKeys(nations: [[1], [2], [3], [4]], demographics: [5], data: desk.secrets.data)
     for (keys, reason) in [(try IndexKeys.numbered(2), "lacks the data key"), (others, "has other index keys")] {
-      let error = await #expect(throws: KeyFileError.self) { try await desk.adopt(keys, timeout: timeout) }
+      let error = #expect(throws: KeyFileError.self) { try desk.addKeys(of: keys) }
       #expect(error?.description.hasPrefix(reason) == true)
       try await ward.incident(at: desk)
     }
