@@ -38,7 +38,8 @@ class Neglect(DeploymentTest):
         for path, text in notes.items():
             path.write_text(text)
         self.repair(kind)
-        self.assertIsNone(self.work())
+        # The failure may have cut the day's tasks short.
+        self.assertIsNone(self.work([PEOPLE, TOKENS]))
         self.heed_warnings()
         self.expect_no_warning()
 
@@ -68,12 +69,11 @@ class Neglect(DeploymentTest):
         return None
 
     def repair(self, kind):
-        if kind == "tokens":
-            self.do(TOKENS)
-        elif kind == "persons":
+        if kind == "persons":
             self.shell(sections("CALENDAR")[PEOPLE].strip() + " --offline")
         elif kind == "nodes":
             self.shell("quartet-deploy renew --offline")
             eventually("the cluster takes writes", self.status)
-        else:
+        elif kind in ("services", "servers"):
             self.shell("systemctl start quartet-renew")
+            self.shell(f"quartet-deploy restart {' '.join(SERVERS)}")
