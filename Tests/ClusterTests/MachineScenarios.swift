@@ -102,7 +102,13 @@ extension ClusterScenarios {
     private func renew(_ machines: Machines) async throws {
       let deployed = machines.directory + "/england-1/etc/quartet/tls/node.pem"
       let before = LabFiles.text(of: deployed)
-      try await machines.shell("quartet cert node england-1 --nation england --authority pki/a --days 35")
+      // The certificate ends with its authority, so it is due without having been made short-lived.
+      try await machines.shell(
+        """
+        quartet cert authority a --root pki --days 35
+        quartet cert node england-1 --nation england --authority pki/a
+        quartet cert authority a --root pki
+        """)
       try await machines.manual("Renew a certificate")
       #expect(LabFiles.text(of: deployed) != before)
       try await machines.shell("openssl x509 -in \(deployed) -checkend $((50 * 86400))")

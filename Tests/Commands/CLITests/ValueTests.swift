@@ -13,7 +13,7 @@ import Testing
 
   /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
   private static let free: Set<String> = [
-    "--complaint", "--telephone", "--note", "--danger", "--quantity", "--prescriber",
+    "--person", "--complaint", "--telephone", "--note", "--danger", "--quantity", "--prescriber",
     "--at", "--backup", "--into", "--key", "--restored", "--scratch", "--time", "--writer", "--administrator",
     "--distrust", "--purpose", "--after",
     "--since", "--until", "--operations", "--accept",
