@@ -16,7 +16,8 @@ groups:
           runbook: RECOVERY.md#writes-are-refused
 
       - alert: QuartetLeadersChangeOften
-        expr: max by (job, keyspace) (delta(quartet_group_term[10m])) > 8
+        # A membership change begins an era, which adds about 2^32 to the term.
+        expr: max by (job, keyspace) (delta(quartet_group_term[10m]) < 2^31) > 8
         labels:
           severity: warning
         annotations:

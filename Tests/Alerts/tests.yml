@@ -168,6 +168,7 @@ tests:
       - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x10}
       - {series: 'quartet_group_term{job="q", instance="a", keyspace="wales"}', values: 3+2x10}
       - {series: 'quartet_group_term{job="q", instance="a", keyspace="england"}', values: 3x4 5x5}
+      - {series: 'quartet_group_term{job="q", instance="a", keyspace="system"}', values: 4294967299x4 8589934592x5}
     promql_expr_test:
       - expr: *firing
         eval_time: 10m

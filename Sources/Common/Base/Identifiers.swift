@@ -64,8 +64,13 @@ public struct Term: Hashable, Comparable, Sendable, CustomStringConvertible {
   public static let zero = Term(0)
   /// The term after this one.
   public var next: Term { Term(rawValue + 1) }
+  /// The first term of an era.
+  public init(era: UInt32) { rawValue = UInt64(era) << 32 }
+  /// The high 32 bits, which rise with each membership change. The low ones count the era's elections.
+  public var era: UInt32 { UInt32(rawValue >> 32) }
   public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
-  public var description: String { "\(rawValue)" }
+  /// "2.5" is count 5 of era 2. Era 0 is left out.
+  public var description: String { era == 0 ? "\(rawValue)" : "\(era).\(UInt32(truncatingIfNeeded: rawValue))" }
 }
 
 /// When a change was made: the log index of its entry plus the group's base.

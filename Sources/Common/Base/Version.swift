@@ -10,6 +10,9 @@ public enum Versions {
   public static let evaluation: UInt16 = 1
   /// The lowest and highest protocol version spoken to peers and clients. The storage page says what each adds.
   public static let protocolRange: ClosedRange<UInt16> = 1...5
+  /// The feature level and the protocol from which terms have an era.
+  package static let levelOfEras: UInt16 = 4
+  package static let protocolOfEras: UInt16 = 5
 
   /// The highest version that both sides speak; nil when they have none in common.
   public static func highest(

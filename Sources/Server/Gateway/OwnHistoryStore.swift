@@ -36,14 +36,8 @@ struct OwnHistoryStore: KeyValueStore {
 }
 
 extension NodeStatus {
-  /// Whether a leader of that term may be a rival, and this node can soon have a leader of its own.
+  /// Whether this node knows a later era than that of the term.
   fileprivate func doubts(term: UInt64, of keyspace: String) -> Bool {
-    guard let group = groups.first(where: { $0.keyspace == keyspace }),
-      let replica = detail?.facts?.replicas.first(where: { $0.group == group.group }),
-      replica.serves, replica.configurationIndex > 1
-    else { return false }
-    let linked = [node] + peers.filter(\.isConnected).map(\.node)
-    let reachesMajority = group.voters.count(where: linked.contains) > group.voters.count / 2
-    return reachesMajority && (group.leader.isEmpty || group.term != term)
+    groups.contains { $0.keyspace == keyspace && Term($0.term).era > Term(term).era }
   }
 }

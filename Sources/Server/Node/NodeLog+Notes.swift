@@ -30,8 +30,6 @@ extension NodeLog {
       let members = next.members.map { "\($0.node) (\($0.role), replica \($0.replica))" }
       info("\(group) changes its members to \(members.joined(separator: ", "))")
     case .readmitted(let group, let replica): info("\(group) is a member again, as replica \(replica)")
-    case .rivalHeard(let group, let node):
-      error("\(group): \(node) has a rival history, which lacks the last change of voters; this node does not follow it")
     // The node logs it where it counts it.
     case .callerRefused: break
     case .supplierCut(let cut):

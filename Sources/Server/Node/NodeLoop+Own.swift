@@ -190,6 +190,7 @@ extension NodeLoop {
       if let warning = NodeWarnings.sessions(of: group.keyspace, count: group.sessions) { warnings.append(warning) }
     }
     warnings += NodeWarnings.rivals(replicas.rivals(at: reactor.now))
+    warnings += NodeWarnings.banned(in: replicas.bannedKeyspaces)
     return warnings + replicas.controlWarnings + replicas.setAside.map(NodeWarnings.setAside)
   }
 }

@@ -68,12 +68,19 @@ enum NodeWarnings {
       + "and hands leadership over; set the clock, and see that it is kept right (NTP)"
   }
 
+  static func banned(in keyspaces: [String]) -> [String] {
+    guard !keyspaces.isEmpty else { return [] }
+    return [
+      "this node lacks the last membership change of \(keyspaces.map { "'\($0)'" }.joined(separator: ", ")), so it "
+        + "cannot lead. Start or reconnect the voters that have it, or see 'Split brain' in RECOVERY.md"
+    ]
+  }
+
   /// Returns one warning for each node that has another history.
   static func rivals(_ rivals: [(node: NodeID, keyspace: String)]) -> [String] {
     Dictionary(grouping: rivals, by: \.node).sorted { $0.key < $1.key }.map { node, led in
-      "\(node) has a rival history of \(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")), without the last "
-        + "change of voters; this node does not follow it. If that lasts, read 'Split brain' in RECOVERY.md before "
-        + "you stop or replace any node"
+      "\(node) has a rival history of \(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")), and is refused, so "
+        + "its writes are not set aside. Read 'Split brain' in RECOVERY.md before you erase it"
     }
   }
 

@@ -7,6 +7,7 @@ public enum ControlKey: Hashable, Sendable {
   case nextReplica
   case goals
   case level
+  case era
   /// A certificate or an authority, by the SHA-256 of its public key.
   case revoked(Digest)
   /// Every certificate of a name.
@@ -40,6 +41,7 @@ public enum ControlKey: Hashable, Sendable {
       case "next": .nextReplica
       case "goals": .goals
       case "level": .level
+      case "era": .era
       case "revoked": Digest(hexadecimal: name).map { .revoked($0) }
       case "node": NodeID(name).map { .node($0) }
       case "group": name.isEmpty ? nil : .group(keyspace: name)
@@ -70,6 +72,7 @@ public enum ControlKey: Hashable, Sendable {
     case .nextReplica: "c/next"
     case .goals: "c/goals"
     case .level: "c/level"
+    case .era: "c/era"
     case .revoked(let hash): Key("c/revoked/\(hash)")
     case .revokedName(let principal): Key("c/revoked-name/\(principal)")
     case .role(let name): Key("c/role/\(name)")
@@ -84,7 +87,7 @@ public enum ControlKey: Hashable, Sendable {
   /// Whether the row must stay once it is written. Without it nodes would forget members, or use a replica id twice.
   public var isPermanent: Bool {
     switch self {
-    case .node, .group, .nextReplica, .level, .supplier: true
+    case .node, .group, .nextReplica, .level, .era, .supplier: true
     case .goals, .revoked, .revokedName, .role, .grant, .token, .drill, .drain: false
     }
   }
@@ -94,7 +97,7 @@ public enum ControlKey: Hashable, Sendable {
     switch self {
     case .node, .group, .nextReplica, .goals, .level, .revoked: 1
     case .revokedName, .role, .grant, .token, .supplier, .drill: 2
-    case .drain: 4
+    case .drain, .era: 4
     }
   }
 
@@ -102,7 +105,7 @@ public enum ControlKey: Hashable, Sendable {
   public var isRevocation: Bool {
     switch self {
     case .revoked, .revokedName, .supplier: true
-    case .node, .group, .nextReplica, .goals, .level, .role, .grant, .token, .drill, .drain: false
+    case .node, .group, .nextReplica, .goals, .level, .era, .role, .grant, .token, .drill, .drain: false
     }
   }
 }

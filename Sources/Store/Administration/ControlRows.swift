@@ -14,6 +14,8 @@ public struct ControlRows: Hashable, Sendable {
   public private(set) var goals: [SurvivalGoal] = []
   /// The cluster's feature level; nil while it is that of genesis.
   public private(set) var level: UInt16?
+  /// The number of the last command that changed the desired members; 0 while there is no such row.
+  public private(set) var era: UInt32 = 0
   public private(set) var revoked: [Digest: RevokedRow] = [:]
   public private(set) var revokedNames: [Principal: RevokedRow] = [:]
   /// The roles that are not built in, by name.
@@ -47,6 +49,7 @@ public struct ControlRows: Hashable, Sendable {
     case nextReplica(NextReplicaRow)
     case goals([SurvivalGoal])
     case level(UInt16)
+    case era(UInt32)
     case revoked(Digest, RevokedRow)
     case revokedName(Principal, RevokedRow)
     case role(Role)
@@ -84,6 +87,12 @@ public struct ControlRows: Hashable, Sendable {
           var reader = try RowReader(bytes)
           level = try reader.value("level").uint64.flatMap { UInt16(exactly: $0) }
           guard (level ?? 0) > 0 else { throw .invalid("level", expected: "a number from 1 to \(UInt16.max)") }
+        case .era:
+          var reader = try RowReader(bytes)
+          era = UInt32(clamping: try reader.value("era").uint64 ?? 0)
+          guard (1...Self.eraMax).contains(era) else {
+            throw .invalid("era", expected: "a number from 1 to \(Self.eraMax)")
+          }
         case .revoked(let hash): revoked[hash] = RevokedRow(from: bytes)
         case .revokedName(let principal): revokedNames[principal] = RevokedRow(from: bytes)
         case .role(let name): roles[name] = try Role(name, from: bytes)
@@ -125,7 +134,7 @@ public struct ControlRows: Hashable, Sendable {
   public var homeRules: [HomeRule] { Nation.allCases.compactMap { groups[$0.description]?.home?.rule } }
 
   /// The stores that were removed, isolated or replaced. None of them becomes a member again.
-  public var departed: Set<Identifier> {
+  private var departed: Set<Identifier> {
     Set(nodes.values.flatMap { $0.replaced + ($0.state == .member ? [] : [$0.store]) })
   }
 
@@ -135,6 +144,9 @@ public struct ControlRows: Hashable, Sendable {
     return !departed.isSuperset(of: other.departed)
       || other.nodes.contains { nodes[$0.key]?.store != $0.value.store && !departed.contains($0.value.store) }
   }
+
+  /// When a row was last written; zero if it is absent.
+  func revision(of key: ControlKey) -> Revision { revisions[key] ?? .zero }
 
   /// Writes all of `changes`, or nothing when somebody else changed the membership since the read.
   ///
@@ -150,6 +162,7 @@ public struct ControlRows: Hashable, Sendable {
       case .nextReplica(let row): puts[.nextReplica] = row.bytes
       case .goals(let goals): puts[.goals] = row(["survives": .array(goals.map { .string($0.word) })], []).serialized()
       case .level(let level): puts[.level] = row(["level": .integer(level)], []).serialized()
+      case .era(let era): puts[.era] = row(["era": .integer(era)], []).serialized()
       case .revoked(let hash, let row): puts[.revoked(hash)] = row.bytes
       case .revokedName(let principal, let row): puts[.revokedName(principal)] = row.bytes
       case .role(let role): puts[.role(role.name)] = role.json.serialized()
@@ -165,7 +178,7 @@ public struct ControlRows: Hashable, Sendable {
     }
     return Transaction(
       compares: read.union(puts.keys).sorted { $0.key < $1.key }.map { key in
-        Compare(key: key.key, relation: .equal, target: .modRevision(revisions[key] ?? .zero))
+        Compare(key: key.key, relation: .equal, target: .modRevision(revision(of: key)))
       },
       success: puts.sorted { $0.key.key < $1.key.key }.map { key, bytes in
         bytes.map { .put(key: key.key, value: Value($0), wantsPrevious: false) }

@@ -82,6 +82,12 @@ public struct GroupRow: Hashable, Sendable {
     try self.init(members, acceptedLosses, nil, [])
   }
 
+  /// The row that a group has until a command writes one.
+  public init(founders: Configuration) throws(RowError) {
+    try self.init(
+      members: founders.members.map { Replica(replica: $0.replica, node: $0.node, store: $0.store, role: $0.role) })
+  }
+
   public init(from bytes: [UInt8]) throws(RowError) {
     var reader = try RowReader(bytes)
     guard let elements = try reader.value("members").array else { throw .invalid("members", expected: "an array") }

@@ -151,7 +151,7 @@ struct MembershipPlan {
       member.role = .learner
       members.append(member)
     }
-    return Configuration(members: members, outgoing: isJoint ? present.incoming : [])
+    return Configuration(members: members, outgoing: isJoint ? present.incoming : []).with(era: present.era)
   }
 
   /// Whether it votes now and is to go on voting in the same role.

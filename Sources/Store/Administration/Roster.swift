@@ -39,9 +39,7 @@ public struct Roster: Sendable {
     let founders = founded.values.flatMap(\.members)
     next = try rows.nextReplica ?? NextReplicaRow(ReplicaID((founders.map(\.replica.rawValue).max() ?? 0) + 1))
     for (keyspace, configuration) in founded where groups[keyspace] == nil {
-      groups[keyspace] = try GroupRow(
-        members: configuration.members.map { .init(replica: $0.replica, node: $0.node, store: $0.store, role: $0.role) }
-      )
+      groups[keyspace] = try GroupRow(founders: configuration)
     }
     for founder in founders where nodes[founder.node] == nil {
       guard let supplier = Supplier(founder.supplier) else {

@@ -3,7 +3,9 @@ public import QuartetBase
 extension Configuration {
   /// The canonical form: the payload of a configuration entry, and part of snapshots and genesis.
   public func write(to writer: inout ByteWriter) {
-    writer.u16(1)
+    // Era 0 keeps form 1, which every release reads.
+    writer.u16(era == 0 ? 1 : 2)
+    if era > 0 { writer.u32(era) }
     writer.u32(UInt32(members.count))
     for member in members {
       writer.u64(member.replica.rawValue)
@@ -32,7 +34,11 @@ extension Configuration {
   /// Reads and validates the canonical form.
   public init(from reader: inout ByteReader) throws(DecodeError) {
     let version = try reader.u16("configuration version")
-    guard version == 1 else { throw .unknownVersion(version) }
+    guard version == 1 || version == 2 else { throw .unknownVersion(version) }
+    if version == 2 {
+      era = try reader.u32("era")
+      guard era > 0 else { throw .invalid(field: "era") }
+    }
     var members: [Member] = []
     for _ in 0..<(try reader.count("members", limit: Limits.membersMax, each: 38)) {
       members.append(try Member(from: &reader))

@@ -59,10 +59,19 @@ public struct Configuration: Hashable, Sendable {
   public var members: [Member]
   /// Voters of the old half, sorted; empty when not joint. Each is a member (perhaps `departing`).
   public var outgoing: [ReplicaID]
+  /// That of its predecessor, unless it is a *stamp*: the same members again, with the number of the command that
+  /// wanted them.
+  public var era: UInt32 = 0
 
   public init(members: [Member], outgoing: [ReplicaID] = []) {
     self.members = members.sorted { $0.replica < $1.replica }
     self.outgoing = outgoing.sorted()
+  }
+
+  public func with(era: UInt32) -> Configuration {
+    var configuration = self
+    configuration.era = era
+    return configuration
   }
 
   /// Voters of the incoming half, sorted.
@@ -73,6 +82,7 @@ public struct Configuration: Hashable, Sendable {
 
   /// What decoded bytes must satisfy; called by the codec.
   public func validate() throws(DecodeError) {
+    guard Term(era: era).rawValue < RaftGroup.numberMax else { throw .invalid(field: "era") }
     guard members.count <= Limits.membersMax else { throw .tooLong(field: "members") }
     for (left, right) in zip(members, members.dropFirst()) where left.replica >= right.replica {
       throw .invalid(field: "members' order")

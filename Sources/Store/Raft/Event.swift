@@ -22,7 +22,7 @@ public enum Event: Hashable, Sendable {
   case cut(LogIndex)
   /// A snapshot reached `peer` (`index`), or did not (nil).
   case snapshotSent(to: ReplicaID, LogIndex?)
-  /// Change who belongs to the group; answered like a proposal.
+  /// Change who belongs to the group; answered like a proposal. The era is inherited, unless only it is raised.
   case change(Configuration)
   /// Let the log reach `through` by entries without content, if this replica leads: something happens at that index.
   case pad(through: LogIndex)
@@ -41,8 +41,8 @@ public enum Event: Hashable, Sendable {
   case startedAgain
   /// The nodes that an administrator has shut out. Whatever only they hold is given up.
   case isolated([NodeID])
-  /// Another history of the group has a leader in this term too. It would follow only a leader of a later term.
-  case leaveTerm
+  /// A peer's log has an entry of this term.
+  case sawTerm(Term)
   /// A leader calls this node's replica by a later id: it was removed from the group (or never belonged to it) and is a
   /// member again. A group never uses an id twice, so that nobody's votes are counted under two names; what the store
   /// holds and has promised stays.

@@ -102,7 +102,7 @@ public struct AppendReply: Hashable, Sendable {
     /// The log equals the leader's through `match`, durably.
     case matched(LogIndex)
     /// `previous` did not fit. `hint` is an entry of the sender's log at or below which the logs may agree: the last one
-    /// whose term is at most the refused one's.
+    /// whose term is at most the refused one's. A hint above `previous` asks for an append that reaches it.
     case rejected(previous: LogIndex, hint: EntryID, last: LogIndex)
     /// The sender's log holds another entry with the same index and term as `previous`: one of the two is damaged.
     case hashDiffers(at: LogIndex)

@@ -37,7 +37,7 @@ extension RaftGroup {
   /// Only voters campaign, and those whose removal is not committed as far as they know: they may hold the longest log,
   /// without which nobody could be elected (TH 4.2.2). They do not count themselves. Once they know, they never campaign
   /// again (trap 6).
-  var mayCampaign: Bool { !isSuspended && isCounted }
+  var mayCampaign: Bool { !isSuspended && isCounted && !isBanned }
   private var isCounted: Bool { quorum.contains(replica) || configurations.mayStillVote(replica, commit: commit) }
 
   /// When a replica stands for election of whose state nothing can be said; nil: never.
@@ -45,15 +45,17 @@ extension RaftGroup {
   /// Its log may be the longest of those that are left. Then it refuses its vote to all others, nobody leads, and nobody brings it
   /// another state. So if no leader was heard for long it leads itself, serves nobody, and hands over to the first who has all.
   var standsInAt: Moment? {
-    guard isSuspendedByNode, votesThoughSuspended, !isCatchingUp, isCounted else { return nil }
+    guard isSuspendedByNode, votesThoughSuspended, !isCatchingUp, isCounted, !isBanned else { return nil }
     return max(electionDeadline, max(lastContactWithLeader ?? ledUntil, ledUntil) + timing.electionMax * 5)
   }
   var isSuspended: Bool { isCatchingUp || isSuspendedByNode }
   private var withholdsVotes: Bool { isRejoining || (isSuspendedByNode && !votesThoughSuspended) }
 
-  /// Whether it believes in a leader, and is a learner or no member. No campaign of its own will end that belief, so it
+  /// Whether it believes in a leader, and is banned, a learner or no member. No campaign of its own will end that belief, so it
   /// forgets a leader that falls silent. Otherwise it would send callers there for ever.
-  var mustForgetLeader: Bool { leader != nil && configuration.member(replica)?.role ?? .learner == .learner }
+  var mustForgetLeader: Bool {
+    leader != nil && (isBanned || configuration.member(replica)?.role ?? .learner == .learner)
+  }
 
   /// Draws a time-out afresh, so that two replicas that tied once do not tie again (trap 34).
   mutating func redrawElectionDeadline() {
@@ -73,7 +75,7 @@ extension RaftGroup {
   mutating func startPreVote(into effects: inout Effects) {
     become(.preCandidate, into: &effects)
     redrawElectionDeadline()
-    ballot.start(hardState.term.next)
+    ballot.start(campaignTerm)
     ballot.record(replica, granted: true)
     let request = VoteRequest(last: log.lastID, isTransfer: false)
     let term = ballot.term
@@ -90,7 +92,7 @@ extension RaftGroup {
     precondition(mayCampaign || standsInAt != nil, "replica \(replica) may not campaign")
     become(.candidate, into: &effects)
     awaitElection()
-    hardState.term = hardState.term.next
+    hardState.term = campaignTerm
     hardState.votedFor = replica
     unwritten.hardState = true
     effects.notes.append(.becameRole(.candidate, hardState.term))

@@ -36,6 +36,7 @@ extension RaftGroup {
   }
 
   private mutating func take(_ request: AppendRequest, into effects: inout Effects) -> AppendReply.Result {
+    if let refusal = refusal(ofUncompared: request) { return refusal }
     let previous = request.previous
     // Below the commit index the logs agree by Leader Completeness (TH 3.6.3), and what is there may be compacted.
     if previous.index >= commit {

@@ -265,6 +265,8 @@ extension RaftGroup {
     case .snapshot: return
     case .probe, .replicate: break
     }
+    // The peer cannot compare the logs below its commit index, and names that.
+    if hint.index > previous { return lead.peers[place].probe(from: min(hint.index, log.lastIndex) + 1) }
     guard previous > .zero else { return }
     let agreed = log.lastIndex(atMost: hint.term, upTo: min(hint.index, previous - 1))
     if previous - 1 > agreed { effects.notes.append(.skippedBack(peer.replica, entries: previous - 1 - agreed)) }

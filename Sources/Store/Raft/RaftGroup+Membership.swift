@@ -3,6 +3,7 @@ import QuartetBase
 /// Changes of membership (TH 4, with the correction of 2015): one voter at a time, or any change by joint consensus.
 extension RaftGroup {
   mutating func change(_ new: Configuration, into effects: inout Effects) {
+    let new = new.with(era: max(new.era, configuration.era))
     if let refusal = refusal(of: new) {
       effects.refused.append(Refused(token: nil, reason: refusal))
       return
@@ -20,6 +21,7 @@ extension RaftGroup {
     let old = configurations.latest.configuration
     guard !old.isJoint else { return .changeUnderWay }
     guard new != old else { return .illegalChange("nothing would change") }
+    guard new.era == old.era || new == old.with(era: new.era) else { return .illegalChange("a stamp changes members") }
     do { try new.validate() } catch { return .illegalChange("it is not a valid configuration") }
     return refusal(ofStructureOf: new, after: old) ?? refusal(ofNewVotersOf: new, after: old)
   }
@@ -119,7 +121,8 @@ extension RaftGroup {
     }
     effects.notes.append(.leftJoint(index: latest.index))
     let members = latest.configuration.members.filter { $0.role != .departing }
-    appendOwn(.configuration, payload: Configuration(members: members).bytes, wallTime: .zero, into: &effects)
+    let next = Configuration(members: members).with(era: latest.configuration.era)
+    appendOwn(.configuration, payload: next.bytes, wallTime: .zero, into: &effects)
     advanceCommit(into: &effects)
   }
 

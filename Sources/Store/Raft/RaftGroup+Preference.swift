@@ -134,6 +134,8 @@ extension RaftGroup {
     }
     guard isHome(old), let since = homecoming.homeSince else { return }
     homecoming.homeSince = nil
+    // The election that opens an era is no sign of a bad leader.
+    guard !isOpeningEra else { return }
     if clock - since >= preference.patience * Homecoming.steadyPatiences { homecoming.pause = preference.patience }
     rest()
   }

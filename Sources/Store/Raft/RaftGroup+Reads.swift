@@ -50,7 +50,8 @@ extension RaftGroup {
 
   mutating func receive(readIndexReply reply: ReadIndexReply, from peer: ReplicaID, into effects: inout Effects) {
     guard peer == leader, reads.takeForwarded(reply.nonce) else { return }
-    let result: ReadAnswer.Result = if let index = reply.index { .index(index, byLease: false) } else { .retry }
+    let result: ReadAnswer.Result =
+      if let index = reply.index, hasCommittedInEra { .index(index, byLease: false) } else { .retry }
     effects.reads.append(ReadAnswer(nonce: reply.nonce, result: result))
   }
 

@@ -28,7 +28,7 @@ extension RaftGroup {
       configurationChanged(into: &effects)
     }
     commit = max(commit, mark.index)
-    if role == .follower, let leader {
+    if role == .follower, let leader, hasCommittedInEra {
       reply(.matched(mark.index), round: leaderRound, to: leader, into: &effects)
     }
   }

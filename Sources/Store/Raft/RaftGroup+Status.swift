@@ -25,12 +25,6 @@ extension RaftGroup {
   }
   /// The index of the newest configuration that is committed.
   public var committedConfigurationIndex: LogIndex { configurations.inForce(at: commit)?.index ?? .zero }
-  /// The configurations from the log's start through `index`, ascending.
-  public func configurations(through index: LogIndex) -> [Standing.Placed] {
-    configurations.items.filter { $0.index <= index }.map {
-      Standing.Placed(index: $0.index, configuration: $0.configuration)
-    }
-  }
   /// The configuration in force at `index` and the index of its entry, for a snapshot there; nil below the log's start.
   public func configuration(at index: LogIndex) -> (index: LogIndex, configuration: Configuration)? {
     configurations.inForce(at: index).map { ($0.index, $0.configuration) }

@@ -173,7 +173,8 @@ public struct RaftGroup: Sendable {
     case .lostEntries: learnLoss(into: &effects)
     case .startedAgain: beginAgain(into: &effects)
     case .isolated(let nodes): isolate(nodes)
-    case .leaveTerm: enter(hardState.term.next, into: &effects)
+    case .sawTerm(let term):
+      if term > hardState.term, term.rawValue < Self.numberMax { enter(term, into: &effects) }
     }
     settle(into: &effects)
     checkInvariants()
@@ -195,6 +196,7 @@ public struct RaftGroup: Sendable {
   private mutating func tick(into effects: inout Effects) {
     if role == .leader {
       tickAsLeader(into: &effects)
+      openEra(into: &effects)
     } else {
       expireForwardedReads(into: &effects)
       tickInquiry(into: &effects)

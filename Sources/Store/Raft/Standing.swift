@@ -10,10 +10,6 @@ public struct Standing: Hashable, Sendable {
   public var isRejoining: Bool
   /// The configurations that may be in force, ascending. The first is committed, as far as the sender knows.
   public var configurations: [Placed]
-  /// The digests of the last configurations that the sender has committed, as far as it remembers them.
-  public var ancestors: [Digest] = []
-
-  public static let ancestorsMax = 64
 
   /// A configuration and the index of its entry.
   public struct Placed: Hashable, Sendable {
@@ -23,6 +19,9 @@ public struct Standing: Hashable, Sendable {
       self.index = index
       self.configuration = configuration
     }
+
+    /// Old disk copies count indexes on their own, so the era comes first.
+    var rank: (era: UInt32, index: LogIndex) { (configuration.era, index) }
   }
 
   public init(last: EntryID, told: EntryID?, isRejoining: Bool, configurations: [Placed]) {
@@ -108,11 +107,11 @@ struct Inquiry: Sendable {
     answers.append(answer)
     // Whom a committed configuration replaced need not be asked, and may never answer.
     guard let committed = reported.first, let known = configurations.first else { return }
-    if committed.index > known.index { configurations.removeAll { $0.index < committed.index } }
-    for placed in reported where placed.index >= known.index && !configurations.contains(placed) {
+    if committed.rank > known.rank { configurations.removeAll { $0.rank < committed.rank } }
+    for placed in reported where placed.rank >= known.rank && !configurations.contains(placed) {
       configurations.append(placed)
     }
-    configurations.sort { $0.index < $1.index }
+    configurations.sort { $0.rank < $1.rank }
   }
 
   mutating func forget(_ voter: ReplicaID) { answers.removeAll { $0.voter == voter } }

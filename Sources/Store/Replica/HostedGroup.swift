@@ -13,8 +13,7 @@ struct HostedGroup {
   /// Its ``RaftGroup/deadline`` as of the last step: the busiest question of a turn must not cost a copy of the group.
   var due = Moment.zero
   var addresses = AddressBook()
-  var lineage: Lineage
-  /// When removed nodes last greeted with a log that parts from this one.
+  /// When refused nodes last greeted with a log that parts from this one.
   var refusedRivals: [NodeID: Moment] = [:]
   /// As of the last batch applied.
   var header: StateHeader
@@ -127,9 +126,7 @@ struct HostedGroup {
     bootCount: UInt64, seed: UInt64, timing: Timing, capacity: Capacity, at now: Moment
   ) {
     group = record.group
-    let founded = genesis.groups.first { $0.group == record.group }
-    keyspace = founded?.keyspace ?? ""
-    lineage = Lineage(founders: founded?.configuration ?? record.snapshot.configuration)
+    keyspace = genesis.groups.first { $0.group == record.group }?.keyspace ?? ""
     self.replica = replica
     self.header = header
     stateFile = record.stateFile

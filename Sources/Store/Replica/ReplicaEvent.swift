@@ -215,8 +215,6 @@ public enum ReplicaNote: Hashable, Sendable {
   case readmitted(GroupID, ReplicaID)
   /// This process was put back to an earlier moment, with its memory: it does as if it had started.
   case putBack
-  /// The node has a history of the group that lacks this replica's last change of voters.
-  case rivalHeard(GroupID, NodeID)
   /// A caller lacks a right. The text names the caller.
   case callerRefused(String)
   case supplierCut(SupplierCut)

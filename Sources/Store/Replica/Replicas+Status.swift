@@ -47,7 +47,7 @@ extension Replicas {
     facts.rows.revision = control.copy.revision
     facts.rows.rows = control.copy.rows.filter { row in
       switch ControlKey(row.key) {
-      case .node, .goals, .level, .supplier, .drill, .drain: true
+      case .node, .goals, .level, .era, .supplier, .drill, .drain: true
       case .group(let keyspace): control.rows.groups[keyspace]?.home != nil
       default: false
       }
@@ -55,9 +55,11 @@ extension Replicas {
     facts.replicas = groups.indices.map { slot in
       let raft = groups[slot].raft
       let heard = raft.progress.filter { $0.lastContact != nil }.compactMap { raft.configuration.member($0.replica) }
+      // Commands rank configurations by it, and those of a banned replica may be of another history.
+      let configurationIndex = raft.isBanned ? .genesis : raft.committedConfigurationIndex
       return NodeStatus.ReplicaFacts(
         group: groups[slot].group, serves: whyNotServing(slot) == nil && !disk.isFull,
-        hasLostEntries: raft.hardState.suspended, configurationIndex: raft.committedConfigurationIndex.rawValue,
+        hasLostEntries: raft.hardState.suspended, configurationIndex: configurationIndex.rawValue,
         heard: heard.map(\.node.name))
     }
     return facts

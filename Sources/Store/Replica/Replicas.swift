@@ -212,6 +212,7 @@ public struct Replicas: Sendable {
   ) {
     if let persist = outcome.persist {
       groups[slot].lastMark = persist.mark
+      if persist.hardState != nil { closeLinksToOlderPrograms(into: &effects) }
       for entry in persist.entries {
         groups[slot].gatheredBytes += entry.payload.count
         groups[slot].weight.append(entry.index, bytes: entry.byteCount)
@@ -272,11 +273,6 @@ public struct Replicas: Sendable {
   mutating func post(_ slot: Int, _ message: Message) {
     guard !isForsworn, !(peerClocks.isInDoubt && message.body.isPromise), let node = destination(slot, message.to)
     else { return }
-    var message = message
-    if case .standing(var standing) = message.body, links.version(of: node) >= 4 {
-      standing.ancestors = groups[slot].lineage.ancestors.map(\.digest)
-      message.body = .standing(standing)
-    }
     let groupMessage = GroupMessage(group: groups[slot].group, message: asPeerKnows(message, node))
     if let position = outbox.firstIndex(where: { $0.node == node }) {
       outbox[position].messages.append(groupMessage)
@@ -380,7 +376,6 @@ public struct Replicas: Sendable {
       scrub(slot, at: now, into: &effects)
       if groups[slot].commits.takeDueCommit(at: now) { effects.append(.state(.commit(groups[slot].group))) }
       cutLog(slot, at: now, into: &effects)
-      tendLineage(slot, at: now, into: &effects)
       if isStopping { handOver(slot, at: now, into: &effects) }
     }
     tendCuts(at: now, into: &effects)

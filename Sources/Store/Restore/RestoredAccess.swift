@@ -127,7 +127,7 @@ package struct RestoredAccess {
 
   private static func subject(of key: ControlKey) -> String {
     switch key {
-    case .node, .group, .nextReplica: "members"
+    case .node, .group, .nextReplica, .era: "members"
     case .goals, .level, .drill, .drain: "settings"
     case .revoked, .revokedName: "revocations"
     case .role: "roles"
@@ -152,7 +152,7 @@ package struct RestoredAccess {
     case .grant(let name): kept.grants[name].map { "the grant of \($0.joined(separator: " and ")) to \(name)" }
     case .token(let hash): kept.tokens[hash].map { "the token \($0.principal)" }
     case .role(let name): kept.roles[name] == nil ? nil : "the role \(name)"
-    case .node, .group, .nextReplica, .goals, .level, .drill, .drain, .revoked, .revokedName, .supplier: nil
+    case .node, .group, .nextReplica, .goals, .level, .era, .drill, .drain, .revoked, .revokedName, .supplier: nil
     }
   }
 }

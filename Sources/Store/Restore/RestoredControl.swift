@@ -62,8 +62,8 @@ struct RestoredControl {
 
   private mutating func decide(_ key: ControlKey) {
     switch key {
-    case .node, .group, .nextReplica, .level, .drain:
-      // The new cluster has its own members and its own feature level.
+    case .node, .group, .nextReplica, .level, .era, .drain:
+      // The new cluster has its own members, feature level and eras.
       break
     case .goals, .drill:
       rows[key] = atPoint[key]

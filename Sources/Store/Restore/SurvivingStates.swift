@@ -95,8 +95,10 @@ struct SurvivingStates {
       let entryDiffers = hash != nil && hash != header.entryHash
       let stateDiffers =
         header.applied == furthestHeader.applied && header.chainHead != furthestHeader.chainHead
+      // Terms never fall along one history, so this shows an old copy even where its log is compacted.
+      let hasLaterTerm = header.appliedTerm > furthestHeader.appliedTerm
 
-      if entryDiffers || stateDiffers {
+      if entryDiffers || stateDiffers || hasLaterTerm {
         throw ArchiveError(
           .contradiction,
           "'\(other.replica.node.path)' and '\(furthest.replica.node.path)' "

@@ -98,7 +98,9 @@ extension Genesis: WireForm {
     // By its bytes: a label that is too long must not make a record that nobody can read.
     var reader = ByteReader(group.configuration.bytes)
     _ = try reader.configuration("genesis member's replica")
-    guard !group.configuration.isJoint else { throw .invalid(field: "genesis configuration") }
+    guard !group.configuration.isJoint, group.configuration.era == 0 else {
+      throw .invalid(field: "genesis configuration")
+    }
     var taken = [Bool](repeating: false, count: nodes.count)
     for member in group.configuration.members {
       guard let place = place(of: member.node), !taken[place] else { throw .invalid(field: "genesis member's node") }

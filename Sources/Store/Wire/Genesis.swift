@@ -16,6 +16,8 @@ public struct Genesis: Hashable, Sendable {
   package var restoration: Restoration? {
     didSet { formatVersion = restoration == nil ? Self.version : Self.restoredVersion }
   }
+  /// The era in which the cluster begins. It is derived, so that older commands can read and make this record.
+  package var era: UInt32 { featureLevel >= Versions.levelOfEras ? 1 : 0 }
   public struct Group: Hashable, Sendable {
     public var keyspace: String
     public var group: GroupID

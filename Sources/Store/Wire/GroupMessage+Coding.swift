@@ -7,7 +7,7 @@ import QuartetRaft
 /// | 1 | 1 preVote, 2 preVoteReply, 3 vote, 4 voteReply, 5 append, 6 appendReply |
 /// | | 7 heartbeat, 8 heartbeatReply, 9 readIndex, 10 readIndexReply, 11 timeoutNow |
 /// | | from protocol 2 on: 12 question, 13 standing |
-/// | | from protocol 4 on: 14 standing with ancestors |
+/// | | sent only by 0.4.0: 14 standing with ancestors |
 /// | … | the body |
 extension GroupMessage: WirePart {
   static let byteCountMin = 29
@@ -86,7 +86,7 @@ extension Message.Body {
     case .readIndexReply: 10
     case .timeoutNow: 11
     case .question: 12
-    case .standing(let standing): standing.ancestors.isEmpty ? 13 : 14
+    case .standing: 13
     }
   }
 }

@@ -8,7 +8,7 @@ extension Standing: WirePart {
 
   /// What the form takes at most.
   var byteCountMax: Int {
-    configurations.reduce(44 + 32 * ancestors.count) { $0 + 8 + $1.configuration.bytes.count }
+    configurations.reduce(44) { $0 + 8 + $1.configuration.bytes.count }
   }
 
   func write(to writer: inout ByteWriter) {
@@ -17,13 +17,14 @@ extension Standing: WirePart {
     if let told { told.write(to: &writer) }
     writer.bool(isRejoining)
     writer.list(configurations)
-    if !ancestors.isEmpty { writer.list(ancestors) }
   }
 
+  /// Only 0.4.0 sends and uses the ancestors.
   init(withAncestorsFrom reader: inout ByteReader) throws(DecodeError) {
     try self.init(from: &reader)
-    ancestors = try reader.list("standing's ancestors", limit: Self.ancestorsMax, each: 32)
-    guard !ancestors.isEmpty else { throw .invalid(field: "standing's ancestors") }
+    for _ in 0..<(try reader.count("standing's ancestors", limit: Self.configurationsMax, each: 32)) {
+      _ = try reader.digest("standing's ancestor")
+    }
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
@@ -47,10 +48,4 @@ extension Standing.Placed: WirePart {
     let index = try reader.index("configuration's index")
     self.init(index: index, configuration: try reader.configuration("standing's configuration"))
   }
-}
-
-extension Digest: WirePart {
-  func write(to writer: inout ByteWriter) { writer.digest(self) }
-
-  init(from reader: inout ByteReader) throws(DecodeError) { self = try reader.digest("digest") }
 }

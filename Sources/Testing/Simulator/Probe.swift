@@ -24,8 +24,6 @@ public enum Probe: String, Hashable, Sendable, CaseIterable {
   case digestsCompared, leftService, inDoubt, rebuilt
   // Stores that are not what they were, by the reason of the refusal.
   case refusedOtherStore, refusedOlderBoot, refusedDoubled, refusedShrunkLog, refusedNoMember, refusedNoGenesis
-  /// A replica heard the leader of a history that lacks its last change of voters.
-  case rivalHeard
   // Time.
   /// A machine booted with a clock that shows less than before; a leader halted its clock, or leapt.
   case clockBeganEarlier, leaderClockHalted, leapWithLeader

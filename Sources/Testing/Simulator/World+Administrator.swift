@@ -165,7 +165,8 @@ extension World {
       [NamedLoss.node($0.node.id), .supplier($0.node.supplier), .nation($0.node.nation)]
     }
     let changes = try roster.changes(accepting: losses) + suppliers.values.map { .supplier($0) }
-    let command = Command(envelope: Envelope(), body: .transaction(rows.transaction(changes)))
+    let transaction = rows.transaction(rows.raisingEra(with: changes, in: genesis))
+    let command = Command(envelope: Envelope(), body: .transaction(transaction))
     let token = ClientToken(connection: World.noConnection, number: eventCount)
     arrive(leader, .client(token, .propose(keyspace: ControlKey.keyspace, command: command.bytes)))
   }

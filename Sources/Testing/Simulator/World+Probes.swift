@@ -25,7 +25,6 @@ extension World {
     case .membershipRefused(_, let refusal): probe(refusal)
     case .readmitted: meet(.readmitted)
     case .membersProposed: break
-    case .rivalHeard: meet(.rivalHeard)
     case .putBack: meet(.standstillNoticed)
     case .refusedBy, .rebuilding, .snapshotSent, .allReplicasHandedOver, .callerRefused, .supplierCut, .cutEnded: break
     }

@@ -92,7 +92,9 @@ final class Bench {
     _ store: MemoryNodeStore, _ lowSpaceBytes: UInt64, _ followerRest: Interval, _ trustsClock: Bool, at now: Moment
   ) throws -> (Replicas, StateWorker) {
     var random = SplitMix64(seed: 9)
-    let record = store.open(random: &random)
+    var record = store.open(random: &random)
+    // As in a cluster whose upgrade is being finished, so that tests can count terms from 1.
+    if record.groups[0].snapshot.configurationIndex == .genesis { record.groups[0].snapshot.configuration.era = 0 }
     let states = try store.openStates(of: record.groups)
     var configuration = ReplicaConfiguration(
       node: nodes[0], nation: .england, supplier: "S1", lowSpaceBytes: lowSpaceBytes, nodes: [])
@@ -133,13 +135,14 @@ final class Bench {
   }
 
   func greet(
-    _ number: UInt64, electionMin: Interval = .milliseconds(300), last: UInt64 = 1, versions: ClosedRange<UInt16> = Versions.protocolRange
+    _ number: UInt64, electionMin: Interval = .milliseconds(300), last: UInt64 = 1, term: UInt64 = 2,
+    versions: ClosedRange<UInt16> = Versions.protocolRange
   ) {
     let hello = PeerHello(
       versions: versions, featureLevel: Versions.featureLevel, cluster: genesis.cluster, epoch: 1,
       node: Self.nodes[Int(number) - 1], store: Self.storeID(number), bootCount: 1,
       nonce: Identifier(high: number, low: 1), electionMin: electionMin, callee: Self.nodes[0],
-      logs: [PeerHello.LogEnd(group: Self.group, last: EntryID(index: LogIndex(last), term: Term(last > 1 ? 2 : 1)))])
+      logs: [PeerHello.LogEnd(group: Self.group, last: EntryID(index: LogIndex(last), term: Term(last > 1 ? term : 1)))])
     feed(.greeted(LinkID(number), hello))
   }
 
@@ -264,17 +267,14 @@ final class Bench {
     ).map(\.index.rawValue)
   }
 
-  /// Makes it lead term 2.
+  /// Makes it lead the next term.
   /// - Parameter isTrusted: as if a majority had had time to agree with its state.
-  func elect(isTrusted: Bool = true) {
+  func elect(in term: UInt64 = 2, isTrusted: Bool = true) {
     wait(.seconds(2))
-    for number in UInt64(2)...3 {
-      receive(from: number, term: 1, .preVoteReply(VoteReply(granted: true, requestTerm: Term(2))))
-    }
-    for number in UInt64(2)...3 {
-      receive(from: number, term: 2, .voteReply(VoteReply(granted: true, requestTerm: Term(2))))
-    }
-    if isTrusted { replicas.groups[0].vouching = (Term(2), now - .seconds(10)) }
+    let granted = VoteReply(granted: true, requestTerm: Term(term))
+    for number in UInt64(2)...3 { receive(from: number, term: term - 1, .preVoteReply(granted)) }
+    for number in UInt64(2)...3 { receive(from: number, term: term, .voteReply(granted)) }
+    if isTrusted { replicas.groups[0].vouching = (Term(term), now - .seconds(10)) }
   }
 
   // MARK: Material
@@ -300,6 +300,19 @@ final class Bench {
       epoch: 1, group: Self.group, term: Term(2), index: LogIndex(2), kind: .configuration, logTime: .zero,
       wallTime: .zero, previousHash: genesis.digest)
     return Entry(header: header, payload: configuration.bytes)
+  }
+
+  /// Entries 2 to 4: the change, its stamp, and the first entry of era 1.
+  func endedChange(to members: [Member]) -> [Entry] {
+    func next(after entry: Entry, _ term: Term, _ kind: EntryKind, _ payload: [UInt8]) -> Entry {
+      let header = EntryHeader(
+        epoch: 1, group: Self.group, term: term, index: entry.index + 1, kind: kind, logTime: .zero, wallTime: .zero,
+        previousHash: entry.hash)
+      return Entry(header: header, payload: payload)
+    }
+    let change = change(to: Configuration(members: members))
+    let stamp = next(after: change, Term(2), .configuration, Configuration(members: members).with(era: 1).bytes)
+    return [change, stamp, next(after: stamp, Term(era: 1), .noop, [])]
   }
 
   func append(_ entries: [Entry], commit: UInt64) -> Message.Body {

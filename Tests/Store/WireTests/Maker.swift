@@ -143,9 +143,7 @@ struct Maker {
     let configurations = (0..<below(3)).map { place in
       Standing.Placed(index: LogIndex(UInt64(first + place)), configuration: configuration())
     }
-    var standing = Standing(last: id(), told: flag() ? id() : nil, isRejoining: flag(), configurations: configurations)
-    standing.ancestors = (0..<first).map { Digest(of: [UInt8($0)]) }
-    return standing
+    return Standing(last: id(), told: flag() ? id() : nil, isRejoining: flag(), configurations: configurations)
   }
 
   mutating func appendReply() -> AppendReply {

@@ -7,7 +7,17 @@ extension ClusterView {
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
-      + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings
+      + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings + upgradeWarnings
+  }
+
+  /// Upgraded nodes guard against old disk copies only by eras.
+  private var upgradeWarnings: [String] {
+    let hasUpgradedNode = nodes.contains { $0.status?.detail?.featureLevel ?? 1 >= Versions.levelOfEras }
+    guard hasUpgradedNode, keyspaces.contains(where: { $0.leader?.era == 0 }) else { return [] }
+    return [
+      "the upgrade is not finished, so start no node from an old copy of its disk. Once every node is upgraded, run "
+        + "'quartet cluster upgrade --finish'"
+    ]
   }
 
   private var leaderWarnings: [String] {
@@ -21,8 +31,8 @@ extension ClusterView {
     guard !dissenters.isEmpty else { return [] }
     return [
       "a rival history with other members runs on \(WriteProblem.list(dissenters)). Both sides have changed their "
-        + "members, so neither yields, and this status shows only one. Stop the nodes of the side that you give up: see "
-        + "'Split brain' in RECOVERY.md"
+        + "members, so either may win when they meet, and this status shows only one. Stop the nodes of the side that you "
+        + "give up: see 'Split brain' in RECOVERY.md"
     ]
   }
 
@@ -30,7 +40,8 @@ extension ClusterView {
     byKeyspace { keyspace in
       keyspace.rivals.map { rival in
         "\(rival.node) claims to lead under outdated voters (\(rival.group.voters.joined(separator: ", "))). "
-          + "It may run from an old copy of its disk, and writes that it acknowledges may be set aside"
+          + "It may run from an old copy of its disk, and writes that it acknowledges may be set aside: see "
+          + "'Split brain' in RECOVERY.md"
       }.joined(separator: "; ")
     }
   }

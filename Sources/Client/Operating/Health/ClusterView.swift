@@ -62,7 +62,7 @@ package struct ClusterView: Sendable {
     let led = told.filter { $0.status.groups.contains { $0.keyspace == ControlKey.keyspace && !$0.leader.isEmpty } }
     let best = told.filter { one in
       !led.contains { one.rows.lacksChange(of: $0.rows) && !$0.rows.lacksChange(of: one.rows) }
-    }.max { rank($0.status) < rank($1.status) }
+    }.max { $0.rows.era == $1.rows.era ? rank($0.status) < rank($1.status) : $0.rows.era < $1.rows.era }
     let rows = best?.rows ?? ControlRows()
     bestInformed = best?.status
     dissenters = led.filter { rows.lacksChange(of: $0.rows) }.map(\.status.node)

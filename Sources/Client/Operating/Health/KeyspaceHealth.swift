@@ -14,6 +14,7 @@ package struct KeyspaceHealth {
     package var facts: NodeStatus.ReplicaFacts
 
     package var detail: NodeStatus.GroupDetail? { status.detail?.groups.first { $0.group == group.group } }
+    var era: UInt32 { Term(group.term).era }
   }
 
   /// For so long a leader may not have heard a follower, or a write to disk may take, before callers notice.
@@ -35,7 +36,7 @@ package struct KeyspaceHealth {
   /// The replica that a majority of the present voters follows. Failing that, one that leads these voters by its own
   /// word.
   package private(set) var leader: Replica?
-  /// Replicas that lead other voters than the present ones, such as old copies of disks that elected each other.
+  /// Replicas that lead other voters or in an earlier era, such as old copies of disks that elected each other.
   private(set) var rivals: [Replica] = []
   /// Why it takes no writes now; nil when it does.
   package private(set) var problem: WriteProblem?
@@ -133,8 +134,10 @@ package struct KeyspaceHealth {
   // MARK: Who leads
 
   private mutating func findLeader(wanted: Set<String>) {
-    // Terms cannot tell the present voters: old copies of disks can elect each other in any term. A later
-    // configuration has a higher index. Where a node tells no index, the voters nearest to the members count.
+    // Old copies of disks stay in an earlier era. Within an era, a later configuration has a higher index. Where a
+    // node tells no index, the voters nearest to the members count.
+    let era = replicas.map(\.era).max()
+    let current = replicas.filter { $0.era == era }
     let knowsIndexes = replicas.allSatisfy { $0.facts.configurationIndex > 0 }
     let members = Set(nodes.map(\.name))
     func rank(_ replica: Replica) -> (UInt64, Int, UInt64, UInt64) {
@@ -143,16 +146,17 @@ package struct KeyspaceHealth {
         ? (replica.facts.configurationIndex, 0, group.term, group.lastIndex)
         : (0, -members.symmetricDifference(group.voters).count, group.term, group.lastIndex)
     }
-    // Old copies can also change their voters, at any index. So the very members on record come first, if they have a
-    // leader or most of them agree.
-    let agreeing = replicas.filter { Set($0.group.voters) == wanted && $0.group.outgoing.isEmpty }
+    // Before feature level 4, old copies are in the same era and can change their voters, at any index. So the very
+    // members on record come first, if they have a leader or most of them agree.
+    let agreeing = current.filter { Set($0.group.voters) == wanted && $0.group.outgoing.isEmpty }
     let onRecord = agreeing.count > wanted.count / 2 ? agreeing : agreeing.filter { !$0.group.leader.isEmpty }
-    guard let newest = (onRecord.isEmpty ? replicas : onRecord).max(by: { rank($0) < rank($1) })?.group else { return }
+    guard let newest = (onRecord.isEmpty ? current : onRecord).max(by: { rank($0) < rank($1) })?.group else { return }
     halves = [newest.voters, newest.outgoing].filter { !$0.isEmpty }
     let claimants = replicas.filter { $0.group.role == "leader" }.sorted { $0.group.term > $1.group.term }
-    leader = claimants.first(where: hasMajority) ?? claimants.first { $0.group.voters == newest.voters }
+    let eligible = claimants.filter { $0.era == era }
+    leader = eligible.first(where: hasMajority) ?? eligible.first { $0.group.voters == newest.voters }
     if let group = leader?.group { halves = [group.voters, group.outgoing].filter { !$0.isEmpty } }
-    rivals = claimants.filter { $0.node != leader?.node && Set($0.group.voters) != Set(halves.first ?? []) }
+    rivals = claimants.filter { $0.era != era || Set($0.group.voters) != Set(halves.first ?? []) }
   }
 
   /// A node that does not answer the command, but that a follower has just heard as its leader.

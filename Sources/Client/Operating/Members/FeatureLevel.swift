@@ -1,3 +1,7 @@
+import QuartetBase
+package import QuartetClient
+import QuartetNetwork
+import QuartetSystem
 import QuartetWire
 
 package enum FeatureLevel {
@@ -11,5 +15,25 @@ package enum FeatureLevel {
     let older = nodes.filter { $0.status?.detail?.featureLevel != highest }.map(\.file.name)
     guard older.isEmpty else { throw .refused("upgrade \(WriteProblem.list(older)) first") }
     return highest
+  }
+
+  /// Waits until every keyspace has committed in an era. Only then are earlier disk copies fenced.
+  package static func awaitFirstEra(_ client: QuartetClient, _ first: ClusterView) async throws {
+    let file = ClusterFile(nodes: first.nodes.map(\.file))
+    var waits: [String] = []
+    let isDone = try await Polling.wait(until: Clock.now() + .seconds(30), every: .milliseconds(200)) {
+      let view = await ClusterView.ask(client, file)
+      waits = view.byKeyspace { keyspace in
+        guard let leader = keyspace.leader else { return "there is no leader" }
+        return leader.era == 0 && keyspace.change.isEmpty ? "the leader has not begun" : keyspace.change
+      }
+      if view.keyspaces.isEmpty { waits = ["no node answers"] }
+      return waits.isEmpty
+    }
+    if isDone { return }
+    throw OperatingError(
+      .partly, "unfinished",
+      "the feature level is raised, but old disk copies may not be fenced yet (\(waits.joined(separator: "; "))). "
+        + "Fix that, and repeat this command", outcome: .applied)
   }
 }

@@ -95,7 +95,7 @@ enum ClusterCommands {
         "keyspace": .string(keyspace.name), "leader": .string(keyspace.leader), "term": .integer(keyspace.term),
       ])
     } else {
-      invocation.console.line("\(keyspace.leader) leads \(keyspace.name) in term \(keyspace.term)")
+      invocation.console.line("\(keyspace.leader) leads \(keyspace.name) in term \(Term(keyspace.term))")
     }
   }
 

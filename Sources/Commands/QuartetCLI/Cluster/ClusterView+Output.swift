@@ -16,7 +16,7 @@ extension ClusterView {
     lines += nodeTable.lines
     for keyspace in keyspaces {
       let leader = keyspace.leader.map { "led by \($0.node)" } ?? "no leader"
-      lines += ["", "\(keyspace.name): \(leader), term \(keyspace.term); \(keyspace.marginText)"]
+      lines += ["", "\(keyspace.name): \(leader), term \(Term(keyspace.term)); \(keyspace.marginText)"]
       if let group = keyspace.leader?.group, !group.notHome.isEmpty {
         let preferred = group.preferred.isEmpty ? "" : "\(group.preferred.joined(separator: " or ")) should lead: "
         lines.append("  not at home: \(preferred)\(group.notHome)")
@@ -72,7 +72,7 @@ extension ClusterView {
       }
       let group = replica.group
       table.add([
-        node.file.name, group.role, "\(group.term)", "\(group.commit)", "\(group.applied)",
+        node.file.name, group.role, "\(Term(group.term))", "\(group.commit)", "\(group.applied)",
         "\(lag(of: replica, keyspace))", Quantities.text(group.lastContact), "\(group.durableIndex)",
         "\(group.liveKeys)",
         "\(group.firstIndex)..\(group.lastIndex)",

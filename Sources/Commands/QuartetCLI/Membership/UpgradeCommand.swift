@@ -24,6 +24,9 @@ enum UpgradeCommand {
         let before = record.level
         let level = invocation.has("--finish") ? max(before, try FeatureLevel.common(to: record.view.nodes)) : before
         if level > before { _ = try await record.write([.level(level)]) }
+        if invocation.has("--finish"), level >= Versions.levelOfEras {
+          try await FeatureLevel.awaitFirstEra(client, record.view)
+        }
         show(record.view, level, isRaised: level > before, invocation)
         return .ok
       }

@@ -19,12 +19,13 @@ struct ControlState: Sendable {
   /// What `rows` allow. It stands apart, because `rows` is slow to copy and every request asks.
   private(set) var access = AccessRules()
   private(set) var revokingRows: Set<Key> = []
-  /// The stores that any rows since the start have called removed or replaced.
-  private(set) var departed: Set<Identifier> = []
 
   /// The rows in this node's replica at the last read, and a moment at which no newer ones were committed.
   var own: ControlCopy?
   var ownAsOf: Moment?
+  /// The era in `own`, and the command that raises it if an older program has left that out.
+  var ownEra: UInt32 = 0
+  var eraCommand: Command?
   /// A leader on this node waits for a newer such moment.
   var isAwaited = false
   var reading: (job: UInt64, revision: Revision, asOf: Moment?)?
@@ -56,7 +57,6 @@ struct ControlState: Sendable {
   mutating func adopt(_ new: ControlCopy, at now: Moment) throws(ControlRows.Unreadable) {
     let before = rows
     rows = try ControlRows(new.rows)
-    departed.formUnion(rows.departed)
     access = rows.access
     revokingRows = Set(new.rows.map(\.key).filter { ControlKey($0)?.isRevocation == true })
     // Where a replaced store answered says nothing of its successor.
@@ -66,22 +66,20 @@ struct ControlState: Sendable {
     toldAt = nil
   }
 
-  /// Whether a peer's rows are to replace those in force. Rival histories count revisions on their own, so changes of
-  /// members decide before revisions do.
+  /// Whether a peer's rows are to replace those in force. Old disk copies count revisions on their own, so the era
+  /// comes first.
   func isOutdated(by other: ControlCopy) -> Bool {
-    guard other.rows != copy.rows, let theirs = try? ControlRows(other.rows),
-      !theirs.lacksChange(of: own.flatMap { try? ControlRows($0.rows) } ?? rows)
-    else { return false }
-    return other.revision > max(copy.revision, own?.revision ?? .zero)
-      || (rows.lacksChange(of: theirs) && !theirs.lacksChange(of: rows))
+    guard other.rows != copy.rows, let era = (try? ControlRows(other.rows))?.era else { return false }
+    let theirs = (era, other.revision)
+    return theirs > (rows.era, copy.revision) && theirs > (ownEra, own?.revision ?? .zero)
   }
 
   /// Whether the rows in this node's replica are to replace a peer's.
   var isOutdatedByOwn: Bool {
     guard let own, problem.isEmpty, own.rows != copy.rows else { return false }
-    // If this node is a rival, it needs the peer's rows until the leader of the other history has dialled it.
-    let isBehind = (try? ControlRows(own.rows))?.lacksChange(of: rows) ?? false
-    if !isBehind, own.revision > copy.revision { return true }
+    if (ownEra, own.revision) > (rows.era, copy.revision) { return true }
+    // If this node is a rival, it needs the peer's rows until a member of the other history has dialled it.
+    let isBehind = ownEra < rows.era
     return ownAsOf.map { $0 > adopted + .seconds(isBehind ? 3 : 0) } ?? false
   }
 

@@ -10,6 +10,8 @@ struct ControlWriteCheck {
   /// Nodes take all rows with one read, and send them to each other in one frame.
   private static let rowsMax = Limits.rangeKeysMax / 2
   private static let bytesMax = Limits.rangeBytesMax / 2
+  /// An era is never taken back, so a mistyped one must not use them up. `rows` may lag by some commands.
+  private static let eraLeadMax: UInt32 = 100
 
   let copy: ControlCopy
   let rows: ControlRows
@@ -50,6 +52,7 @@ struct ControlWriteCheck {
       // A cluster that has no control rows may have used these keys for something else.
       return copy.rows.isEmpty && needed == 1 ? nil : damage
     }
+    guard (rows.era...rows.era + Self.eraLeadMax).contains(after.era) else { return damage }
     // An older leader would ignore a role's share.
     for case .role(let name) in written where after.roles[name]?.share.isEmpty == false { needed = max(needed, 3) }
     for case .group(let keyspace) in written {
@@ -64,7 +67,7 @@ struct ControlWriteCheck {
       return "this needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'"
     }
     // There must always be room to shut somebody out.
-    if written.contains(where: { $0.level > 1 && !$0.isRevocation && copy.lacks($0) }),
+    if written.contains(where: { $0.level > 1 && $0 != .era && !$0.isRevocation && copy.lacks($0) }),
       values.count > Self.rowsMax || values.values.reduce(0, { $0 + $1.count }) > Self.bytesMax
     {
       return "there are \(Self.rowsMax) control rows or \(Self.bytesMax >> 20) MiB of them: remove tokens or grants"

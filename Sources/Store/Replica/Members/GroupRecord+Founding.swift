@@ -17,7 +17,8 @@ extension GroupRecord {
     if let start { (mark.index, mark.logTime) = (mark.index + 1, start.logTime) }
     self.init(
       group: group.group, hardState: HardState(term: Term(1), votedFor: nil, suspended: false),
-      snapshot: SnapshotMark(mark: mark, configuration: group.configuration, configurationIndex: .genesis),
+      snapshot: SnapshotMark(
+        mark: mark, configuration: group.configuration.with(era: genesis.era), configurationIndex: .genesis),
       base: start?.base ?? 0, stateFile: start?.stateFile ?? Self.foundingFile(group), tail: [], trail: [],
       configurations: [], last: mark)
   }
@@ -43,7 +44,7 @@ extension StateHeader {
     self.init(
       applied: mark.index.rawValue, appliedTerm: mark.term.rawValue, base: 0, logTime: mark.logTime, compacted: .zero,
       chainHead: .zero, setHash: .zero, liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0,
-      featureLevel: genesis.featureLevel, configuration: group.configuration.bytes,
+      featureLevel: genesis.featureLevel, configuration: group.configuration.with(era: genesis.era).bytes,
       configurationIndex: mark.index.rawValue, entryHash: mark.hash)
   }
 }

@@ -28,6 +28,10 @@ extension Replicas {
   mutating func tendControl(at now: Moment, into effects: inout [ReplicaEffect]) {
     readControl(at: now, into: &effects)
     guard let genesis, control.copy.revision > .zero else { return }
+    // Its comparisons fail once it has been applied, so it may be repeated.
+    if let command = control.eraCommand, let slot = control.slot, groups[slot].raft.role == .leader, !disk.isFull {
+      proposeOwn(slot, command.bytes)
+    }
     // A leader that has left `system` learns of a change in no other way, so the rows are repeated while one is open.
     let isOpen = groups.indices.contains { isChanging($0) }
     if control.toldAt.map({ isOpen && now - $0 >= .seconds(5) }) ?? true {
@@ -77,7 +81,14 @@ extension Replicas {
     }
     guard case .value(.range(let found), let revision) = done.result, revision >= reading.revision else { return }
     let rows = found.items.filter { ControlKey($0.key) != nil }
-    control.own = ControlCopy(revision: revision, rows: rows.map { .init(key: $0.key, value: $0.value?.bytes ?? []) })
+    let own = ControlCopy(revision: revision, rows: rows.map { .init(key: $0.key, value: $0.value?.bytes ?? []) })
+    if own.rows != control.own?.rows || control.eraCommand != nil, let genesis, let parsed = try? ControlRows(rows) {
+      control.ownEra = parsed.era
+      control.eraCommand = parsed.missingEra(in: genesis).map {
+        Command(envelope: Envelope(), body: .transaction(parsed.transaction([$0])))
+      }
+    }
+    control.own = own
     control.ownAsOf = reading.asOf
     control.problem = found.more ? "there are more than one read gives; move other keys out of 'c/'" : ""
     weighOwnRows(at: now, into: &effects)
@@ -117,7 +128,7 @@ extension Replicas {
     for slot in groups.indices {
       groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, min(level, configuration.featureLevel))
       groups[slot].goal = nil
-      if let row = control.rows.groups[groups[slot].keyspace] {
+      if let row = desiredMembers(slot) {
         do {
           groups[slot].goal = try GroupGoal(row, nodes: control.rows.nodes, present: groups[slot].raft.configuration)
         } catch {
@@ -127,6 +138,15 @@ extension Replicas {
       groups[slot].absence = absence(slot)
     }
     renewView(into: &effects)
+  }
+
+  /// Finishing an upgrade begins an era, also in a cluster that still has the members of its bootstrap.
+  private func desiredMembers(_ slot: Int) -> GroupRow? {
+    if let row = control.rows.groups[groups[slot].keyspace] { return row }
+    guard control.rows.era > 0, let founded = genesis?.groups.first(where: { $0.group == groups[slot].group }) else {
+      return nil
+    }
+    return try? GroupRow(founders: founded.configuration)
   }
 
   mutating func renewView(into effects: inout [ReplicaEffect]) {

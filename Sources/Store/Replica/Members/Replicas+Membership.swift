@@ -1,5 +1,6 @@
 import QuartetAdministration
 import QuartetBase
+import QuartetModel
 import QuartetRaft
 import QuartetWire
 
@@ -44,6 +45,11 @@ extension Replicas {
     let present = groups[slot].raft.configuration
     return present.members != goal.members || present.isJoint
       || groups[slot].raft.commit < groups[slot].raft.configurationIndex
+      || groups[slot].raft.committedEra < desiredEra(slot) || control.eraCommand != nil
+  }
+
+  private func desiredEra(_ slot: Int) -> UInt32 {
+    groups[slot].raft.featureLevel >= Versions.levelOfEras ? control.rows.era : 0
   }
 
   mutating func driveMembership(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
@@ -78,7 +84,12 @@ extension Replicas {
     let unreachedSince = groups[slot].drive.unreachedSince ?? now
     groups[slot].drive.unreachedSince = nil
     switch goal.nextStep(from: present, conditions: conditions) {
-    case .done: return "the last step is being committed"
+    case .done:
+      // No earlier step may raise the era, because old disk copies can take those without the desired voters.
+      if present.era < desiredEra(slot), control.eraCommand == nil {
+        step(slot, .change(present.with(era: desiredEra(slot))), at: now, into: &effects)
+      }
+      return "the last step is being committed"
     case .wait(.newcomers(let late)) where late.contains(where: { !$0.condition.isReachable }):
       groups[slot].drive.unreachedSince = unreachedSince
       // A healthy new node needs some seconds to get the cluster's record and to link with every member.

@@ -88,6 +88,12 @@ struct PeerLedger {
     hasChanged = true
   }
 
+  /// The group's history was set aside, and with it what peers acknowledged of it.
+  mutating func forgetAcknowledgements(in group: GroupID) {
+    for position in records.indices { records[position].acknowledged.removeAll { $0.group == group } }
+    hasChanged = true
+  }
+
   /// The records when they changed since the last call.
   mutating func takeChanges() -> [PeerRecord]? {
     guard hasChanged else { return nil }

@@ -17,10 +17,12 @@ extension Replicas {
       links.refuse(hello.node, FailedHandshake(refusal: refusal), at: now)
       effects.append(.note(.peerRefused(hello.node, refusal)))
       if let rows = removalNotice(for: hello) {
-        noteRemovedRival(hello, at: now)
+        noteRefusedRival(hello, at: now)
         effects.append(.answer(link, rows))
       } else if let proof = proof(of: refusal, for: hello) {
         effects.append(.answer(link, proof))
+      } else if refusal == self.refusal(ofOlderProgram: hello) {
+        noteRefusedRival(hello, at: now)
       }
       effects.append(.answer(link, .refused(refusal)))
       effects.append(.closeLink(link))
@@ -141,7 +143,6 @@ extension Replicas {
     followRejections(at: now, into: &effects)
     for slot in groups.indices {
       groups[slot].held.removeAll()
-      groups[slot].lineage.peers = []
       groups[slot].reads.forgetAges(at: now)
     }
     stepAll(event, at: now, into: &effects)
@@ -190,8 +191,16 @@ extension Replicas {
 
   private mutating func judge(_ hello: PeerHello, at now: Moment) -> PeerRefusal? {
     for slot in groups.indices { noteAcknowledgements(slot) }
-    let refusal = ledger.judge(hello, genesis: genesis, bound: boundStore(of: hello.node, at: now), own: configuration.node)
+    // What a peer acknowledged in this node's history says nothing about a log of a later era.
+    var comparable = hello
+    comparable.logs.removeAll { end in
+      slot(end.group).map { end.last.term.era > groups[$0].raft.configuration.era } ?? false
+    }
+    let bound = boundStore(of: hello.node, at: now)
+    let refusal = ledger.judge(comparable, genesis: genesis, bound: bound, own: configuration.node)
     switch refusal {
+    // It comes last, because the other refusals also stop an old copy.
+    case nil: return self.refusal(ofOlderProgram: hello)
     // What matters to the other side is whether somebody else goes by its name now.
     case .olderBoot, .doubled:
       return links.stale(against: hello).isEmpty ? .olderBoot(seen: ledger.bootCount(of: hello.store)) : .doubled
@@ -234,8 +243,7 @@ extension Replicas {
     if ledger.accept(hello) { restarted(hello.store, at: now, into: &effects) }
     links.open(LinkTable.Link(link: link, node: hello.node, hello: hello, isOutbound: isOutbound))
     health.probes.linked(hello.node, answersProbes: links.version(of: hello.node) >= 5)
-    // Its history may have changed while there was no link.
-    for slot in groups.indices { groups[slot].lineage.peers.removeAll { $0.store == hello.store } }
+    learnEras(from: hello, at: now, into: &effects)
     // Before the first of its acknowledgements comes over this link.
     if let least = links.electionMin { for slot in groups.indices { groups[slot].raft.learnProtection(least) } }
     space.toldAt = nil
@@ -245,7 +253,6 @@ extension Replicas {
   /// A store's process has started again: what it promised before counts no more, nor does it wait for what was promised to it.
   private mutating func restarted(_ store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]) {
     for slot in groups.indices {
-      groups[slot].lineage.peers.removeAll { $0.store == store }
       guard let member = groups[slot].raft.configuration.members.first(where: { $0.store == store }) else { continue }
       groups[slot].held.removeAll { $0.message.to == member.replica }
       outbox.removeAll { $0.node == member.node }
@@ -315,18 +322,9 @@ extension Replicas {
     if groups[slot].addresses.contradicts(message.message.from, on: store) { return }
     groups[slot].addresses.heard(message.message.from, from: peer, store)
     let message = asAnswer(slot, message.message, from: peer)
-    // The asker may judge this replica's configuration by control rows that are too old.
-    if case .question = message.body, let told = control.toldAt, now - told >= .seconds(1) { control.toldAt = nil }
     if case .standing(let standing) = message.body {
       for placed in standing.configurations { groups[slot].addresses.learn(placed.configuration) }
-      weigh(slot, standing, in: message, from: store, at: now, into: &effects)
-    } else if screen(slot, message, from: store, at: now) {
-      take(slot, message, at: now, into: &effects)
     }
-  }
-
-  /// Hands a message to the replica, once its sender has passed all checks.
-  mutating func take(_ slot: Int, _ message: Message, at now: Moment, into effects: inout [ReplicaEffect]) {
     if message.to > groups[slot].replica {
       groups[slot].replica = message.to
       effects.append(.note(.readmitted(groups[slot].group, message.to)))
@@ -387,7 +385,7 @@ extension Replicas {
     _ report: DigestReport, from peer: NodeID, _ store: Identifier, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = slot(report.group), let member = groups[slot].raft.configuration.member(on: peer),
-      member.store == store, groups[slot].lineage[member.replica]?.kinship != .parted
+      member.store == store, groups[slot].raft.hasCommittedInEra
     else { return }
     if report == .request(report.group) { return startComparison(slot, at: now, into: &effects) }
     let isNews = groups[slot].digests.record(

@@ -154,8 +154,7 @@ extension Replicas {
     else { return }
     groups[slot].sick.refresh(frame.from, at: now)
     switch frame.body {
-    case .offer(let description):
-      if takesSnapshots(slot, from: frame.from) { offered(slot, frame, description, at: now, into: &effects) }
+    case .offer(let description): offered(slot, frame, description, at: now, into: &effects)
     case .chunk(let offset, let bytes): chunk(slot, frame.transfer, offset, bytes, at: now, into: &effects)
     case .received(let offset):
       guard let position = groups[slot].sending?.peer(frame.transfer) else {
@@ -259,6 +258,9 @@ extension Replicas {
         slot, to: frame.from, transfer: frame.transfer, .received(offset: receiving.written), into: &effects)
     }
     let mark = description.mark.mark
+    // Offers carry no term. A leader's state may be of an earlier era than its term, but anybody else's may be a copy's.
+    let era = max(mark.term.era, frame.from == groups[slot].raft.leader ? groups[slot].raft.term.era : 0)
+    guard era >= groups[slot].raft.term.era else { return }
     if mark.index >= groups[slot].raft.firstIndex, !groups[slot].raft.holds(mark) {
       contradicted(slot, by: frame.from, at: mark.index, at: now, into: &effects)
     }
@@ -295,7 +297,7 @@ extension Replicas {
     }
     groups[slot].receiving = SnapshotReceiving(
       transfer: frame.transfer, listener: listener, name: "state-\(groups[slot].keyspace)-\(frame.transfer).db",
-      description: description, lastProgress: now)
+      description: description, era: era, lastProgress: now)
     send(slot, to: frame.from, transfer: frame.transfer, .received(offset: 0), into: &effects)
   }
 
@@ -396,6 +398,7 @@ extension Replicas {
       !groups[slot].isCutting, groups[slot].loadingToApply == nil
     else { return }
     // Asked last of all: a new leader may have fed the log while chunks were on their way.
+    guard receiving.era >= groups[slot].raft.term.era else { return giveUpReceiving(slot, into: &effects) }
     let (group, description, file) = (groups[slot].group, receiving.description, receiving.name)
     let operation: LogOperation
     switch use(slot, of: description.mark.mark) {
@@ -431,7 +434,7 @@ extension Replicas {
     guard let slot = slot(group), let receiving = groups[slot].receiving, receiving.phase == .adopting else { return }
     groups[slot].receiving = nil
     groups[slot].contradiction = nil
-    groups[slot].lineage.forgetReplacedLog()
+    if receiving.aside != nil { ledger.forgetAcknowledgements(in: group) }
     groups[slot].firstJob = nextJob
     groups[slot].stateFile = receiving.name
     groups[slot].header = header

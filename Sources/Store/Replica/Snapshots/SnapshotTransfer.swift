@@ -39,6 +39,8 @@ struct SnapshotReceiving: Sendable {
   var listener: Listener
   var name: String
   var description: SnapshotDescription
+  /// The last era whose history is known to include the snapshot.
+  let era: UInt32
   /// Handed to the disk below here.
   var written: UInt64 = 0
   var phase = Phase.chunks

@@ -123,7 +123,7 @@ extension Replicas {
     groups[slot].pace.settled(settled.count, leaving: waitingProposals(slot), at: now)
     for (client, fate) in settled { settle(slot, client, fate, into: &effects) }
     runReady(slot, into: &effects)
-    guard !report.digests.isEmpty, !isForsworn else { return }
+    guard !report.digests.isEmpty, !isForsworn, groups[slot].raft.hasCommittedInEra else { return }
     for digest in report.digests {
       groups[slot].digests.record(
         digest.index, from: groups[slot].replica, chain: digest.chainHead, set: digest.setHash)

@@ -180,7 +180,6 @@ struct TraceWords {
     case .readmitted(let group, let replica): "\(name(group)) is replica \(replica) from now on"
     case .membersProposed(let group, let next):
       "changes \(group) to " + next.members.map { "\($0.replica) \($0.role) on \($0.node)" }.joined(separator: ", ")
-    case .rivalHeard(let group, let node): "hears that \(node) has another history of \(group)"
     case .callerRefused(let reason): reason
     case .supplierCut(let cut): "cuts \(cut.supplier) off: \(cut.purpose)"
     case .cutEnded(let cut, _): "talks to \(cut.supplier) again"
