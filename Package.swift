@@ -102,7 +102,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests("WireTests", ["Wire", "Raft", "Model", "Base", "System", "TestSupport"], exclude: ["Golden"]),
     tests("TopologyTests", ["Topology", "Base", "System", "TestSupport"]),
     tests("RightsTests", ["Rights", "Wire", "Model", "Base"]),
-    tests("AdministrationTests", ["Administration", "Rights", "JSON", "Topology", "Raft", "Model", "Base", "TestSupport"]),
+    tests("AdministrationTests", ["Administration", "Rights", "JSON", "Topology", "Raft", "Model", "Wire", "Base", "TestSupport"]),
     tests("SQLiteTests", ["SQLite", "CQuartetSQLite", "Rig", "Storage", "Base", "TestSupport"]),
     tests("ReplicaTests", ["Replica", "Administration", "Rights", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
     tests(

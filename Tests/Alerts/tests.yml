@@ -162,7 +162,7 @@ tests:
           - {labels: '{alertname="QuartetNodeWarns", instance="a"}', value: 1}
           - {labels: '{alertname="QuartetReadsAreNotRecorded", instance="c"}', value: 1}
 
-  - name: repeated elections alert, and a restart does not
+  - name: repeated elections alert, and a restart or a membership change does not
     interval: 1m
     input_series:
       - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x10}

@@ -39,6 +39,7 @@ extension ClusterScenarios {
         }
         try await restartLeader(lab)
         try await lab.does("cluster", "replace", "wales-1")
+        for keyspace in LabCluster.keyspaces { #expect(Term(try await lab.someLeader(of: keyspace).term).era == 2) }
 
         let port = try LabCluster.freeBasePort(nodes: 1)
         var settings = LabFiles.text(of: lab.settings("wales-1")).replacing(

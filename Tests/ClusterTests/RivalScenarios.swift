@@ -14,32 +14,37 @@ extension ClusterScenarios {
     func copiesYield() async throws {
       try await LabCluster.with { lab in
         try await backUpAndGrow(lab)
-        try await lab.kill(restored)
-        for keyspace in LabCluster.keyspaces { try await put("healthy", in: keyspace, lab) }
-
-        try await lab.kill(joined + ["scotland-1"])
-        for name in restored {
-          try LabFiles.remove(lab.data(name))
-          try LabFiles.copy(lab.data(name) + ".copy", to: lab.data(name))
-          try lab.start(name)
-        }
-        try await put("rival", in: "england", lab)
-        for name in restored + restored { _ = try await lab.quartet("cluster", "transfer", "england", name) }
-
-        try lab.startAll()
-        for name in restored {
-          _ = try await eventually("\(name) has the voters of the others", within: .seconds(90)) {
-            await lab.status(name)?.groups.allSatisfy { $0.voters.count == 5 } == true ? true : nil
-          }
-        }
-        try await lab.untilCaughtUp()
-        for keyspace in LabCluster.keyspaces {
-          #expect(try await lab.client.keyspace(keyspace).get(Key("healthy")).value != nil)
-        }
-        #expect(try await lab.client.keyspace("england").get(Key("rival")).value == nil)
-        #expect(try await lab.does("aside", "list", "--data", lab.data("england-1")).contains("england-"))
-        try await lab.does("cluster", "verify")
+        try await splitAndReunite(lab)
       }
+    }
+
+    /// Starts the copies alone until they have taken a write, and then the other nodes.
+    func splitAndReunite(_ lab: LabCluster) async throws {
+      try await lab.kill(restored)
+      for keyspace in LabCluster.keyspaces { try await put("healthy", in: keyspace, lab) }
+
+      try await lab.kill(joined + ["scotland-1"])
+      for name in restored {
+        try LabFiles.remove(lab.data(name))
+        try LabFiles.copy(lab.data(name) + ".copy", to: lab.data(name))
+        try lab.start(name)
+      }
+      try await put("rival", in: "england", lab)
+      for name in restored + restored { _ = try await lab.quartet("cluster", "transfer", "england", name) }
+
+      try lab.startAll()
+      for name in restored {
+        _ = try await eventually("\(name) has the voters of the others", within: .seconds(90)) {
+          await lab.status(name)?.groups.allSatisfy { $0.voters.count == 5 } == true ? true : nil
+        }
+      }
+      try await lab.untilCaughtUp()
+      for keyspace in LabCluster.keyspaces {
+        #expect(try await lab.client.keyspace(keyspace).get(Key("healthy")).value != nil)
+      }
+      #expect(try await lab.client.keyspace("england").get(Key("rival")).value == nil)
+      #expect(try await lab.does("aside", "list", "--data", lab.data("england-1")).contains("england-"))
+      try await lab.does("cluster", "verify")
     }
 
     private func put(_ key: String, in keyspace: String, _ lab: LabCluster) async throws {
@@ -48,7 +53,7 @@ extension ClusterScenarios {
       }
     }
 
-    private func backUpAndGrow(_ lab: LabCluster) async throws {
+    func backUpAndGrow(_ lab: LabCluster) async throws {
       let losses = "supplier A, supplier B, nation england"
       try await lab.untilWriting()
       for name in joined { try await lab.does("cluster", "remove", name, "--accept-loss-of", losses) }

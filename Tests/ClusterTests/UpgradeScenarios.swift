@@ -51,6 +51,29 @@ extension ClusterScenarios {
       }
     }
 
+    @Test(
+      "Copies from before the upgrade cannot win, and the release's commands begin eras", .timeLimit(.minutes(10)),
+      .enabled(if: !isAtLevelOne))
+    func eras() async throws {
+      try await LabCluster.with(LabCluster.Options(program: released)) { lab in
+        try await Rivals().backUpAndGrow(lab)
+        try await restart(lab.nodes, of: lab, with: nil)
+        #expect(try await lab.does("cluster", "status").contains("the upgrade is not finished"))
+        try await lab.does("cluster", "upgrade", "--finish")
+        #expect(try await !lab.does("cluster", "status").contains("the upgrade is not finished"))
+        try await Rivals().splitAndReunite(lab)
+
+        try await lab.untilWriting()
+        try LabFiles.run(
+          released, "cluster", "remove", "wales-1", "--accept-loss-of", "supplier A, supplier B, nation england",
+          "--cluster", lab.clusterFile)
+        for keyspace in LabCluster.keyspaces {
+          #expect(Term(try await lab.client.keyspace(keyspace).put("era", "x").origin.term).era == 2)
+          try LabFiles.run(released, "kv", "put", "era", "y", "--keyspace", keyspace, "--cluster", lab.clusterFile)
+        }
+      }
+    }
+
     /// Restarts the nodes one by one. A nil program is the one under test.
     private func restart(_ nodes: some Sequence<LabCluster.Node>, of lab: LabCluster, with program: String?)
       async throws

@@ -36,7 +36,7 @@ struct StatusDoubtTests {
       let isCopy = !["england-1", "wales-1"].contains(status.node)
       for place in status.groups.indices {
         facts.replicas[place].configurationIndex = isCopy ? 40 : 9
-        if isCopy { status.groups[place].term = 30 } else { status.groups[place].voters = today }
+        if isCopy { status.groups[place].term += 26 } else { status.groups[place].voters = today }
       }
     }
     #expect(view.keyspaces.map(\.leader?.node) == ["england-1", "wales-1"])

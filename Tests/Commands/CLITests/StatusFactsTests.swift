@@ -83,6 +83,31 @@ extension MadeUpCluster {
     #expect(view.warnings.contains("wales-1 and england-1: its certificate has expired"))
   }
 
+  @Test("A leader of an earlier era is a rival, whatever its voters and indexes", arguments: [true, false])
+  func earlierEra(hasLeader: Bool) throws {
+    let cluster = MadeUpCluster(leaders: hasLeader ? ["england": "wales-1", "wales": "wales-1"] : [:])
+    let view = cluster.view { status, facts in
+      for place in status.groups.indices where status.node == "england-1" {
+        facts.replicas[place].configurationIndex = 900
+        status.groups[place].term = 40
+        status.groups[place].role = "leader"
+      }
+    }
+    #expect(view.keyspaces.allSatisfy { $0.leader?.node == (hasLeader ? "wales-1" : nil) })
+    #expect(try #require(view.warnings.first).hasPrefix("england, wales: england-1 claims to lead under outdated"))
+    #expect(view.text.contains("term 1.4;"))
+  }
+
+  @Test("Status warns from the first upgraded node until the first era", arguments: [0, 1], [0, 1] as [UInt32])
+  func unfinishedUpgrade(upgraded: Int, era: UInt32) {
+    let view = MadeUpCluster().view { status, _ in
+      let isUpgraded = MadeUpCluster.names.prefix(upgraded).contains(status.node)
+      status.detail?.featureLevel = isUpgraded ? 4 : 3
+      for place in status.groups.indices { status.groups[place].term = Term(era: era).next.rawValue }
+    }
+    #expect(view.warnings.contains { $0.hasPrefix("the upgrade is not finished") } == (upgraded == 1 && era == 0))
+  }
+
   @Test("Old copies that lead in a higher term are rivals, not leaders", arguments: [true, false], [true, false])
   func rival(tellsIndexes: Bool, hasLeader: Bool) throws {
     let old = ["england-1", "england-2", "scotland-1"]
@@ -92,7 +117,7 @@ extension MadeUpCluster {
       for place in status.groups.indices {
         if tellsIndexes { facts.replicas[place].configurationIndex = isCopy ? 1 : 9 }
         guard isCopy else { continue }
-        status.groups[place].term = 40
+        status.groups[place].term += 36
         status.groups[place].voters = old
         status.groups[place].leader = "england-1"
         guard status.node == "england-1" else { continue }

@@ -54,6 +54,8 @@ struct MadeUpCluster {
       groups: ["wales", "england"].map { group($0, name, position) }, detail: detail)
   }
 
+  private var term: UInt64 { Term(era: detail == nil ? 0 : 1).rawValue + 4 }
+
   private var detail: NodeStatus.Detail? {
     refusals.map { refusals in
       NodeStatus.Detail(
@@ -68,7 +70,7 @@ struct MadeUpCluster {
     let isLeader = leaders[keyspace] == name
     return NodeStatus.Group(
       keyspace: keyspace, group: GroupID(keyspace == "england" ? 2 : 4), replica: ReplicaID(UInt64(position + 1)),
-      role: isLeader ? "leader" : sick[name] == keyspace ? "quarantined" : "follower", leader: leaders[keyspace] ?? "", term: 4, commit: 120_000,
+      role: isLeader ? "leader" : sick[name] == keyspace ? "quarantined" : "follower", leader: leaders[keyspace] ?? "", term: term, commit: 120_000,
       applied: 120_000 - (lag[name] ?? 0), lastIndex: 120_000, firstIndex: 2, durableIndex: 120_000, base: 0,
       compacted: 0,
       liveKeys: 6_000, sessions: 1, chainHead: Digest(of: [1]), setHash: Digest(of: [2]),

@@ -2,6 +2,7 @@ import QuartetAdministration
 import QuartetBase
 import QuartetModel
 import QuartetRaft
+import QuartetWire
 import Testing
 
 @Suite("Transactions on control rows")
@@ -46,6 +47,35 @@ struct ControlRowsTests {
     // Another group's row, which the change does not write, also counts.
     #expect(try write(read().transaction([.group(keyspace: "wales", group(8))])))
     #expect(try !write(now.transaction([.group(keyspace: "scotland", group(7))])))
+  }
+
+  private func genesis(level: UInt16) -> Genesis {
+    Genesis(cluster: .zero, epoch: 1, createdAt: .zero, featureLevel: level, nodes: [], groups: [])
+  }
+
+  @Test("Finishing the upgrade and each later membership change raise the era once", arguments: [true, false])
+  func era(isOlderCommand: Bool) throws {
+    let genesis = genesis(level: 3)
+    func era(after change: ControlRows.Change) throws -> UInt32 {
+      let changes = isOlderCommand ? [change] : try read().raisingEra(with: [change], in: genesis)
+      #expect(try write(read().transaction(changes)))
+      if isOlderCommand, let missing = try read().missingEra(in: genesis) {
+        let transaction = try read().transaction([missing])
+        #expect(try write(transaction) && !write(transaction))
+      }
+      #expect(try read().missingEra(in: genesis) == nil)
+      return try read().era
+    }
+    #expect(try era(after: .group(keyspace: "wales", group(6))) == 0)
+    #expect(try era(after: .level(4)) == 1)
+    #expect(try era(after: .goals([])) == 1)
+    #expect(try era(after: .group(keyspace: "wales", group(7))) == 2)
+  }
+
+  @Test("A new cluster is in era 1 without a row, so its first change begins era 2")
+  func firstEra() throws {
+    #expect(try read().missingEra(in: genesis(level: 4)) == nil)
+    #expect(try read().raisingEra(with: [.group(keyspace: "wales", group(6))], in: genesis(level: 4)).last == .era(2))
   }
 
   @Test("A row that cannot be read is named; rows of other kinds are not read")

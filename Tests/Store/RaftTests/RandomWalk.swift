@@ -57,6 +57,7 @@ struct RandomWalk {
     let group = world.group(leader)
     guard group.commit == group.lastIndex else { return "the leader's log is not committed" }
     if group.configuration.isJoint { return "still joint after healing" }
+    if group.committedEra != group.configuration.era { return "the era has not begun after healing" }
     for member in group.configuration.members where world.group(member.replica).commit != group.commit {
       return "member \(member.replica) has committed \(world.group(member.replica).commit) of \(group.commit)"
     }
@@ -185,7 +186,8 @@ struct RandomWalk {
     func set(_ id: ReplicaID, _ role: MemberRole) {
       members[members.firstIndex { $0.replica == id }!].role = role
     }
-    switch random.below(5) {
+    switch random.below(7) {
+    case 5, 6: return world.step(leader, .change(old.with(era: old.era + 1)))
     case 0:
       guard world.ids.count < 9, members.count < 6 else { return }
       let id = World.id(UInt64(world.ids.count + 1))

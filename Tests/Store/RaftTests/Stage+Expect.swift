@@ -26,6 +26,7 @@ extension Stage {
     switch key {
     case "role": return group.role.rawValue
     case "term": return "\(group.term)"
+    case "era": return "\(group.configuration.era)"
     case "leader": return group.leader.map(\.description) ?? "none"
     case "vote": return group.hardState.votedFor.map(\.description) ?? "none"
     case "commit": return "\(group.commit)"

@@ -14,7 +14,7 @@ import QuartetRaft
 ///   `history 1 1 1 4`: its log now holds entries of these terms from index 2 on (while down).
 /// - `advance 50` (ms, nobody ticks), `tick 1`, `timeout 1` (to the deadline, then tick), `run 200` (everything happens).
 /// - `elect 1`: `timeout` and `stabilize` until 1 leads.
-/// - `propose 1 a b`, `size=1000` for their bytes; `read 1`, `change 1 1 2 3d 4 & 1 2 3`, `transfer 1 [2]`,
+/// - `propose 1 a b`, `size=1000` for their bytes; `read 1`, `change 1 1 2 3d 4 & 1 2 3` (`era=2`: a stamp), `transfer 1 [2]`,
 ///   `suspend 1` (`votes`: it still does), `resume 1`, `fsync 1 20`.
 /// - `persist 1 [2]` (as many writes), `deliver/drop/repeat [append] [from=1] [to=2] [count=1]`, `stabilize [1 2]`,
 ///   `load 1`, `snapshot 1 [fails]`, `compact 1 8`, `install 3 from=1`.
@@ -130,7 +130,8 @@ final class Stage {
       }
       world.step(id, .propose(proposals))
     case "read": _ = world.read(id)
-    case "change": world.step(id, .change(command.configuration(after: 1)))
+    case "change":
+      world.step(id, .change(command.configuration(after: 1).with(era: UInt32(command.number("era") ?? 0))))
     case "transfer": world.step(id, .transfer(to: command.numbers.count > 1 ? World.id(command.numbers[1]) : nil))
     case "suspend": world.step(id, .suspend(true, votes: command.has("votes")))
     case "resume": world.step(id, .suspend(false))

@@ -26,7 +26,7 @@ struct SurvivorTests {
   }
 
   /// Makes a stopped node. Each entry puts a key that is named by its index and term.
-  private func node(terms: [UInt64], applied: Int) throws -> String {
+  private func node(terms: [UInt64], applied: Int, isCompacted: Bool = false) throws -> String {
     var (mark, entries, random) = (LogMark.genesis(of: genesis), [Entry](), SystemRandomNumberGenerator())
     for term in terms {
       let command = Command(envelope: Envelope(), body: .put("\(mark.index + 1)/\(term)"))
@@ -47,6 +47,7 @@ struct SurvivorTests {
     defer { state.close() }
     _ = try Applier.apply(
       ApplyBatch(group: Bench.group, entries: Array(entries.prefix(applied)), resultsFrom: nil), to: state)
+    if isCompacted { try store.log.perform([.cut(Bench.group, through: try state.checkpoint())]) }
     return path
   }
 
@@ -96,6 +97,13 @@ struct SurvivorTests {
     let survivor = try node(terms: [1] + Array(repeating: 1, count: tail), applied: 1)
     let (report, state) = try bench.restore { ($0.nodeDirectories, $0.repositories) = ([survivor], [try bench.open()]) }
     #expect(state.header.setHash == writer.store.header.setHash && report.certain == writer.revision)
+  }
+
+  @Test("An old copy with a longer, compacted log does not win against a later era")
+  func longerCopy() throws {
+    let copy = try node(terms: [1, 2, 2, 2, 2], applied: 5, isCompacted: true)
+    let current = try node(terms: [1, Term(era: 1).rawValue], applied: 2)
+    #expect(bench.refusal { $0.nodeDirectories = [copy, current] }?.code == .contradiction)
   }
 
   @Test("Survivors that have applied different histories are refused, and so is one that runs")

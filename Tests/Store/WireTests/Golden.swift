@@ -199,6 +199,12 @@ enum Golden {
         Standing(
           last: entryID, told: EntryID(index: LogIndex(50), term: Term(7)), isRejoining: true,
           configurations: [Standing.Placed(index: LogIndex(4), configuration: configuration)]))),
+    message(
+      "standing-era",
+      .standing(
+        Standing(
+          last: entryID, told: nil, isRejoining: false,
+          configurations: [Standing.Placed(index: LogIndex(4), configuration: configuration.with(era: 3))]))),
     Sample("promises", PeerFrame.promises([StoreStart(store: id, bootCount: 9)], [])),
   ]
 

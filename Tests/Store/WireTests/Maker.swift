@@ -141,7 +141,7 @@ struct Maker {
   mutating func standing() -> Standing {
     let first = below(5)
     let configurations = (0..<below(3)).map { place in
-      Standing.Placed(index: LogIndex(UInt64(first + place)), configuration: configuration())
+      Standing.Placed(index: LogIndex(UInt64(first + place)), configuration: configuration().with(era: UInt32(place)))
     }
     return Standing(last: id(), told: flag() ? id() : nil, isRejoining: flag(), configurations: configurations)
   }

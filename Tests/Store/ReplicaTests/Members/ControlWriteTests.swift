@@ -42,6 +42,16 @@ struct ControlWriteTests {
     #expect(try refusal([.deletion(.drain(.supplier("b")))], after: [drain], level: 4) == nil)
   }
 
+  @Test("The era needs level 4, and neither falls nor leaps")
+  func era() throws {
+    #expect(try refusal([.era(1)], level: 3)?.contains("needs feature level 4") == true)
+    #expect(try refusal([.level(4), .era(1)], level: 3) == nil)
+    #expect(try refusal([.era(6)], after: [.era(5)], level: 4) == nil)
+    for change in [ControlRows.Change.era(4), .era(2_000_000), .era(.max), .deletion(.era)] {
+      #expect(try refusal([change], after: [.era(5)], level: 4)?.contains("damage") == true)
+    }
+  }
+
   @Test("A role's share needs level 3")
   func share() throws {
     let role = ControlRows.Change.role(Role("bulk", [], share: ResourceAmounts([.sessions: 5])))
