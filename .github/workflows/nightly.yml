@@ -21,6 +21,7 @@ jobs:
           - mistakes
           - seeds
           - members
+          - specification
           - damage
           - power
           - clusters
