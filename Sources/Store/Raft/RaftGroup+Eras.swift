@@ -32,13 +32,19 @@ extension RaftGroup {
     campaign(isTransfer: true, into: &effects)
   }
 
-  /// Answers an append that ends below the commit index, where this log may be compacted and cannot be compared.
+  /// Refuses an append unless it can show that the log continues the leader's history.
   func refusal(ofUncompared request: AppendRequest) -> AppendReply.Result? {
-    let end = request.entries.last?.id ?? request.previous
-    guard end.index < commit, !hasCommittedInEra else { return nil }
-    // Terms never fall along a log, so the entry here is another one.
-    if end.term > committedTerm { return .hashDiffers(at: end.index) }
-    let committed = EntryID(index: commit, term: committedTerm)
-    return .rejected(previous: request.previous.index, hint: committed, last: log.lastIndex)
+    guard !hasCommittedInEra else { return nil }
+    let previous = request.previous
+    let end = request.entries.last?.id ?? previous
+    // Down there the log may be compacted. But terms never fall along a log, so a later one is another history's.
+    if end.index < commit {
+      if end.term > committedTerm { return .hashDiffers(at: end.index) }
+      let committed = EntryID(index: commit, term: committedTerm)
+      return .rejected(previous: previous.index, hint: committed, last: log.lastIndex)
+    }
+    let mark = LogMark(index: previous.index, term: previous.term, hash: request.previousHash, logTime: .zero)
+    guard previous.index >= commit, !holds(mark) else { return nil }
+    return previous.index == commit ? .hashDiffers(at: commit) : rejection(of: request).result
   }
 }

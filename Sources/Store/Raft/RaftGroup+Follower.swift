@@ -51,8 +51,9 @@ extension RaftGroup {
         // Unknown here means below the log's start: committed, applied and cut.
         guard let term = log.term(at: entry.index) else { continue }
         if term == entry.term {
-          if let hash = log.hash(at: entry.index), hash != entry.hash { return .hashDiffers(at: entry.index) }
-          continue
+          if log.hash(at: entry.index) ?? entry.hash == entry.hash { continue }
+          // Within one history that is damage. But old disk copies use the same terms as the cluster once did.
+          if hasCommittedInEra { return .hashDiffers(at: entry.index) }
         }
         // Committed entries never conflict with a leader's (TH 3.6.3), so one of the two logs is damaged.
         if entry.index <= commit { return .hashDiffers(at: entry.index) }

@@ -135,7 +135,12 @@ extension RaftGroup {
     let reach = inquiry.reach(for: replica, patience: patience, isolated: rejoining.isolated, at: clock)
     // Who asks again knows what some were told.
     guard reach >= (isRejoining ? .enough : .everybody) else { return }
-    passOverHolder(after: inquiry)
+    // If the logs have changed, a voter that was passed over may have recovered, and be the last to hold a write.
+    if inquiry.newestEnd(reach, without: rejoining.passedOver) == rejoining.mustReach {
+      passOverHolder(after: inquiry)
+    } else {
+      rejoining.passedOver = []
+    }
     rejoining.inquiry = nil
     rejoining.isWaiting = false
     rejoining.ended = clock

@@ -110,6 +110,16 @@ import Testing
     #expect(world.leader == nil)
   }
 
+  @Test("A holder that was passed over counts again when the next one loses its log")
+  func holderCountsAgain() {
+    play("cluster 1 2 3 4 5", "elect 1", "copy 2", "copy 3", "crash 4", "crash 5", "propose 1 kept", "stabilize")
+    play("crash 3", "restore 3", "sever 1 2", "propose 1 b", "run 1000", "suspend 1", "suspend 2")
+    play("heal", "start 3 asks", "start 4 asks", "start 5 asks", "run 15000")
+    play("crash 2", "restore 2", "start 2 asks", "run 8000")
+    #expect(world.leader == nil)
+    play("resume 1", "run 2000", "expect 1 role=leader")
+  }
+
   @Test("After the holder, the next newest log counts, so restored disks lose no acknowledged write")
   func nextNewestEnd() {
     play("cluster 1 2 3 4 5", "elect 1", "copy 3", "crash 4", "crash 5", "propose 1 kept", "stabilize")

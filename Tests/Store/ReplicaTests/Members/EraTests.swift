@@ -67,6 +67,26 @@ struct EraTests {
     #expect(bench.replicas.groups[0].quarantine?.isContradicted == true)
   }
 
+  @Test("Another term at its commit index is a contradiction")
+  func otherTermAtCommit() throws {
+    let bench = try compacted()
+    let previous = EntryID(index: LogIndex(40), term: Term(era))
+    let probe = AppendRequest(previous: previous, previousHash: .zero, entries: [], commit: .genesis, round: Round(1))
+    bench.receive(from: 3, term: era, .append(probe))
+    #expect(results(bench) == [.hashDiffers(at: LogIndex(40))])
+  }
+
+  @Test("It gives up uncommitted entries of a term that the cluster used too")
+  func sameTerm() throws {
+    let bench = try Bench()
+    let theirs = bench.endedChange(to: raft(bench).configuration.members)
+    bench.receive(from: 2, term: 2, bench.append(bench.entries(through: 9), commit: 1))
+    bench.receive(from: 3, term: era, bench.append(Array(theirs.suffix(1)), commit: 4))
+    #expect(results(bench).last == .rejected(previous: LogIndex(3), hint: theirs[1].id, last: LogIndex(9)))
+    bench.receive(from: 3, term: era, bench.append(theirs, commit: 4))
+    #expect(results(bench).last == .matched(LogIndex(4)) && bench.replicas.groups[0].applied == LogIndex(4))
+  }
+
   @Test("A late append does no harm to a replica of the leader's history")
   func lateAppend() throws {
     let bench = try compacted()
