@@ -16,19 +16,20 @@ public struct NodeStorage: Sendable {
   public init(_ open: @escaping Open) { self.open = open }
 
   /// Files in the configured directory.
-  public static let disk = NodeStorage { configuration, _ in try openStores(configuration, on: PosixFiles()) }
+  public static let disk = NodeStorage { try openStores($0, on: PosixFiles(), warn: $1) }
 
   /// Opens what is in the configured directory through `files`.
   public static func openStores(
-    _ configuration: NodeConfiguration, on files: any Files
+    _ configuration: NodeConfiguration, on files: any Files, warn: @escaping @Sendable (String) -> Void = { _ in }
   ) throws -> (record: NodeRecord, stores: any NodeStore) {
     var random = SystemRandomNumberGenerator()
+    var options = SQLiteNodeStore.Options(
+      reserveBytes: configuration.storage.reserveBytes, checkpointPages: configuration.storage.checkpointPages,
+      walCapBytes: configuration.storage.walCapBytes)
+    options.warn = warn
     do throws(StorageError) {
       let (record, store) = try SQLiteNodeStore.open(
-        directory: configuration.dataDirectory, files: files, random: &random,
-        options: SQLiteNodeStore.Options(
-          reserveBytes: configuration.storage.reserveBytes, checkpointPages: configuration.storage.checkpointPages,
-          walCapBytes: configuration.storage.walCapBytes))
+        directory: configuration.dataDirectory, files: files, random: &random, options: options)
       return (record, store)
     } catch {
       throw NodeStartError("the data directory '\(configuration.dataDirectory)' cannot be used: \(error)")

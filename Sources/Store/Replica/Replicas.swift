@@ -320,7 +320,7 @@ public struct Replicas: Sendable {
     for operation in operations {
       switch operation {
       case .cut(let group, let through): if let slot = slot(group) { submission.cuts.append((slot, through)) }
-      case .install(let group, _, _), .rebuild(let group, _, _):
+      case .install(let group, _, _, _), .rebuild(let group, _, _):
         if let slot = slot(group) { submission.installs.append(slot) }
       case .write, .genesis, .peers, .setAside, .control: break
       }

@@ -14,7 +14,7 @@ internal import QuartetSQLite
 ///
 /// A node and a command may use them at the same time: the node writes nothing to a state once its record is there.
 public struct AsideDirectory: Sendable {
-  private enum Suffix {
+  enum Suffix {
     static let record = ".record"
     static let exported = ".exported"
     static let discarded = ".discarded"
@@ -36,7 +36,8 @@ public struct AsideDirectory: Sendable {
     self.init(directory, UnlockedFiles(PosixFiles()))
   }
 
-  private func path(_ aside: SetAside, _ suffix: String) -> String { "\(directory)/\(aside.name)\(suffix)" }
+  private func path(_ aside: SetAside, _ suffix: String) -> String { path(aside.id, suffix) }
+  func path(_ id: String, _ suffix: String) -> String { "\(directory)/\(SetAside.prefix)\(id)\(suffix)" }
 
   // MARK: the node's side
 
@@ -61,8 +62,8 @@ public struct AsideDirectory: Sendable {
     try files.exists(path(aside, Suffix.discarded))
   }
 
-  private func write(_ bytes: [UInt8], to path: String) throws(StorageError) {
-    let unfinished = path + ".unfinished"
+  func write(_ bytes: [UInt8], to path: String, by unfinished: String? = nil) throws(StorageError) {
+    let unfinished = unfinished ?? path + ".unfinished"
     let file = try files.open(unfinished, .create)
     defer { file.close() }
     try file.truncate(to: 0)
@@ -119,8 +120,10 @@ public struct AsideDirectory: Sendable {
   }
 
   /// What ``noteExport(of:_:)`` noted last; nil when there was no export.
-  public func export(of aside: SetAside) throws(StorageError) -> String? {
-    let path = path(aside, Suffix.exported)
+  public func export(of aside: SetAside) throws(StorageError) -> String? { try export(of: aside.id) }
+
+  func export(of id: String) throws(StorageError) -> String? {
+    let path = path(id, Suffix.exported)
     guard try files.exists(path) else { return nil }
     return String(decoding: try files.contents(of: path, limit: Self.recordBytesMax), as: UTF8.self)
   }

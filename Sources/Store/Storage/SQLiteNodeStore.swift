@@ -20,6 +20,10 @@ public final class SQLiteNodeStore: NodeStore {
     public var walCapBytes: Int
     /// What SQLite knows of time; a simulation gives its own.
     public var clock: VFS.Clock
+    /// The cap on ``TruncatedFiles``.
+    package var truncatedBytesMax = TruncatedFiles.bytesMax
+    /// Takes lines for the node's log.
+    package var warn: @Sendable (String) -> Void = { _ in }
 
     public init(
       reserveBytes: Int = 64 << 20, checkpointPages: Int = 1_000, walCapBytes: Int = 64 << 20,
@@ -109,6 +113,8 @@ public final class SQLiteNodeStore: NodeStore {
     self.options = options
     self.lock = lock
     raftLog = log
+    log.keeper.bytesMax = options.truncatedBytesMax
+    log.keeper.warn = options.warn
     reserve = SpaceReserve(files: files, directory: directory, bytes: options.reserveBytes)
     chunks = ChunkFile(files)
     aside = AsideDirectory(directory, files)

@@ -245,7 +245,7 @@ struct MemoryLogImage {
     case .write(let writes):
       for write in writes { self.write(write.persist, slot(write.group)) }
     case .cut(let group, let through): try cut(slot(group), through: through)
-    case .install(let group, let description, let file):
+    case .install(let group, let description, let file, _):
       let slot = slot(group)
       logs[slot].shape.install(description, stateFile: file)
       logs[slot].entries = []

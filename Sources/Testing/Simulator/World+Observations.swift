@@ -122,7 +122,7 @@ extension World {
       switch operation {
       case .write(let writes):
         for write in writes { observe(.persisted(node: node, group: write.group, write.persist)) }
-      case .install(let group, let description, _):
+      case .install(let group, let description, _, _):
         nodes[node].isInstalling = true
         observe(.installed(node: node, group: group, description.mark))
       case .rebuild(let group, let description, _):

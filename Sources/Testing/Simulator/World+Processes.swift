@@ -145,7 +145,7 @@ extension World {
     for operation in operations {
       switch operation {
       case .write(let writes): for write in writes { after.write(node, write.group, write.persist) }
-      case .install(let group, let description, _): after.install(node, group, description.mark)
+      case .install(let group, let description, _, _): after.install(node, group, description.mark)
       case .rebuild(let group, let description, _): after.rebuild(node, group, description.mark)
       case .cut, .genesis, .peers, .setAside, .control: break
       }

@@ -25,7 +25,7 @@ enum DrillNode {
       warn("a drill: the disk fails as \(faultFile) says")
       files = FaultFiles(files, faultFile: faultFile, report: warn)
     }
-    return try NodeStorage.openStores(configuration, on: files)
+    return try NodeStorage.openStores(configuration, on: files, warn: warn)
   }
 
   /// Seconds by which the environment sets the node's clock fast, or, below zero, slow.

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 import QuartetNetwork
+import QuartetStorage
 import QuartetSystem
 import QuartetWire
 
@@ -14,6 +15,9 @@ enum AsideCommands {
       old copy of its disk. The node sets them aside, copies the leader's data and serves again. Run these commands on \
       its machine, whether or not the node is running. Review the export before you discard the writes: an ambulance \
       may have been sent for one.
+
+      A node also keeps the uncommitted commands that it truncates from its log, marked "perhaps never acknowledged". \
+      Ordinary leader changes leave them too, so they raise no alert. Review them after nodes ran from old disk copies.
       """,
     examples: [
       .init("quartet aside list --data /var/lib/quartet", "What this node has set aside."),
@@ -27,7 +31,7 @@ enum AsideCommands {
 
   private static let list = CommandSpec(
     "list", "List the writes that a node has set aside",
-    options: [dataOption],
+    options: [dataOption, OptionSpec("--all", nil, "Also list truncated commands, perhaps never acknowledged.")],
     examples: [.init("quartet aside list --data .quartet/england-2", "For a node of 'quartet dev'.")],
     action: .blocking { try showList($0) })
 
@@ -36,6 +40,10 @@ enum AsideCommands {
     discussion: """
       Writes one JSON line per change, oldest first: revision, key, value, and whether the key was deleted. Binary \
       data appears as key_base64 and value_base64. The file holds patient data: only its owner may read it.
+
+      For truncated commands, it writes one line per command. A transaction would have made the changes in "success" \
+      if all conditions in "compare" held, and otherwise those in "failure". A deletion with "end" covers the keys \
+      from "key" up to but excluding that one, or all later keys if it is null. A value with "key_id" is encrypted.
       """,
     arguments: [idArgument],
     options: [dataOption, OptionSpec("--out", "FILE", "The file to write. It must not exist.")],
@@ -66,19 +74,28 @@ enum AsideCommands {
   private static func showList(_ invocation: Invocation) throws -> ExitCode {
     let (engine, directory) = try place(invocation)
     let histories = try engine.list(directory)
+    let files = TruncatedFiles(directory, PosixFiles())
+    let names = try files.list()
+    // Programs take every item of the plain list for acknowledged writes.
+    let showsAll = invocation.has("--all")
+    let truncated = showsAll ? try names.compactMap { try TruncatedCommands($0, in: files) } : []
     if invocation.isJSON {
-      invocation.console.json(.array(histories.map(json)))
-    } else if histories.isEmpty {
+      invocation.console.json(.array(histories.map(json) + truncated.map(\.json)))
+    } else if histories.isEmpty, names.isEmpty {
       invocation.console.line("this node keeps nothing apart")
     } else {
       for history in histories { invocation.console.line(text(history)) }
+      for commands in truncated { invocation.console.line(commands.text) }
+      if !showsAll, !names.isEmpty {
+        let sets = "\(names.count) set\(names.count == 1 ? "" : "s")"
+        invocation.console.line("\(sets) of truncated commands, \(TruncatedCommands.mark): --all lists them")
+      }
     }
     return .ok
   }
 
   private static func writeExport(_ invocation: Invocation) throws -> ExitCode {
-    let (engine, directory) = try place(invocation)
-    let history = try find(invocation, engine, directory)
+    let item = try find(invocation)
     guard let path = invocation.text("--out"), path != "-" else {
       throw CommandFailure.usage("--out FILE is needed: the file to write")
     }
@@ -87,55 +104,48 @@ enum AsideCommands {
     }
     let file = try OutputFile(path)
     var (digest, count) = (SHA256(), 0)
-    do {
-      try engine.changes(directory, history.id) { row in
-        let line = json(row).serialized(.compact) + [0x0A]
-        digest.update(line)
-        try file.write(line)
-        count += 1
-      }
-    } catch let error as StorageError {
-      throw CommandFailure(
-        .storage, "unreadable",
-        "the state of \(history.id) cannot be read: \(error); its log entries are in the table 'buried' of raft.db")
+    try item.lines { value in
+      let line = value.serialized(.compact) + [0x0A]
+      digest.update(line)
+      try file.write(line)
+      count += 1
     }
     try file.finish()
     let sum = digest.finish().description
     let whole = try LocalFiles.absolute(path)
-    try engine.noteExport(
-      directory, history.id, "\(UTCText.time(Clock.wall())): \(count) changes to \(whole), SHA-256 \(sum)\n")
+    try item.noteExport("\(UTCText.time(Clock.wall())): \(count) \(item.unit)s to \(whole), SHA-256 \(sum)\n")
+    let done = "\(count) \(item.unit)\(count == 1 ? "" : "s") of \(item.id) written to \(path)"
+    if item.isDamaged { throw CommandFailure(.storage, "unreadable", "\(done); the rest is damaged") }
     if invocation.isJSON {
       invocation.console.json([
-        "id": .string(history.id), "changes": .integer(count), "file": .string(whole), "sha256": .string(sum),
+        "id": .string(item.id), "\(item.unit)s": .integer(count), "file": .string(whole), "sha256": .string(sum),
       ])
     } else {
-      invocation.console.line("\(count) change\(count == 1 ? "" : "s") of \(history.id) written to \(path)")
+      invocation.console.line(done)
     }
     return .ok
   }
 
   private static func remove(_ invocation: Invocation) throws -> ExitCode {
-    let (engine, directory) = try place(invocation)
-    let history = try find(invocation, engine, directory)
+    let item = try find(invocation)
     let who = try words("--by", "NAME is needed: who decides it", invocation)
     let why = try words("--reason", "TEXT is needed: why it may go", invocation)
-    guard let export = history.export else {
+    guard let export = item.export else {
       throw CommandFailure(
         .notApplied, "notExported",
-        "\(history.id) was never exported, and may be the last copy: 'quartet aside export \(history.id)' first")
+        "\(item.id) was never exported, and may be the last copy: 'quartet aside export \(item.id)' first")
     }
-    try engine.discard(
-      directory, history.id,
+    try item.discard(
       """
       \(UTCText.time(Clock.wall())): discarded by \(who)
       reason: \(why)
-      what: \(text(history))
+      what: \(item.text)
       exported: \(export)
       """)
     if invocation.isJSON {
-      invocation.console.json(["id": .string(history.id), "discarded": .bool(true)])
+      invocation.console.json(["id": .string(item.id), "discarded": .bool(true)])
     } else {
-      invocation.console.line("\(history.id) is discarded")
+      invocation.console.line("\(item.id) is discarded")
     }
     return .ok
   }
@@ -155,16 +165,49 @@ enum AsideCommands {
     return (engine, directory)
   }
 
-  private static func find(
-    _ invocation: Invocation, _ engine: AsideEngine, _ directory: String
-  ) throws -> AsideHistory {
+  /// A history or the commands of one truncation, as far as export and discard treat them alike.
+  private struct Item {
+    let id: String
+    let text: String
+    /// What one line of the export describes.
+    let unit: String
+    let export: String?
+    var isDamaged = false
+    let lines: ((JSONValue) throws -> Void) throws -> Void
+    let noteExport: (String) throws -> Void
+    let discard: (String) throws -> Void
+  }
+
+  private static func find(_ invocation: Invocation) throws -> Item {
+    let (engine, directory) = try place(invocation)
     let id = invocation.required(0)
+    let files = TruncatedFiles(directory, PosixFiles())
+    let names = try files.list()
+    if let name = names.first(where: { $0.id == id }), let commands = try TruncatedCommands(name, in: files) {
+      return Item(
+        id: id, text: commands.text, unit: "command", export: commands.export, isDamaged: commands.isDamaged,
+        lines: { write in for record in commands.records { try write(TruncatedCommands.line(record)) } },
+        noteExport: { try files.noteExport(of: name, $0) }, discard: { try files.discard(name, $0) })
+    }
     let known = try engine.list(directory)
     guard let history = known.first(where: { $0.id == id }) else {
       let others = known.isEmpty ? "it keeps nothing apart" : "there is \(known.map(\.id).joined(separator: ", "))"
-      throw CommandFailure(.notApplied, "notFound", "this node keeps no '\(id)': \(others)")
+      let hint = names.isEmpty ? others : "see 'quartet aside list --all'"
+      throw CommandFailure(.notApplied, "notFound", "this node keeps no '\(id)': \(hint)")
     }
-    return history
+    return Item(
+      id: id, text: text(history), unit: "change", export: history.export,
+      lines: { write in
+        do {
+          try engine.changes(directory, id) { try write(json($0)) }
+        } catch let error as StorageError {
+          throw CommandFailure(
+            .storage, "unreadable",
+            "the state of \(id) cannot be read: \(error); its log entries are in the table 'buried' of raft.db, "
+              + "and 'quartet aside list --all' may show its commands")
+        }
+      },
+      noteExport: { try engine.noteExport(directory, id, $0) }, discard: { try engine.discard(directory, id, $0) })
   }
 
   private static func words(

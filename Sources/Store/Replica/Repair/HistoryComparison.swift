@@ -28,19 +28,30 @@ struct HistoryComparison {
   let snapshot: any StateReader
 
   /// - Parameters:
-  ///   - revision: changes through here are not looked at.
+  ///   - revision: changes through here are looked at only if the histories differ.
   ///   - known: a revision that is known to differ.
   func difference(after revision: Revision, known: Revision?) throws(Failure) -> HistoryDifference? {
-    let found = try firstDifference(after: revision)
-    guard let from = [found, known].compactMap({ $0 }).min() else { return nil }
-    return HistoryDifference(from: from, keys: try keysChanged(from: from))
-  }
-
-  private func firstDifference(after revision: Revision) throws(Failure) -> Revision? {
     let mine = try ofOwn { (reader) throws(ReadError) in try reader.header() }
     let theirs = try ofSnapshot { (reader) throws(ReadError) in try reader.header() }
     let rule = Rule(own: mine.compacted, snapshot: theirs.compacted)
-    let end = mine.revision
+    let found = try firstDifference(after: revision, through: mine.revision, rule)
+    guard var from = [found, known].compactMap({ $0 }).min() else { return nil }
+    // The fork may be older. Search backwards until a window agrees; one without changes proves nothing.
+    let floor = max(mine.compacted.rawValue, mine.base + LogIndex.genesis.rawValue)
+    var (end, width) = (min(revision, from), UInt64(Self.pageRows))
+    while end.rawValue > floor {
+      let start = Revision(end.rawValue - min(width, end.rawValue - floor))
+      let next = try ofSnapshot { (reader) throws(ReadError) in try reader.changes(after: start, limit: 1) }
+      let earlier = try firstDifference(after: start, through: end, rule)
+      if earlier == nil, next.contains(where: { $0.revision <= end }) { break }
+      (from, end, width) = (earlier ?? from, start, 2 * width)
+    }
+    return HistoryDifference(from: from, keys: try keysChanged(from: from))
+  }
+
+  private func firstDifference(
+    after revision: Revision, through end: Revision, _ rule: Rule
+  ) throws(Failure) -> Revision? {
     var position = revision
     while position < end {
       let ownPage = try ofOwn { (reader) throws(ReadError) in

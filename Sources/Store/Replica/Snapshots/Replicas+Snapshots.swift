@@ -409,7 +409,7 @@ extension Replicas {
         groups[slot].receiving?.aside = aside
         if let aside { operations.append(.setAside(aside)) }
       }
-      operation = .install(group, description, stateFile: file)
+      operation = .install(group, description, stateFile: file, commit: groups[slot].raft.commit)
     case .replacesState: operation = .rebuild(group, description, stateFile: file)
     }
     groups[slot].receiving?.phase = .installing

@@ -9,13 +9,13 @@ public enum LogOperation: Hashable, Sendable {
   /// Forget entries through `index`; the state file has made them durable.
   case cut(GroupID, through: LogIndex)
   /// Put a received snapshot in force: the state file's name, mark, configuration and log start change together, and the
-  /// log before, at and after the mark goes.
-  indirect case install(GroupID, SnapshotDescription, stateFile: String)
+  /// log before, at and after the mark goes. Commands after `commit` are kept for `quartet aside`.
+  indirect case install(GroupID, SnapshotDescription, stateFile: String, commit: LogIndex)
   /// Put a received snapshot in force under a log that holds its mark: the state file's name changes and the log begins
   /// after the mark, together; what follows the mark was acknowledged and stays.
   indirect case rebuild(GroupID, SnapshotDescription, stateFile: String)
   /// Keep the entries of a history that is given up, from its first that the leader's lacks. In one list with the
-  /// ``install(_:_:stateFile:)`` that replaces it, and before that.
+  /// ``install(_:_:stateFile:commit:)`` that replaces it, and before that.
   indirect case setAside(SetAside)
   /// Found the cluster: the record, and each group at index 1.
   indirect case genesis(Genesis)

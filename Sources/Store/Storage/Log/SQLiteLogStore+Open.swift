@@ -13,6 +13,10 @@ extension SQLiteLogStore {
   static let formatVersion: Int64 = 2
   /// Entries share rows. A file gets this version with its first such row.
   static let sharedRowsVersion: Int64 = 3
+  /// Configurations may have an era. Older programs would take some of those for damage, so they must refuse the file.
+  static let erasVersion: Int64 = 4
+  /// A file gets ``erasVersion`` with its first entry, snapshot or genesis record of this feature level.
+  static let erasLevel: UInt16 = 4
 
   /// Opens the log in `directory`, which the caller has locked, or makes it.
   ///
@@ -50,7 +54,8 @@ extension SQLiteLogStore {
       record.control = opened.control ?? ControlCopy()
       let log = try SQLiteLogStore(
         path: path, vfs: vfs, options: options, connection: connection, identity: opened.identity,
-        isFounded: opened.genesis != nil, shapes: opened.groups.map(\.shape))
+        isFounded: opened.genesis != nil, shapes: opened.groups.map(\.shape),
+        keeper: TruncationKeeper(files: TruncatedFiles(directory, files), groups: opened.genesis?.groups ?? []))
       return (record, log)
     } catch {
       connection.close()
@@ -120,7 +125,7 @@ struct LogOpening {
     }
     guard found.application == SQLiteLogStore.applicationID else { throw .corrupt(what: StorageWords.foreign) }
     guard found.version >= 1, found.journal == "wal" else { throw .corrupt(what: StorageWords.file) }
-    guard (SQLiteLogStore.formatVersion...SQLiteLogStore.sharedRowsVersion).contains(found.version) else {
+    guard (SQLiteLogStore.formatVersion...SQLiteLogStore.erasVersion).contains(found.version) else {
       throw .unknownFormat(version: UInt32(clamping: found.version))
     }
     let row = try reading { () throws(SQLiteError) in

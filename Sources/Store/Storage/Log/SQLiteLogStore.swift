@@ -53,6 +53,7 @@ public final class SQLiteLogStore: LogStore {
   var isFounded: Bool
   /// Ascending by group.
   var shapes: [GroupShape]
+  var keeper: TruncationKeeper
   private var tables: [GroupTable] = []
   /// Until the log is closed.
   private var prepared: NodeStatements?
@@ -61,7 +62,8 @@ public final class SQLiteLogStore: LogStore {
   private var row = ByteWriter()
   /// The group and the last entry of `row`, while it is not in its table yet.
   private var openRow: (slot: Int, last: LogIndex)?
-  private var hasSharedRows = false
+  private var version = SQLiteLogStore.formatVersion
+  private var hasSharedRows: Bool { version >= Self.sharedRowsVersion }
   /// Why nothing may be written any more: nobody knows what is durable after a failed write.
   private var failure: StorageError?
   private var checkpointBackOff = 0
@@ -74,7 +76,7 @@ public final class SQLiteLogStore: LogStore {
 
   init(
     path: String, vfs: VFS, options: Options, connection: Connection, identity: StoreIdentity, isFounded: Bool,
-    shapes: [GroupShape]
+    shapes: [GroupShape], keeper: TruncationKeeper
   ) throws(StorageError) {
     self.path = path
     self.vfs = vfs
@@ -83,12 +85,13 @@ public final class SQLiteLogStore: LogStore {
     self.identity = identity
     self.isFounded = isFounded
     self.shapes = shapes
+    self.keeper = keeper
     generator = SplitMix64(seed: identity.store.low &+ identity.bootCount)
     checkpointDue = Self.drawDue(options, &generator)
     connection.setBusyTimeout()
     do throws(SQLiteError) {
       prepared = try NodeStatements(connection)
-      hasSharedRows = try connection.pragma("user_version") == Self.sharedRowsVersion
+      version = try connection.pragma("user_version")
       for shape in shapes { tables.append(try GroupTable(shape.group, connection, sweptFrom: nil)) }
     } catch {
       throw error.storage(StorageWords.file)
@@ -115,9 +118,12 @@ public final class SQLiteLogStore: LogStore {
     for case .genesis(let genesis) in operations { try check(genesis) }
     // Values: what fails leaves them, and the tables' prepared statements are for whatever holds then.
     let before = (shapes, identity, isFounded, tables.count)
-    let (peersBefore, hadSharedRows) = (peersDue, hasSharedRows)
+    let (peersBefore, versionBefore) = (peersDue, version)
+    let hasEras = version >= Self.erasVersion || operations.contains(where: Self.reachesErasLevel)
+    let losses = hasEras ? keeper.keep(before: operations, shapes, tables) : []
     do throws(StorageError) {
       try storing("begin a write of the log") { () throws(SQLiteError) in try connection.begin() }
+      if hasEras { try raiseVersion(to: Self.erasVersion) }
       for operation in operations { try carryOut(operation) }
       try closeRow()
       try savePeers()
@@ -128,14 +134,32 @@ public final class SQLiteLogStore: LogStore {
       (shapes, identity, isFounded) = (before.0, before.1, before.2)
       tables.removeLast(tables.count - before.3)
       for table in tables { table.forgetSweep() }
-      (peersDue, hasSharedRows, openRow) = (peersBefore, hadSharedRows, nil)
+      (peersDue, version, openRow) = (peersBefore, versionBefore, nil)
       if case .full = error { throw error }
       failure = error
       throw error
     }
+    for loss in losses { keeper.warn(loss) }
     walPagesHighest = max(walPagesHighest, connection.walFrames)
     // Nobody called ``maintain()`` for a while.
     if connection.walFrames >= 2 * options.checkpointPages { try checkpoint() }
+  }
+
+  private static func reachesErasLevel(_ operation: LogOperation) -> Bool {
+    switch operation {
+    case .write(let writes): writes.contains { $0.persist.entries.contains { $0.header.featureLevel >= erasLevel } }
+    case .install(_, let snapshot, _, _), .rebuild(_, let snapshot, _): snapshot.featureLevel >= erasLevel
+    case .genesis(let genesis): genesis.featureLevel >= erasLevel
+    case .cut, .setAside, .peers, .control: false
+    }
+  }
+
+  private func raiseVersion(to needed: Int64) throws(StorageError) {
+    guard version < needed else { return }
+    try storing("raise the version of raft.db") { () throws(SQLiteError) in
+      try connection.execute("PRAGMA user_version=\(needed)")
+    }
+    version = needed
   }
 
   /// Whether the operations were about peers alone, which waits for the next transaction.
@@ -159,7 +183,7 @@ public final class SQLiteLogStore: LogStore {
     case .write(let writes):
       for write in writes { try self.write(write.persist, slot(write.group)) }
     case .cut(let group, let through): try cut(slot(group), through: through)
-    case .install(let group, let description, let file): try install(slot(group), description, stateFile: file)
+    case .install(let group, let description, let file, _): try install(slot(group), description, stateFile: file)
     case .rebuild(let group, let description, let file):
       // Rows up to the mark are out of sight by the first index and are swept later.
       let slot = slot(group)
@@ -197,11 +221,8 @@ public final class SQLiteLogStore: LogStore {
     if openRow?.slot != slot || entry.header.featureLevel < 2 || row.bytes.count >= Self.rowBytesMax {
       try closeRow()
       row.removeAll()
-    } else if !hasSharedRows {
-      try storing("raise the version of raft.db") { () throws(SQLiteError) in
-        try connection.execute("PRAGMA user_version=\(Self.sharedRowsVersion)")
-      }
-      hasSharedRows = true
+    } else {
+      try raiseVersion(to: Self.sharedRowsVersion)
     }
     StoredEntry(entry).encode(into: &row)
     openRow = (slot, entry.index)
@@ -300,6 +321,7 @@ public final class SQLiteLogStore: LogStore {
       }
     }
     isFounded = true
+    keeper.groups = genesis.groups
   }
 
   private func savePeers() throws(StorageError) {

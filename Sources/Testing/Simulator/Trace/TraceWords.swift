@@ -122,7 +122,7 @@ struct TraceWords {
     switch operation {
     case .write(let writes): writes.map(text).joined(separator: "; ")
     case .cut(let group, let through): "\(name(group)) cut through \(through)"
-    case .install(let group, let description, _): "\(name(group)) snapshot in force at \(description.mark.mark)"
+    case .install(let group, let description, _, _): "\(name(group)) snapshot in force at \(description.mark.mark)"
     case .rebuild(let group, let description, _): "\(name(group)) state rebuilt at \(description.mark.mark)"
     case .setAside(let aside): "\(aside) set aside"
     case .genesis: "genesis"

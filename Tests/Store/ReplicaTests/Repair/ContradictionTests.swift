@@ -11,16 +11,19 @@ import Testing
 /// Replica 1 holds three acknowledged writes, entries 8 to 10, when replica 2 comes to lead without them.
 @Suite("Committed entries that the leader's history lacks")
 struct ContradictionTests {
-  /// Entries 2 to 7 are the same everywhere. From 8 on each is a put of its own.
-  private func history(_ bench: Bench, through last: UInt64, term: UInt64, _ value: UInt8) -> [Entry] {
+  /// Entries 2 to 7 are the same everywhere. From 8 on each is a put of its own, unless it is `quiet`.
+  private func history(
+    _ bench: Bench, through last: UInt64, term: UInt64, _ value: UInt8, quiet: Range<UInt64> = 0..<0
+  ) -> [Entry] {
     var entries = bench.entries(through: 7)
     for index in 8...last {
-      let put = Operation.put(key: Key([UInt8(index)]), value: Value([value, UInt8(index)]), wantsPrevious: false)
+      let (byte, isQuiet) = (UInt8(truncatingIfNeeded: index), quiet.contains(index))
+      let put = Operation.put(key: Key([byte]), value: Value([value, byte]), wantsPrevious: false)
       let command = Command(envelope: Envelope(), body: .transaction(Transaction(success: [put])))
       let header = EntryHeader(
-        epoch: 1, group: Bench.group, term: Term(term), index: LogIndex(index), kind: .command, logTime: .zero,
-        wallTime: .zero, previousHash: entries[entries.count - 1].hash)
-      entries.append(Entry(header: header, payload: command.bytes))
+        epoch: 1, group: Bench.group, term: Term(term), index: LogIndex(index), kind: isQuiet ? .noop : .command,
+        logTime: .zero, wallTime: .zero, previousHash: entries[entries.count - 1].hash)
+      entries.append(Entry(header: header, payload: isQuiet ? [] : command.bytes))
     }
     return entries
   }
@@ -82,6 +85,24 @@ struct ContradictionTests {
     try give(bench, leaders)
     #expect(bench.replicas.groups[0].applied == LogIndex(20))
     try expectKept(bench, own)
+  }
+
+  @Test("They are found before the start of the log, also beyond entries that changed nothing")
+  func beforeTheLog() throws {
+    let bench = try Bench()
+    try give(bench, history(bench, through: 2_100, term: 2, 1, quiet: 11..<2_100))
+    try #require(bench.replicas.groups[0].raft.firstIndex == LogIndex(2_101))
+    try give(bench, history(bench, through: 2_110, term: 4, 2, quiet: 11..<2_100), transfer: 8)
+    #expect(
+      bench.replicas.setAside.map(\.description) == ["2093 acknowledged entries of 'england' (8 to 2100, 4 keys)"])
+  }
+
+  @Test("The log learns where the uncommitted tail begins, so that it can keep it")
+  func uncommittedTail() throws {
+    let (bench, _, leaders) = try holder()
+    bench.receive(from: 3, term: 3, bench.append(Array(history(bench, through: 12, term: 2, 1)[9...]), commit: 10))
+    try give(bench, leaders)
+    #expect(bench.logged.contains { if case .install(_, _, _, LogIndex(10)) = $0 { true } else { false } })
   }
 
   @Test("A snapshot for a replica that only lags sets nothing aside")

@@ -37,6 +37,9 @@ struct LogScript {
   private var marks: [[LogMark]] = groups.map { _ in [LogMark.genesis(of: genesis)] }
   private var first: [UInt64] = groups.map { _ in 1 }
 
+  /// Overrides the feature level of entries and snapshots.
+  var level: UInt16?
+
   private func slot(_ group: GroupID) -> Int { Int(group.rawValue) - 1 }
   func last(_ group: GroupID) -> LogMark { marks[slot(group)][marks[slot(group)].count - 1] }
 
@@ -53,7 +56,7 @@ struct LogScript {
         epoch: 1, group: group, term: Term(term), index: last.index + 1,
         kind: configuration == nil ? .command : .configuration, logTime: last.logTime, wallTime: .zero,
         // The entries of the first and the third group share rows.
-        previousHash: last.hash, featureLevel: group == Self.group2 ? 1 : 2),
+        previousHash: last.hash, featureLevel: level ?? (group == Self.group2 ? 1 : 2)),
       payload: configuration?.bytes ?? Self.payload(bytes, last.index.rawValue &* 31 &+ term))
     marks[slot(group)].append(entry.mark)
     return entry
@@ -69,7 +72,9 @@ struct LogScript {
   }
 
   /// A snapshot at an index beyond the log.
-  mutating func install(_ group: GroupID, at index: LogIndex, term: UInt64, file: String) -> LogOperation {
+  mutating func install(
+    _ group: GroupID, at index: LogIndex, term: UInt64, file: String, commit: LogIndex = .genesis
+  ) -> LogOperation {
     let mark = LogMark(
       index: index, term: Term(term), hash: Digest(of: [UInt8(truncatingIfNeeded: index.rawValue)]),
       logTime: LogTime(nanoseconds: 5))
@@ -77,8 +82,8 @@ struct LogScript {
     let description = SnapshotDescription(
       mark: SnapshotMark(
         mark: mark, configuration: Self.configuration(2), configurationIndex: LogIndex(index.rawValue - 1)),
-      base: 17, chainHead: .zero, setHash: .zero, featureLevel: 1, kind: .file, bytes: 1, fileDigest: .zero)
-    return .install(group, description, stateFile: file)
+      base: 17, chainHead: .zero, setHash: .zero, featureLevel: level ?? 1, kind: .file, bytes: 1, fileDigest: .zero)
+    return .install(group, description, stateFile: file, commit: commit)
   }
 
   /// A snapshot within the log takes the state's place.

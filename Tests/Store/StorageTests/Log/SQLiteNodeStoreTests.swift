@@ -366,7 +366,7 @@ struct SQLiteNodeStoreTests {
     let content = LogScript.payload(8_192, 3)
     try store.writeChunk("state-k1-5.db", offset: 0, bytes: content)
     var script = LogScript()
-    guard case .install(_, var description, _) = script.install(LogScript.group1, at: LogIndex(9), term: 2, file: "")
+    guard case .install(_, var description, _, _) = script.install(LogScript.group1, at: LogIndex(9), term: 2, file: "")
     else { return }
     description.bytes = 8_192
     description.fileDigest = Digest(of: content)

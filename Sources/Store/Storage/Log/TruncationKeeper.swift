@@ -1,0 +1,81 @@
+internal import QuartetBase
+internal import QuartetRaft
+internal import QuartetReplica
+internal import QuartetSQLite
+internal import QuartetWire
+
+/// Copies the commands that a write is about to delete from the log to ``TruncatedFiles``.
+///
+/// After too many disks were restored, they may be the last copy of acknowledged writes. Usually they are not, so a
+/// failure is only logged.
+struct TruncationKeeper {
+  let files: TruncatedFiles
+  var groups: [Genesis.Group]
+  var bytesMax = TruncatedFiles.bytesMax
+  var warn: @Sendable (String) -> Void = { _ in }
+
+  /// Call it outside a transaction, which SQLite may abort when a read fails.
+  /// - Returns: warnings about commands that were not kept. They become true only when the write commits.
+  func keep(before operations: [LogOperation], _ shapes: [GroupShape], _ tables: [GroupTable]) -> [String] {
+    let starts = Self.deletions(in: operations)
+    guard !starts.isEmpty else { return [] }
+    var losses: [String] = []
+    for (shape, table) in zip(shapes, tables) {
+      guard let start = starts[shape.group], case let from = max(start, shape.first), from <= shape.last.index,
+        let keyspace = groups.first(where: { $0.group == shape.group })?.keyspace
+      else { continue }
+      func lose(through: LogIndex, _ reason: String) {
+        losses.append("did not keep truncated commands of '\(keyspace)' in entries \(from) to \(through): \(reason)")
+      }
+      let commands = newestCommands(in: from...shape.last.index, of: table, lose)
+      do throws(StorageError) { try files.keep(commands, of: keyspace) } catch {
+        lose(through: shape.last.index, "\(error)")
+      }
+      for name in files.trim(to: bytesMax) { warn("dropped the truncated commands \(name.id) to stay within the cap") }
+    }
+    return losses
+  }
+
+  /// The first index to keep, for each group that loses the end of its log.
+  private static func deletions(in operations: [LogOperation]) -> [GroupID: LogIndex] {
+    var starts: [GroupID: LogIndex] = [:]
+    func note(_ group: GroupID, _ from: LogIndex) { starts[group] = min(from, starts[group] ?? from) }
+    for operation in operations {
+      switch operation {
+      case .write(let writes):
+        for write in writes { if let from = write.persist.truncateFrom { note(write.group, from) } }
+      case .install(let group, _, _, let commit): note(group, commit + 1)
+      // Its state is unreadable, so only its commands can be exported.
+      case .setAside(let aside) where aside.keys == nil: note(aside.group, aside.from)
+      default: break
+      }
+    }
+    return starts
+  }
+
+  /// Reads backwards, because the newest commands are the least likely to exist elsewhere. One truncation gets a
+  /// quarter of the cap, so that it neither stalls the log for long nor displaces all the others.
+  private func newestCommands(
+    in range: ClosedRange<LogIndex>, of table: GroupTable, _ lose: (_ through: LogIndex, _ reason: String) -> Void
+  ) -> [Entry] {
+    var (commands, row, bytes) = ([Entry](), [Entry](), 0)
+    var index = range.upperBound
+    while index >= range.lowerBound {
+      if row.isEmpty { row = GroupTable.readableEntries((try? table.row(holding: index)) ?? []).entries }
+      guard let entry = row.popLast(), entry.index == index else {
+        lose(index, "the log cannot be read")
+        break
+      }
+      if entry.kind == .command {
+        bytes += StoredEntry(entry).byteCount
+        guard bytes <= bytesMax / 4 else {
+          lose(index, "they exceed the cap")
+          break
+        }
+        commands.append(entry)
+      }
+      index = index - 1
+    }
+    return commands.reversed()
+  }
+}

@@ -1,0 +1,134 @@
+package import QuartetBase
+internal import QuartetRaft
+internal import QuartetWire
+
+/// Commands that a node deleted from its log without knowing whether they were acknowledged.
+///
+/// Each truncation has one file of ``QuartetWire/StoredEntry`` records. It is outside `raft.db`, which a running node
+/// locks, and never changes, so `quartet aside` needs no lock. The node never reads it, so damage cannot stop the node.
+package struct TruncatedFiles {
+  /// The name `truncated-NUMBER-KEYSPACE-FROM-THROUGH-HASH`, which identifies even a file that is unreadable.
+  package struct Name: Hashable {
+    fileprivate static let prefix = "truncated"
+
+    /// Orders the files by age without a clock.
+    fileprivate let number: Int
+    package let keyspace: String
+    package let from: UInt64
+    package let through: UInt64
+    /// The start of the last entry's hash, because different entries may be truncated at the same indexes.
+    fileprivate let hash: String
+
+    package var id: String { "\(keyspace)-\(from)-\(through)-\(hash)" }
+    fileprivate var file: String { "\(Self.prefix)-\(number)-\(id)" }
+  }
+
+  package struct Record: Hashable {
+    package let index: UInt64
+    package let term: UInt64
+    /// When the leader proposed the command.
+    package let time: WallTime
+    package let payload: [UInt8]
+  }
+
+  /// The cap on all files of a node. It holds a full uncommitted tail of every keyspace.
+  static let bytesMax = 128 << 20
+  private static let countMax = 256
+  /// Space that is left to the log, whose write must not fail because of these files.
+  private static let headroom = Limits.uncommittedBytesMax
+
+  private let directory: String
+  private let files: any Files
+  private var notes: AsideDirectory { AsideDirectory(directory, files) }
+
+  package init(_ directory: String, _ files: any Files) {
+    self.directory = directory
+    self.files = files
+  }
+
+  private func path(_ name: Name) -> String { "\(directory)/\(name.file)" }
+
+  /// Oldest first.
+  package func list() throws(StorageError) -> [Name] {
+    try files.list(directory).compactMap(Name.init(file:)).sorted { $0.number < $1.number }
+  }
+
+  // MARK: The node's side
+
+  /// Stores the entries durably. A truncation that is repeated after a crash or on a full disk adds no second file.
+  func keep(_ entries: [Entry], of keyspace: String) throws(StorageError) {
+    guard let first = entries.first, let last = entries.last else { return }
+    let known = try list()
+    let name = Name(
+      number: (known.last?.number ?? 0) + 1, keyspace: keyspace, from: first.index.rawValue,
+      through: last.index.rawValue, hash: String(last.hash.description.prefix(8)))
+    if known.contains(where: { $0.id == name.id }) { return try files.syncDirectory(directory) }
+    var writer = ByteWriter()
+    for entry in entries { StoredEntry(entry).encode(into: &writer) }
+    guard try files.freeSpace(directory) >= writer.count + Self.headroom else {
+      throw .full(what: "truncated commands")
+    }
+    // One name for all, so that crashes leave at most one file outside the cap.
+    let unfinished = "\(directory)/\(Name.prefix).unfinished"
+    do throws(StorageError) {
+      try notes.write(writer.bytes, to: path(name), by: unfinished)
+    } catch {
+      try? files.delete(unfinished)
+      throw error
+    }
+  }
+
+  /// Deletes the oldest files beyond the cap, and returns their names. The next call retries whatever fails.
+  func trim(to bytesMax: Int) -> [Name] {
+    var (bytes, dropped) = (Int64(0), [Name]())
+    for (newer, name) in ((try? list()) ?? []).reversed().enumerated() {
+      if let file = try? files.open(path(name), .readOnly) {
+        bytes += (try? file.size()) ?? 0
+        file.close()
+      }
+      guard bytes > bytesMax || newer >= Self.countMax, (try? files.delete(path(name))) != nil else { continue }
+      try? files.delete(notes.path(name.id, AsideDirectory.Suffix.exported))
+      dropped.append(name)
+    }
+    return dropped
+  }
+
+  // MARK: The operator's side
+
+  /// The commands in order, up to the first damage.
+  package func read(_ name: Name) throws(StorageError) -> (records: [Record], isDamaged: Bool) {
+    let (entries, problem) = GroupTable.readableEntries(try files.contents(of: path(name), limit: Self.bytesMax))
+    let records = entries.map {
+      Record(index: $0.index.rawValue, term: $0.term.rawValue, time: $0.header.wallTime, payload: $0.payload)
+    }
+    return (records, problem != nil || records.last?.index != name.through)
+  }
+
+  package func noteExport(of name: Name, _ text: String) throws(StorageError) {
+    try notes.write(Array(text.utf8), to: notes.path(name.id, AsideDirectory.Suffix.exported))
+  }
+
+  /// The note of the last export, if there was one.
+  package func export(of name: Name) throws(StorageError) -> String? { try notes.export(of: name.id) }
+
+  /// Deletes the commands, and keeps `text` as the record of who did it and why.
+  package func discard(_ name: Name, _ text: String) throws(StorageError) {
+    try notes.write(Array(text.utf8), to: notes.path(name.id, AsideDirectory.Suffix.discarded))
+    try files.delete(path(name))
+    try files.syncDirectory(directory)
+  }
+}
+
+extension TruncatedFiles.Name {
+  fileprivate init?(file: String) {
+    // A keyspace's name may contain hyphens.
+    let parts = file.split(separator: "-", omittingEmptySubsequences: false)
+    guard parts.count >= 6, parts[0] == Self.prefix, let number = UInt32(parts[1]),
+      let from = UInt64(parts[parts.count - 3]), let through = UInt64(parts[parts.count - 2]),
+      let hash = parts.last, hash.allSatisfy(\.isHexDigit)
+    else { return nil }
+    self.init(
+      number: Int(number), keyspace: parts.dropFirst(2).dropLast(3).joined(separator: "-"), from: from,
+      through: through, hash: String(hash))
+  }
+}
