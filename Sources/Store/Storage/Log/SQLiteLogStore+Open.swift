@@ -15,8 +15,6 @@ extension SQLiteLogStore {
   static let sharedRowsVersion: Int64 = 3
   /// Configurations may have an era. Older programs would take some of those for damage, so they must refuse the file.
   static let erasVersion: Int64 = 4
-  /// A file gets ``erasVersion`` with its first entry, snapshot or genesis record of this feature level.
-  static let erasLevel: UInt16 = 4
 
   /// Opens the log in `directory`, which the caller has locked, or makes it.
   ///

@@ -146,7 +146,8 @@ public final class SQLiteLogStore: LogStore {
   }
 
   private static func reachesErasLevel(_ operation: LogOperation) -> Bool {
-    switch operation {
+    let erasLevel = Versions.levelOfEras
+    return switch operation {
     case .write(let writes): writes.contains { $0.persist.entries.contains { $0.header.featureLevel >= erasLevel } }
     case .install(_, let snapshot, _, _), .rebuild(_, let snapshot, _): snapshot.featureLevel >= erasLevel
     case .genesis(let genesis): genesis.featureLevel >= erasLevel
