@@ -13,10 +13,11 @@ public struct ReplicaInspection: Hashable, Sendable {
   /// The index of the configuration that counts.
   public var configurationIndex: LogIndex
   public var configuration: Configuration
+  public var isBanned: Bool
 
   public init(
     group: GroupID, role: Role, term: Term, commit: LogIndex, committed: LogMark?, configurationIndex: LogIndex,
-    configuration: Configuration
+    configuration: Configuration, isBanned: Bool = false
   ) {
     self.group = group
     self.role = role
@@ -25,6 +26,7 @@ public struct ReplicaInspection: Hashable, Sendable {
     self.committed = committed
     self.configurationIndex = configurationIndex
     self.configuration = configuration
+    self.isBanned = isBanned
   }
 }
 
@@ -94,6 +96,11 @@ extension Replicas {
     slot(group).flatMap { groups[$0].raft.mark(at: index) }
   }
 
+  /// The term of an entry of one group's log; nil when it is compacted or beyond the end.
+  package func term(of group: GroupID, at index: LogIndex) -> Term? {
+    slot(group).flatMap { groups[$0].raft.term(at: index) }
+  }
+
   /// What one group's state holds, as far as this node has heard.
   public func applied(of group: GroupID) -> LogIndex? { slot(group).map { groups[$0].applied } }
 
@@ -112,7 +119,7 @@ extension HostedGroup {
     ReplicaInspection(
       group: group, role: raft.role, term: raft.hardState.term, commit: raft.commit,
       committed: raft.mark(at: raft.commit), configurationIndex: raft.configurationIndex,
-      configuration: raft.configuration)
+      configuration: raft.configuration, isBanned: raft.isBanned)
   }
 
   fileprivate mutating func holdsLease(at now: Moment) -> Bool { raft.leaseValid(at: now) }

@@ -66,6 +66,7 @@ struct FaultGuard {
 
   /// Whether a configuration that may be in force names the store.
   func names(_ store: Identifier) -> Bool { known.joined().contains { !$0.isReplaced && $0.stores.contains(store) } }
+  func votesSomewhere(_ node: Int) -> Bool { known.joined().contains { $0.halves.joined().contains(node) } }
   func votesEverywhere(_ node: Int) -> Bool { known.joined().allSatisfy { $0.halves.allSatisfy { $0.contains(node) } } }
 
   /// Whether `nodes` alone are a majority everywhere.

@@ -34,6 +34,8 @@ struct FaultPlan {
   let earlierClusterRunsOlderProgram: Bool?
   /// Whether an administrator rules nations at home.
   let isPlaced: Bool
+  /// Whether a ``BareMajority`` must serve before all nodes are healed.
+  let healsBareMajority: Bool
 
   init(_ random: inout SplitMix64, everybodyVotes: Bool = false) {
     topology = SimulatedTopology(&random, everybodyVotes: everybodyVotes)
@@ -65,9 +67,12 @@ struct FaultPlan {
     hasUnevenTimers = aside.oneIn(6)
     timing.trustsClock = aside.oneIn(2)
     haltEvery = timing.trustsClock ? nil : aside.interval(.seconds(2), .seconds(20))
-    relapseAfter = aside.oneIn(2) ? aside.interval(.zero, .seconds(aside.oneIn(2) ? 1 : 20)) : nil
+    let hasRelapse = aside.oneIn(2) || (everybodyVotes && aside.oneIn(2))
+    relapseAfter = hasRelapse ? aside.interval(.zero, .seconds(aside.oneIn(2) ? 1 : 20)) : nil
     earlierClusterRunsOlderProgram = aside.oneIn(4) ? aside.oneIn(2) : nil
     isPlaced = everybodyVotes && topology.count >= 5 && topology.suppliers.count >= 3 && !aside.oneIn(3)
+    // In the smallest pieces, the snapshots for an outdated voter alone take longer than the majority is given.
+    healsBareMajority = everybodyVotes && knobs.snapshotChunkBytes >= 1_000 && !aside.oneIn(3)
     if !hasUnevenTimers { timing.slowDownWhenQuiet() }
     self.timing = timing
   }

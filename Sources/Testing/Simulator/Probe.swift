@@ -12,6 +12,14 @@ public enum Probe: String, Hashable, Sendable, CaseIterable {
   // Membership.
   case jointLeft, jointLeftByAnother, configurationRolledBack
   case changeUnderWay, voterNotCaughtUp, changeIllegal, readmitted
+  // Eras.
+  case killedAfterStamp, killedAfterStampCommitted, killedInEraCampaign, killedBeforeEraCommitted
+  /// The administrator changed members without raising `c/era`, as 0.4.0 does.
+  case eraOmitted
+  /// Old disk copies committed entries of their own. Each of these counts once in a seed.
+  case splitBrain, rivalPartitionedAgain, rivalWithLongerCompactedLog
+  /// A bare majority served every keyspace, or a membership change made it a minority first.
+  case bareMajorityServed, servedBesideHungDisks, bareMajorityOutgrown
   // Snapshots.
   case snapshotInstalled, snapshotAmongAppends, snapshotNotNeeded, crashWhileInstalling
   // Reads.
@@ -36,6 +44,10 @@ public enum Probe: String, Hashable, Sendable, CaseIterable {
     // A store that holds less than it acknowledged and knows it was read from a damaged disk; one that does not know it
     // (restored from a backup) is refused before anything of it counts.
     case .peerLostEntries, .damageHealed: profile == .disk
+    case .splitBrain, .rivalPartitionedAgain, .rivalWithLongerCompactedLog: FaultKind.restoredRivals.occurs(in: profile)
+    case .killedAfterStamp, .killedAfterStampCommitted, .killedInEraCampaign, .killedBeforeEraCommitted, .eraOmitted,
+      .bareMajorityServed, .servedBesideHungDisks, .bareMajorityOutgrown:
+      profile == .members
     default: true
     }
   }

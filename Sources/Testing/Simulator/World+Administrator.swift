@@ -46,11 +46,11 @@ extension World {
     if plan.isPlaced, random.oneIn(4), beginSiege() { return true }
     switch mischief {
     case .membership, .expel, .aimAtElection, .aimAtChange, .duel, .wipe, .double, .rot: break
-    // The bound on older copies is about the members at that time.
-    case .restoreBackup where !backups.isEmpty && !unfinishedChange.isEmpty: return true
-    default: guard random.oneIn(5) else { return false }
+    // A bare majority must serve only if no disk is restored.
+    case .restoreBackup where laggard != nil: break
+    default: guard random.oneIn(laggard == nil ? 5 : 2) else { return false }
     }
-    if random.oneIn(3) { huntsChanges = true }
+    if random.oneIn(3) { huntsChanges = true } else if random.oneIn(2) { huntEra() }
     let node = random.below(everyone.count)
     if random.oneIn(3), isolate(supplierOf: node) { return true }
     if random.oneIn(3) { dismiss(node) } else { renew(node) }
@@ -89,7 +89,7 @@ extension World {
   }
 
   private func renew(_ node: Int) {
-    guard let before = administrator, mayLose(storesOf: [node], keeping: 0) else { return }
+    guard let before = administrator, node != laggard, mayLose(storesOf: [node], keeping: 0) else { return }
     note("\(nodes[node].id) loses its disk, and is to join with a blank one")
     count(.memberReplaced)
     if !unfinishedChange.isEmpty { count(.changeChanged) }
@@ -165,7 +165,16 @@ extension World {
       [NamedLoss.node($0.node.id), .supplier($0.node.supplier), .nation($0.node.nation)]
     }
     let changes = try roster.changes(accepting: losses) + suppliers.values.map { .supplier($0) }
-    let transaction = rows.transaction(rows.raisingEra(with: changes, in: genesis))
+    var bound = restoreBound
+    for case .group(let keyspace, let row) in changes {
+      guard let group = checks.facts.keyspaces[keyspace] else { continue }
+      bound.add(row.members.filter { $0.role == .voter }.map(\.store), era: max(rows.era, genesis.era), to: group)
+    }
+    guard tolerates(bound) else { return }
+    restoreBound = bound
+    let omitsEra = random.oneIn(4)
+    if omitsEra { meet(.eraOmitted) }
+    let transaction = rows.transaction(omitsEra ? changes : rows.raisingEra(with: changes, in: genesis))
     let command = Command(envelope: Envelope(), body: .transaction(transaction))
     let token = ClientToken(connection: World.noConnection, number: eventCount)
     arrive(leader, .client(token, .propose(keyspace: ControlKey.keyspace, command: command.bytes)))
@@ -197,7 +206,7 @@ extension World {
     restart(node)
   }
 
-  /// Where the voters are not the wanted ones; empty when they are.
+  /// Where the voters are not the wanted ones, or their change has not ended; empty otherwise.
   var unfinishedChange: String {
     guard let wanted = administrator?.wanted.compactMap({ $0 }).sorted() else { return "" }
     for (slot, group) in genesis.groups.enumerated() {
@@ -209,6 +218,10 @@ extension World {
       let wait = replicas.groupDetails(at: reading(leader))[slot].change
       return "the members of '\(group.keyspace)' are not the wanted ones: \(wait)"
     }
-    return ""
+    guard let rows = (try? controlRows())?.rows, rows.missingEra(in: genesis) == nil else {
+      return "'c/era' is not raised"
+    }
+    let open = genesis.groups.first { endedEra(of: $0.group) < rows.era }
+    return open.map { "'\($0.keyspace)' has committed nothing of era \(rows.era)" } ?? ""
   }
 }

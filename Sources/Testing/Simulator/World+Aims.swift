@@ -26,6 +26,7 @@ extension World {
     huntsSnapshots = false
     huntsElections = false
     huntsChanges = false
+    huntedEraStep = nil
     duel = nil
   }
 

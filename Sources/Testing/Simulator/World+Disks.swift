@@ -64,6 +64,7 @@ extension World {
 
   /// When something that the disk was asked is answered; nil when that is now.
   func diskAnswers(_ node: Int) -> Moment? {
+    if bareMajority?.hung.contains(node) == true { return now + .milliseconds(500) }
     guard let until = disks?.hungUntil[node], until > now, !isHealing else { return nil }
     return until
   }

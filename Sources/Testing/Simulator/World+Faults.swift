@@ -9,7 +9,7 @@ extension World {
     // Rules prove little where nothing is written: it is let be for a while.
     guard writesBehind(10) < 80, duel == nil else { return }
     if !returning.isEmpty { return harmBesideCopies() }
-    guard !isHeld, !beginRelapse() else { return }
+    guard !isHeld, !beginRelapse(), !chooseLaggard() else { return }
     guard let mischief = plan.mischief.next(&random), !administers(insteadOf: mischief) else { return }
     perform(mischief)
   }

@@ -22,7 +22,7 @@ struct Imposture {
 /// and what they held counts for nothing any more, so the guard treats such a node as lost.
 extension World {
   /// While a clone comes up, or an older copy.
-  var isHeld: Bool { now < heldUntil || !returning.isEmpty || relapse != nil || siege != nil }
+  var isHeld: Bool { now < heldUntil || !returning.isEmpty || relapse != nil || siege != nil || bareMajority != nil }
 
   /// A machine's disk is replaced, and the node starts under its old name with nothing.
   func wipe() {

@@ -28,19 +28,21 @@ extension World {
       giveSpace(node)
       nodes[node].interruption = nil
     }
-    for node in core {
-      if nodes[node].clock.isHalted { nodes[node].clock.run(rate: 0, at: now) }
-      if nodes[node].pausedUntil != nil {
-        queue.schedule(.resume(node: node, incarnation: nodes[node].incarnation), at: now)
-      }
-      if !nodes[node].isUp { queue.schedule(.restart(node: node), at: now) }
-    }
+    for node in core { revive(node) }
     let left = nodes.indices.filter { !core.contains($0) }
     if let successor = left.first(where: { nodes[$0].isUp && random.oneIn(2) }) { handOver(to: successor) }
     for node in left { leave(node) }
     decideDifferences()
     // Whoever stood beside a node that is cut off goes to another.
     for client in homes.indices where !core.contains(homes[client]) { homes[client] = core[random.below(core.count)] }
+  }
+
+  func revive(_ node: Int) {
+    if nodes[node].clock.isHalted { nodes[node].clock.run(rate: 0, at: now) }
+    if nodes[node].pausedUntil != nil {
+      queue.schedule(.resume(node: node, incarnation: nodes[node].incarnation), at: now)
+    }
+    if !nodes[node].isUp { queue.schedule(.restart(node: node), at: now) }
   }
 
   /// Whether `nodes` can make leaders of every group, and be made whole by them.

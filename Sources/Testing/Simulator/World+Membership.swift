@@ -12,7 +12,8 @@ extension World {
     let group = genesis.groups[slot].group
     guard let leader = leader(of: group), nodes[leader].pausedUntil == nil,
       let present = nodes[leader].replicas?.configuration(of: group), !present.isJoint,
-      let wanted = drawConfiguration(slot, after: present, leader: nodes[leader].id), wanted != present,
+      let wanted = drawConfiguration(slot, after: present, leader: nodes[leader].id),
+      wanted.with(era: present.era) != present,
       survival.mayForm(wanted, of: survival.sound.filter { !hasRot($0) && !isDamaged($0, group) })
     else { return false }
     note(
@@ -125,6 +126,7 @@ extension World {
       guard let configuration = Configuration(in: entry) else { continue }
       let slot = Int(write.group.rawValue) - 1
       survival.appended(slot, entry.index, configuration)
+      restoreBound.add(configuration, to: write.group)
       guard nodes[node].pulses.count > slot, nodes[node].pulses[slot].role == .leader else { continue }
       count(.membershipChange)
       configurationAppended(node)

@@ -14,7 +14,8 @@ extension World {
       case .applying(_, let batch) where !nodes[node].isRival: broken = checks.observeApplying(byLost: node, batch, at: now)
       // Until it is found out a sound node may take its word that it would win.
       case .sent(_, _, let message) where message.body.isPreVoteReply: broken = checks.observe(observation, at: now)
-      case .sent:
+      case .sent(_, let group, let message):
+        if nodes[node].isRival { judgeRival(node, sending: message, in: group) }
         checks.observeVote(byLost: observation)
         broken = nil
       default: broken = nil
@@ -72,7 +73,7 @@ extension World {
   /// Replicas of the node are not what they were.
   /// - Parameter moved: which, a bit for each group.
   func observeMoved(_ node: Int, _ moved: UInt64) {
-    guard !nodes[node].isRival else { return }
+    guard !nodes[node].isRival else { return judgeRival(node, slots: [Int](places: moved)) }
     leaders.follow(node, nodes[node].pulses)
     for (slot, pulse) in nodes[node].pulses.enumerated() where survival.isNews(slot, pulse.commit) {
       guard let replica = nodes[node].inspection(of: slot) else { continue }
@@ -82,7 +83,9 @@ extension World {
     // What it handed to its disk in this turn comes first.
     guard nodes[node].unfinished.isEmpty else { return }
     for slot in [Int](places: nodes[node].unseen) {
-      if let replica = nodes[node].inspection(of: slot) { observe(.inspected(node: node, replica)) }
+      guard let replica = nodes[node].inspection(of: slot) else { continue }
+      observe(.inspected(node: node, replica))
+      aimAtEra(node, slot, replica)
     }
     nodes[node].unseen = 0
   }

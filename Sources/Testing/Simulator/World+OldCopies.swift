@@ -7,7 +7,7 @@ import QuartetWire
 /// Disks that are put back to earlier copies, as a hypervisor's snapshot or a backup does it.
 ///
 /// The bound: from the start of such a copy until it has caught up, nodes that are lost, put back, down, standing still or cut
-/// off leave a majority of each half of every configuration. Within it nothing that was acknowledged may be missing.
+/// off leave a majority of every set of voters in the ``RestoreBound``. Within it nothing that was acknowledged may be missing.
 extension World {
   /// A node's disk as it was.
   struct Backup {
@@ -132,7 +132,22 @@ extension World {
     others.count { $0 != node && (network.isCut(from: node, to: $0) || network.isCut(from: $0, to: node)) }
   }
 
-  private func mayHit(_ victims: [Int]) -> Bool { canServe(healthy.filter { !victims.contains($0) && !hasRot($0) }) }
+  private func mayHit(_ victims: [Int]) -> Bool {
+    let left = healthy.filter { !victims.contains($0) && !hasRot($0) }
+    return canServe(left) && keep(restoreBound, left)
+  }
+
+  /// Whether the copies that are catching up would be within this bound.
+  func tolerates(_ bound: RestoreBound) -> Bool { returning.isEmpty || keep(bound, healthy) }
+
+  private func keep(_ bound: RestoreBound, _ healthy: [Int]) -> Bool {
+    genesis.groups.map(\.group).allSatisfy { group in
+      let stores = healthy.filter { !isDamaged($0, group) }.map { administrator?.stores[$0] ?? founders[$0].store }
+      return bound.voters(of: group, since: endedEra(of: group)).allSatisfy {
+        $0.count(where: stores.contains) > $0.count / 2
+      }
+    }
+  }
 
   /// While a copy is catching up, only as much goes wrong as the bound allows.
   func harmBesideCopies() {

@@ -115,7 +115,7 @@ extension World {
   }
 
   func restart(_ node: Int) {
-    guard !nodes[node].isUp, !nodes[node].isGone, !isLeft(node) else { return }
+    guard !nodes[node].isUp, !nodes[node].isGone, !isLeft(node), !isKeptDown(node) else { return }
     armStart(node)
     do throws(StorageError) {
       try start(node)

@@ -23,7 +23,11 @@ struct Relapse {
     /// The change is on every disk soon.
     case settles
     /// The copies run behind a cut.
-    case rivals(cut: Int)
+    case rivals
+    /// The copies hear the others, until one of them learns the era.
+    case glimpses
+    /// They are partitioned again, for long enough to elect.
+    case partedAgain
     /// The cut is mended.
     case meets
   }
@@ -40,6 +44,8 @@ struct Relapse {
   var oldDisks: [any NodeDisk] = []
   /// What the nodes had before the copies took their place.
   var putAway: [World.Backup] = []
+  /// The eras of the cluster when the copies started.
+  var eras: [GroupID: UInt32] = [:]
   /// How many more of the other nodes may crash.
   var crashesLeft: Int
   /// By node and group: the most bytes of a snapshot that the copy has received.
@@ -90,19 +96,20 @@ extension World {
     case .shrinks, .grows, .rules, .unrules: if isOver { relapse = nil }
     case .waits(let step): continueShrinking(known, step, isOver: isOver)
     case .settles: if isOver { startOldDisks(known) }
-    case .rivals(let cut):
+    case .rivals:
       // Only a copy of a present member is let in by the other nodes, so that one is to lead.
       stirRivals(known.restored, towards: known.isOfWaitingChange ? nodes[known.restored[0]].id.name : "")
       guard isOver else { return }
-      note("the copies meet the other nodes")
-      network.mend(cut)
       if known.isOfWaitingChange { countChangeAmongCopies(known) }
-      enter(.meets, for: known.isOfWaitingChange ? .seconds(4) : timeToYield)
-    // Both sides have changed their voters, so the copies need not yield.
-    case .meets where known.isOfWaitingChange: if isOver { endRelapse() } else { harmBesideRivals(known) }
+      if random.oneIn(2) { beginGlimpse(known) } else { beginMeeting() }
+    case .glimpses, .partedAgain:
+      readFromRivals(known.restored)
+      if isOver { beginMeeting() }
     case .meets:
+      readFromRivals(known.restored)
       harmBesideRivals(known)
-      guard let straggler = known.restored.first(where: { !hasYielded($0) }) else { return endRelapse() }
+      let members = known.restored.filter { !known.isOfWaitingChange || known.oldVoters.contains($0) }
+      guard let straggler = members.first(where: { !hasYielded($0) }) else { return endRelapse() }
       guard !gainsGround(known), isOver else { return }
       violation = violation ?? "rivals: \(nodes[straggler].id) does not give up its old history"
     }
@@ -134,13 +141,14 @@ extension World {
 
   // MARK: Changing the voters
 
-  /// Takes the next step towards these voters in all groups. Returns whether they are there, and know it.
+  /// Takes the next step towards these voters in all groups. Returns whether the change has ended, and they know it.
   func steer(to voters: [Int]) -> Bool {
     if administrator != nil {
       want(voters)
       guard unfinishedChange.isEmpty, survival.lost.isEmpty else { return false }
     } else {
       for slot in genesis.groups.indices { steer(slot, to: voters) }
+      guard !genesis.groups.contains(where: { needsStamp($0.group) }) else { return false }
     }
     let wanted = Set(voters.map { nodes[$0].id })
     return voters.allSatisfy { node in
@@ -168,7 +176,7 @@ extension World {
       }
       outgoing = present.incoming
     }
-    guard members != present.members else { return }
+    guard members != present.members else { return stamp(slot) }
     arrive(leader, .changeMembership(group, Configuration(members: members, outgoing: outgoing)))
   }
 
@@ -177,6 +185,7 @@ extension World {
   private func startOldDisks(_ known: Relapse) {
     note("\(names(known.restored)) are restored together, and cut from the others")
     count(.restoredRivals)
+    relapse?.eras = Dictionary(uniqueKeysWithValues: genesis.groups.map { ($0.group, endedEra(of: $0.group)) })
     for (node, disk) in zip(known.restored, known.oldDisks) {
       if nodes[node].isUp { kill(node) }
       relapse?.putAway.append(backup(of: node, on: nodes[node].disk))
@@ -186,10 +195,33 @@ extension World {
       replaceDisk(of: node, with: disk)
       queue.schedule(.restart(node: node), at: now + random.interval(.milliseconds(1), .milliseconds(300)))
     }
-    let cut = network.cut(World.between(known.restored, others(than: known.restored)), .partition)
+    _ = network.cut(World.between(known.restored, others(than: known.restored)), .partition)
     let timeToChange: Interval = known.isOfWaitingChange ? plan.timing.electionMax * 5 : .zero
-    enter(
-      .rivals(cut: cut), for: plan.timing.patience + timeToChange + random.interval(.zero, plan.timing.electionMax * 8))
+    enter(.rivals, for: plan.timing.patience + timeToChange + random.interval(.zero, plan.timing.electionMax * 8))
+  }
+
+  private func beginGlimpse(_ known: Relapse) {
+    note("the copies hear the other nodes for a moment")
+    network.heal()
+    // Copies that are not heard are not refused either, so only the ban keeps them from electing.
+    if random.oneIn(2) {
+      let pairs = World.between(known.restored, others(than: known.restored))
+      _ = network.cut(pairs.filter { known.restored.contains($0.from) }, .oneWayPartition)
+    }
+    enter(.glimpses, for: .seconds(1))
+  }
+
+  func partitionRivalsAgain() {
+    guard let restored = relapse?.restored else { return }
+    note("a copy has learnt the era, and the copies are cut off again")
+    _ = network.cut(World.between(restored, others(than: restored)), .partition)
+    enter(.partedAgain, for: plan.timing.patience + plan.timing.electionMax * 2)
+  }
+
+  private func beginMeeting() {
+    note("the copies meet the other nodes")
+    network.heal()
+    enter(.meets, for: timeToYield)
   }
 
   /// The rivals take writes and move their leadership, so that their logs and terms may pass those of the others.
@@ -217,13 +249,6 @@ extension World {
     crash(sound[random.below(sound.count)], restartAfter: random.interval(.milliseconds(1), .milliseconds(1_000)))
   }
 
-  private func hasYielded(_ node: Int) -> Bool {
-    genesis.groups.indices.allSatisfy { slot in
-      nodes[node].replicas?.stateInService(slot) != nil
-        && nodes[node].replicas?.configuration(of: genesis.groups[slot].group)?.incoming.count == everyone.count
-    }
-  }
-
   /// The rules know nothing of what the copies hold, so the nodes get their own disks back, as older copies.
   func endRelapse() {
     guard let known = relapse else { return }
@@ -238,8 +263,10 @@ extension World {
 }
 
 extension Relapse {
+  /// Only the copies write it.
+  static let key = Key("rival")
   fileprivate static let write: [UInt8] = Command(
     envelope: Envelope(),
-    body: .transaction(Transaction(success: [.put(key: Key("rival"), value: Value([1]), wantsPrevious: false)]))
+    body: .transaction(Transaction(success: [.put(key: key, value: Value([1]), wantsPrevious: false)]))
   ).bytes
 }

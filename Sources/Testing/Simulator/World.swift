@@ -52,6 +52,9 @@ public final class World {
     case copyIsLookedAt(node: Int)
     case relapseGoesOn
     case siegeGoesOn
+    case bareMajorityGoesOn
+    case stampsAreDue
+    case strikeEra(node: Int, slot: Int)
     case diskHasSpace(node: Int)
     case diskReport(node: Int, incarnation: Int)
     case diskFault
@@ -99,12 +102,15 @@ public final class World {
   /// Whoever is elected next is asked for a change of membership at once; whoever appends a configuration next goes.
   var huntsElections = false
   var huntsChanges = false
+  /// The next leader to reach this step is killed.
+  var huntedEraStep: EraStep?
   /// Two leaders that are to change a membership without knowing of each other; nothing else goes wrong meanwhile.
   var duel: Duel?
   var duels = 0
   /// How much of the time that has passed was leapt over.
   var leapt = Interval.zero
   var survival: FaultGuard
+  var restoreBound: RestoreBound
   /// And the state file that was in force then.
   var rotten: [Rotten: String] = [:]
   var rottenEver: Set<Rotten> = []
@@ -113,7 +119,7 @@ public final class World {
   /// The nodes that are healed at the end.
   var core: [Int] = []
   var partialFailure: PartialFailure?
-  /// When the clients were last asked to write under that failure, in lived time.
+  /// When the clients were last asked to write under that failure, or a bare majority ended, in lived time.
   var lastRoundBegan: Interval?
   var probes = [Int](repeating: 0, count: Probe.allCases.count)
   /// By group: the newest joint configuration that was begun.
@@ -122,6 +128,9 @@ public final class World {
   var backups: [Backup] = []
   var relapse: Relapse?
   var siege: Siege?
+  var bareMajority: BareMajority?
+  /// The node that is kept down until the bare majority is healed.
+  var laggard: Int?
   var hasRelapsed = false
   var earlierCluster: EarlierCluster?
   var impostures: [Imposture] = []
@@ -189,6 +198,7 @@ public final class World {
       uncommittedBytes: plan.knobs.capacity.uncommittedBytes)
     words = TraceWords(genesis)
     survival = FaultGuard(genesis, plan.topology)
+    restoreBound = RestoreBound(genesis)
     founders = genesis.groups[0].configuration.members
     nextReplica = Array(repeating: UInt64(plan.topology.count + 1), count: genesis.groups.count)
     self.random = random
@@ -196,7 +206,7 @@ public final class World {
       boot(position)
       try start(position)
     }
-    if options.profile == .members { appointAdministrator() }
+    if options.profile == .members { appointAdministrator() } else { queue.schedule(.stampsAreDue, at: now) }
     if let isOlder = plan.earlierClusterRunsOlderProgram, FaultKind.earlierDiskStarted.occurs(in: options.profile) {
       earlierCluster = EarlierCluster(before: genesis, plan.topology, runsOlderProgram: isOlder)
     }
@@ -245,8 +255,8 @@ public final class World {
     while violation == nil, let next = queue.pop() {
       now = max(now, next.at)
       turn?.clock.move(to: now)
-      if lived > (lastRoundBegan ?? options.faultyTime) + healingTime { break }
-      if !isHealing, lived >= options.faultyTime { heal() }
+      if bareMajority == nil, lived > (lastRoundBegan ?? options.faultyTime) + healingTime { break }
+      if !isHealing, lived >= options.faultyTime, bareMajority == nil, !beginBareMajority() { heal() }
       eventCount += 1
       carryOut(next.what)
       if queue.count > World.underWayMax { violation = violation ?? "overload: \(queue.count) things are under way at once" }
@@ -342,6 +352,9 @@ public final class World {
     case .copyIsLookedAt(let node): lookAtCopy(node)
     case .relapseGoesOn: continueRelapse()
     case .siegeGoesOn: continueSiege()
+    case .bareMajorityGoesOn: continueBareMajority()
+    case .stampsAreDue: stampChanges()
+    case .strikeEra(let node, let slot): strikeEra(node, slot)
     case .diskHasSpace(let node): giveSpace(node)
     case .diskReport(let node, let incarnation): reportDisk(node, incarnation)
     case .diskFault: injectDiskFault()

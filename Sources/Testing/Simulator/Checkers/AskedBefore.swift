@@ -32,7 +32,7 @@ struct AskedBefore: Rule {
       let answers = grants[group][message.from]?[message.term] ?? Answers(voters: [message.from])
       // Requests of several terms that one write set free leave sorted by peer, not by term.
       grants[group][message.from] = grants[group][message.from]?
-        .filter { $0.key.rawValue + Self.termsKept > message.term.rawValue }
+        .filter { $0.key.era < message.term.era || $0.key.rawValue + Self.termsKept > message.term.rawValue }
       guard !answers.won, let minority = minority(among: answers.voters, node, group, facts) else { return nil }
       return "node \(node + 1) campaigns in term \(message.term) of \(group); \(minority) said that it would win"
     default: break

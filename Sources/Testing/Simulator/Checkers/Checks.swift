@@ -33,6 +33,7 @@ struct Checks {
   private var recovery = CaughtUpBeforeVoting()
   private var tails: BoundedTail
   private var removed = RemovedAreSilent()
+  private var ban = BanSparesCompleteLogs()
   private var leases = LeasesDisjoint()
   private var logTime: LogTimeNeverAhead
   private var equality = ReplicasEqual()
@@ -112,6 +113,7 @@ struct Checks {
     case .inspected:
       commits.observe(observation, facts) ?? commitment.observe(observation, facts)
         ?? completeness.observe(observation, facts) ?? configurations.observe(observation, facts)
+        ?? ban.observe(observation, facts)
     case .contested: leases.observe(observation, facts)
     case .crashed:
       logTime.observe(observation, facts) ?? staleReads.observe(observation, facts)

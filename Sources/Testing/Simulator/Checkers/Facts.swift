@@ -50,7 +50,7 @@ final class Facts {
     groups = genesis.groups.map(\.group)
     keyspaces = Dictionary(uniqueKeysWithValues: genesis.groups.map { ($0.keyspace, $0.group) })
     var founded = NodeLogs(nodes: nodes)
-    for group in genesis.groups { founded.found(group.group, group.configuration) }
+    for group in genesis.groups { founded.found(group.group, group.configuration.with(era: genesis.era)) }
     logs = founded
     appended = founded
     for group in genesis.groups { committed[group.group] = CommittedLog(founding: StateHeader(founding: group, of: genesis)) }

@@ -131,13 +131,15 @@ struct SmallCluster {
 
   /// - Parameter configuration: that it goes by, as the one of its founding; nil: that one.
   func inspected(
-    _ node: Int, _ role: Role, _ term: UInt64, _ commit: Entry?, goesBy configuration: Configuration? = nil
+    _ node: Int, _ role: Role, _ term: UInt64, _ commit: Entry?, goesBy configuration: Configuration? = nil,
+    isBanned: Bool = false
   ) -> Observation {
     .inspected(
       node: node,
       ReplicaInspection(
         group: Self.group, role: role, term: Term(term), commit: commit?.index ?? .genesis, committed: commit?.mark,
-        configurationIndex: .genesis, configuration: configuration ?? genesis.groups[0].configuration))
+        configurationIndex: .genesis, configuration: configuration ?? genesis.groups[0].configuration.with(era: genesis.era),
+        isBanned: isBanned))
   }
 
   /// - Parameter since: milliseconds.

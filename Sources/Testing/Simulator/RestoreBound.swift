@@ -1,0 +1,35 @@
+import QuartetBase
+import QuartetRaft
+import QuartetWire
+
+/// The sets of voters, actual or desired, that each group has had since its last ended membership change.
+///
+/// Restored disks are tolerated only while a majority of each of these sets is healthy.
+struct RestoreBound {
+  private struct Voters: Equatable {
+    /// The set counts until an entry of a later era is committed.
+    let era: UInt32
+    let stores: Set<Identifier>
+  }
+
+  private var sets = ByGroup<[Voters]>([])
+
+  init(_ genesis: Genesis) {
+    for group in genesis.groups { add(group.configuration.with(era: genesis.era), to: group.group) }
+  }
+
+  mutating func add(_ configuration: Configuration, to group: GroupID) {
+    for half in [configuration.incoming, configuration.outgoing] where !half.isEmpty {
+      add(half.compactMap { configuration.member($0)?.store }, era: configuration.era, to: group)
+    }
+  }
+
+  mutating func add(_ stores: [Identifier], era: UInt32, to group: GroupID) {
+    let voters = Voters(era: era, stores: Set(stores))
+    if !sets[group].contains(voters) { sets[group].append(voters) }
+  }
+
+  func voters(of group: GroupID, since era: UInt32) -> Set<Set<Identifier>> {
+    Set(sets[group].filter { $0.era >= era }.map(\.stores))
+  }
+}

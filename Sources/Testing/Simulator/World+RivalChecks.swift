@@ -1,0 +1,87 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetReplica
+import QuartetWire
+
+/// The invariants for the copies of a ``Relapse``. The other checkers know only one history, and do not see them.
+extension World {
+  static let rivalReadConnection = World.noConnection - 1
+
+  /// Whether the term is of the era that the copies lacked at their start, or later.
+  func isOfClusterEra(_ term: Term, in group: GroupID) -> Bool { relapse?.eras[group].map { term.era >= $0 } ?? false }
+
+  /// Whether the copy has an entry there that the cluster's history lacks.
+  private func isOwnEntry(_ index: LogIndex, of node: Int, in group: GroupID) -> Bool {
+    guard index > .genesis, let term = nodes[node].replicas?.term(of: group, at: index),
+      !isOfClusterEra(term, in: group)
+    else { return false }
+    guard let entry = checks.facts.committed(group)[index] else { return true }
+    return nodes[node].replicas?.mark(of: group, at: index).map { $0.hash != entry.hash } ?? (term != entry.term)
+  }
+
+  /// Counts the probe once, so that the report shows a number of seeds.
+  private func meetOnce(_ probe: Probe) { probes[probe.rawIndex] = 1 }
+
+  func judgeRival(_ node: Int, slots: [Int]) {
+    for slot in slots {
+      guard let replica = nodes[node].inspection(of: slot) else { continue }
+      let hasOwnHistory = isOwnEntry(replica.commit, of: node, in: replica.group)
+      if hasOwnHistory { meetOnce(.splitBrain) }
+      guard isOfClusterEra(replica.term, in: replica.group) else { continue }
+      if case .rivals = relapse?.stage { fail(node, "reaches term \(replica.term) of \(replica.group) among copies") }
+      let lacksStamp = replica.configuration.era < replica.term.era
+      if [.preCandidate, .candidate, .leader].contains(replica.role), hasOwnHistory || lacksStamp {
+        fail(node, "campaigns in term \(replica.term) of \(replica.group) without the cluster's history")
+      }
+      guard hasOwnHistory else { continue }
+      let last = checks.facts.committed(replica.group).last
+      if replica.commit > last, nodes[node].replicas?.term(of: replica.group, at: last) == nil {
+        meetOnce(.rivalWithLongerCompactedLog)
+      }
+      if case .glimpses = relapse?.stage {
+        meetOnce(.rivalPartitionedAgain)
+        partitionRivalsAgain()
+      }
+    }
+  }
+
+  func judgeRival(_ node: Int, sending message: Message, in group: GroupID) {
+    guard case .appendReply(let reply) = message.body, case .matched(let index) = reply.result,
+      isOfClusterEra(message.term, in: group), isOwnEntry(index, of: node, in: group)
+    else { return }
+    fail(node, "acknowledges \(index) of \(group) in term \(message.term), where it has an entry of its own")
+  }
+
+  /// Asks the copies that know the era for the key that only their own history has.
+  func readFromRivals(_ rivals: [Int]) {
+    let token = ClientToken(connection: World.rivalReadConnection, number: eventCount)
+    let request = ReadRequest(consistency: .linearizable, query: .rows([Relapse.key], revision: .zero))
+    for node in rivals {
+      for (group, pulse) in zip(genesis.groups, nodes[node].pulses)
+      where isOfClusterEra(pulse.term, in: group.group) && isOwnEntry(pulse.commit, of: node, in: group.group) {
+        handle(node, .client(token, .read(keyspace: group.keyspace, request)))
+      }
+    }
+  }
+
+  func judgeRival(_ node: Int, answering reply: ClientReply) {
+    guard case .read(let result) = reply.body, case .range(let found) = result.value, !found.items.isEmpty else {
+      return
+    }
+    fail(node, "knows the era, and answers a linearizable read from its own history")
+  }
+
+  /// Whether the copy serves the cluster's state in every group.
+  func hasYielded(_ node: Int) -> Bool {
+    genesis.groups.enumerated().allSatisfy { slot, group in
+      guard slot < nodes[node].pulses.count, let header = nodes[node].replicas?.stateInService(slot) else {
+        return false
+      }
+      return isOfClusterEra(Term(header.appliedTerm), in: group.group)
+        && checks.facts.committed(group.group).header(at: LogIndex(header.applied))?.chainHead == header.chainHead
+    }
+  }
+
+  private func fail(_ node: Int, _ what: String) { violation = violation ?? "rivals: \(nodes[node].id) \(what)" }
+}
