@@ -42,6 +42,13 @@ import Testing
     for kind in kinds {
       #expect(reports.contains { $0.faults.contains { $0.kind == kind && $0.count > 0 } }, "no \(kind) took effect")
     }
+    let probes: [Probe] = [
+      .splitBrain, .rivalPartitionedAgain, .rivalWithLongerCompactedLog, .eraOmitted, .servedBesideHungDisks,
+      .killedAfterStamp, .killedAfterStampCommitted, .killedInEraCampaign, .killedBeforeEraCommitted,
+    ]
+    for probe in probes {
+      #expect(reports.contains { $0.probes.contains { $0.probe == probe && $0.count > 0 } }, "\(probe) was never met")
+    }
   }
 
   @Test("watchers get each change once, leases last their time, and fences hold, whatever goes wrong")

@@ -14,6 +14,8 @@ struct AnsweredWhenKnown: Rule {
     var asked: Moment
     /// Once it is in the log.
     var index: LogIndex?
+    /// Its caller hung up in the turn that took it up. It needs no answer, but its entry must not be taken for a retry's.
+    var isAbandoned = false
   }
   private var open = ByReplica<[Proposal]>([])
 
@@ -21,6 +23,7 @@ struct AnsweredWhenKnown: Rule {
     switch observation {
     case .asked(let node, let token, .propose(let keyspace, let command)):
       guard let group = facts.keyspaces[keyspace] else { return nil }
+      open[node, group].removeAll { $0.isAbandoned && $0.asked < facts.now }
       if let lost = open[node, group].first(where: { $0.index == nil && $0.asked < facts.now }) {
         return "node \(node + 1) neither refused nor wrote what it was asked at \(lost.asked)"
       }
@@ -38,7 +41,10 @@ struct AnsweredWhenKnown: Rule {
     case .crashed(let node): open.forget(node: node)
     case .hungUp(let node, let connection):
       for group in facts.groups where !open[node, group].isEmpty {
-        open[node, group].removeAll { $0.token.connection == connection }
+        open[node, group].removeAll { $0.token.connection == connection && $0.index != nil }
+        for place in open[node, group].indices where open[node, group][place].token.connection == connection {
+          open[node, group][place].isAbandoned = true
+        }
       }
     default: break
     }
@@ -48,8 +54,10 @@ struct AnsweredWhenKnown: Rule {
   /// Proposals enter the log in the order in which they were asked; what was not refused by now is in it.
   private mutating func bind(_ node: Int, _ group: GroupID, _ persist: Persist) {
     guard open[node, group].contains(where: { $0.index == nil }) else { return }
+    defer { open[node, group].removeAll(where: \.isAbandoned) }
     for entry in persist.entries where entry.kind == .command {
-      guard let place = open[node, group].firstIndex(where: { $0.index == nil }) else { return }
+      let place = open[node, group].firstIndex { $0.index == nil && (!$0.isAbandoned || $0.command == entry.payload) }
+      guard let place else { return }
       if open[node, group][place].command == entry.payload { open[node, group][place].index = entry.index }
     }
   }
