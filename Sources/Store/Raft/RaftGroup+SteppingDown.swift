@@ -32,6 +32,15 @@ extension RaftGroup {
   /// Such a replica campaigns after the others have had their turn, so it leads only if they cannot.
   var campaignsLast: Bool { hasJustResigned || fitness(of: replica) <= .drained }
 
+  /// The nodes of one supplier often fail alike, and each would take seconds to find that out as leader. So other
+  /// suppliers campaign first.
+  var mayShareLeadersFault: Bool {
+    guard let leader, fitness(of: leader) == .failing else { return false }
+    let supplier = configuration.member(leader)?.supplier
+    return configuration.member(replica)?.supplier == supplier
+      && configuration.members.contains { $0.votes && $0.supplier != supplier }
+  }
+
   public var hasJustResigned: Bool {
     guard let resigned else { return false }
     return clock - resigned.at < timing.patience
