@@ -15,7 +15,10 @@ extension ClientMachine {
   mutating func believe(
     _ slot: Int, _ leader: String, _ term: UInt64, isMap: Bool, at now: Moment, into effects: inout [ClientEffect]
   ) {
-    guard !leader.isEmpty, term >= routes[slot].term || outlivesBelief(slot, at: now) else { return }
+    // Until the client knows its cluster, the term may be that of a disk from before a restore.
+    if !cluster.isZero { routes[slot].learnEra(of: term, at: now) }
+    guard !leader.isEmpty, !routes[slot].isFenced(term) else { return }
+    guard term >= routes[slot].term || outlivesBelief(slot, at: now) else { return }
     routes[slot].lowerTermSince = nil
     if let present = routes[slot].leader, term == routes[slot].term {
       guard isMap, present != leader else { return }
@@ -96,6 +99,7 @@ extension ClientMachine {
   /// Not one that is silent to this client and to another node: a write that waits here ends as not applied, and one that
   /// was sent there as unknown.
   private func writableLeader(_ slot: Int) -> Int? {
+    guard !routes[slot].isFenced(routes[slot].term) else { return nil }
     guard let leader = routes[slot].leader, let node = path(to: leader), nodes[node].carriesWrites else { return nil }
     return nodes[node].isSuspect && routes[slot].leaderlessAt != nil ? nil : node
   }

@@ -66,6 +66,7 @@ extension ClientMachine {
     if request.epoch > 0 || calls[id]?.isWrite == true { noteWriteAnswered(id, request, reply, at: now) }
     guard calls[id] != nil else { return }
     calls[id]!.live -= 1
+    let reply = fencing(reply, to: id, request, at: now)
     switch calls[id]!.body {
     case .write: writeAnswered(id, request, reply, at: now, into: &effects)
     case .read(_, let read, let node):
@@ -77,6 +78,25 @@ extension ClientMachine {
       guard case .failed(let failure) = reply.body else { return finish(id, .success(reply), at: now, into: &effects) }
       askRefused(id, target, request, failure, reply, at: now, into: &effects)
     }
+  }
+
+  /// Turns a success of an earlier era into a refusal, so that the call goes to another node.
+  private mutating func fencing(_ reply: ClientReply, to id: CallID, _ request: Outstanding, at now: Moment) -> ClientReply {
+    guard let slot = calls[id]!.slot, reply.header.cluster == cluster else { return reply }
+    routes[slot].learnEra(of: reply.header.term, at: now)
+    guard routes[slot].isFenced(reply.header.term) else { return reply }
+    switch reply.body {
+    case .read(let result) where result.staleness == nil: break
+    // An earlier write may have been committed just before the era began.
+    case .applied where request.sentAt >= routes[slot].era.since: break
+    default: return reply
+    }
+    var refusal = reply
+    refusal.body = .failed(
+      Failure(
+        code: .notServing, outcome: calls[id]!.isWrite ? .unknown : .notApplied,
+        message: "\(reply.header.node) lacks the last membership change: see 'Split brain' in RECOVERY.md"))
+    return refusal
   }
 
   /// The leader is alive: it answers writes.

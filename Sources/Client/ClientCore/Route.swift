@@ -6,6 +6,8 @@ struct Route: Sendable {
   /// The believed leader's name and its term.
   var leader: String?
   var term: UInt64 = 0
+  /// The latest era that any node has shown, and since when. Leaders of earlier ones are deposed, or old disk copies.
+  private(set) var era: (number: UInt32, since: Moment) = (0, .zero)
   /// The node whose map, the last that came, names no leader; nil when that map names one.
   var leaderlessAt: String?
   /// Since when the only leaders that nodes name are of lower terms.
@@ -43,6 +45,12 @@ struct Route: Sendable {
   var stalled = CallQueue()
 
   init(keyspace: String) { self.keyspace = keyspace }
+
+  mutating func learnEra(of term: UInt64, at now: Moment) {
+    if Term(term).era > era.number { era = (Term(term).era, now) }
+  }
+
+  func isFenced(_ term: UInt64) -> Bool { Term(term).era < era.number }
 
   func isRefuted(_ name: String, _ term: UInt64, at now: Moment) -> Bool {
     refuted.contains { $0.name == name && term <= $0.term && now < $0.until }

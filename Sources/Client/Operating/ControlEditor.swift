@@ -15,7 +15,17 @@ package struct ControlEditor {
   let cluster: Identifier
 
   package init(_ client: QuartetClient) async throws {
-    let read = try await client.keyspace(ControlKey.keyspace).range(RangeQuery(range: ControlKey.range))
+    let system = client.keyspace(ControlKey.keyspace)
+    var read = try await system.range(RangeQuery(range: ControlKey.range))
+    // A new client may reach old disk copies first, which would take a revocation and lose it. It leaves them once it
+    // has heard a node of a later era.
+    let nodes = try await client.cluster().nodes.map { ClusterFile.Node($0) }
+    let groups = await ClusterView.answers(client, nodes, timeout: .milliseconds(500)).flatMap {
+      $0.status?.groups ?? []
+    }
+    if groups.contains(where: { Term($0.term).era > Term(read.origin.term).era }) {
+      read = try await system.range(RangeQuery(range: ControlKey.range))
+    }
     guard !read.value.more else {
       throw OperatingError.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
     }

@@ -97,7 +97,13 @@ extension Replicas {
   }
 
   /// Who refuses this store, and why.
-  var disownedText: String { disowning.sorted { $0.node < $1.node }.map(\.why.description).joined(separator: "; ") }
+  var disownedText: String { text(of: disowning.sorted { $0.node < $1.node }.map(\.why)) }
+
+  private func text(of refusals: [FailedHandshake]) -> String {
+    refusals.map { why in
+      why.refusedBy.map { "refused by \($0): \(why.refusal.text(refused: configuration.node.name, by: $0.name))" } ?? "\(why)"
+    }.joined(separator: "; ")
+  }
 
   /// Whom replicas must hear after a start before they take part; empty when nobody is missing.
   private func awaitedText(at now: Moment) -> String {
@@ -115,7 +121,7 @@ extension Replicas {
   /// Why the node does not serve; empty when it does.
   public func notServing(at now: Moment) -> String {
     if genesis == nil {
-      let refusals = links.refusals.map(\.why.description).joined(separator: "; ")
+      let refusals = text(of: links.refusals.map(\.why))
       return refusals.isEmpty ? "belongs to no cluster yet" : refusals
     }
     if isForsworn { return disownedText }
@@ -138,7 +144,7 @@ extension Replicas {
       NodeID(peer.name).map { links.outbound(to: $0) == nil && !links.refusal(of: $0).isEmpty } ?? false
     }
     // Refused by so many that the rest is no majority: this store is not what it says it is.
-    if refusing.count > others.count / 2 { return links.refusals.map(\.why.description).joined(separator: "; ") }
+    if refusing.count > others.count / 2 { return text(of: links.refusals.map(\.why)) }
     return ""
   }
 

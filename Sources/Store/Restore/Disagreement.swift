@@ -11,6 +11,7 @@ struct Disagreement: Error {
     let end: Revision
     /// It is zero if the rows have no times.
     let lastChange: WallTime
+    let era: UInt32
 
     var names: String { (series + (hasSurvivors ? ["the survivors"] : [])).joined(separator: ", ") }
 
@@ -27,8 +28,9 @@ struct Disagreement: Error {
   let chosen: Side
   let other: Side
 
-  /// The side that has stopped first, if the times show it. A time in the future is of a wrong clock.
+  /// The side of the earlier era, or else the one that stopped first. A time in the future is of a wrong clock.
   private func earlier(at now: WallTime) -> Side? {
+    if chosen.era != other.era, !chosen.names.isEmpty { return chosen.era < other.era ? chosen : other }
     let chosenTime = chosen.lastChange.milliseconds
     let otherTime = other.lastChange.milliseconds
     guard chosenTime != otherTime, chosenTime > 0, otherTime > 0, max(chosenTime, otherTime) <= now.milliseconds else {
@@ -58,7 +60,8 @@ struct Disagreement: Error {
     let stopped = all.compactMap { $0.earlier(at: now) }.filter { !$0.hasSurvivors }
     if stopped.count == all.count {
       let names = stopped.flatMap(\.series).joined(separator: ",")
-      lines.append("To keep the history that changed last, add: --without \(names)")
+      let kept = all.contains { $0.chosen.era != $0.other.era } ? "has the last membership change" : "changed last"
+      lines.append("To keep the history that \(kept), add: --without \(names)")
     }
     lines.append("See 'Sources that disagree' in BACKUP.md")
     return ArchiveError(.contradiction, lines.joined(separator: "\n"))

@@ -46,11 +46,13 @@ extension KeyspaceSources {
   private func side(of members: [Series], withSurvivors: Bool) -> Disagreement.Side {
     let outline = withSurvivors ? survivors?.outline : nil
     let times = members.compactMap { $0.lastRowTime(through: $0.end) } + [outline?.time].compactMap(\.self)
+    let headers = members.compactMap(\.files.last?.label.header) + [outline?.header].compactMap(\.self)
     return Disagreement.Side(
       series: Set(members.map { $0.title(among: series) }).sorted(),
       hasSurvivors: withSurvivors,
       end: (members.map(\.end) + [outline?.end ?? .zero]).max() ?? .zero,
-      lastChange: times.latest ?? .zero)
+      lastChange: times.latest ?? .zero,
+      era: headers.map { Term($0.appliedTerm).era }.max() ?? 0)
   }
 
   /// Returns true if a longer series has the row. That one is then compared in this one's place.

@@ -300,6 +300,21 @@ struct ClientMachineTests {
     #expect(cluster.servers[1].term < 50 && cluster.reply(2)?.header.node == "node-1")
   }
 
+  @Test("It takes no write or read from an earlier era, even at the same node", arguments: [0, 1])
+  func earlierEra(rival: Int) {
+    let cluster = FakeCluster(seed: 1)
+    for server in cluster.servers.indices { cluster.servers[server].term = Term(era: 2).rawValue }
+    cluster.put(1)
+    cluster.run(for: .seconds(1))
+    if rival != 0 { cluster.hang(0) }
+    cluster.elect(rival)
+    for server in cluster.servers.indices { cluster.servers[server].term = 50 }
+    cluster.put(2, timeout: .seconds(8))
+    cluster.get(3, of: 1)
+    cluster.run(for: .seconds(20))
+    #expect(cluster.reply(1) != nil && cluster.failure(2) != nil && cluster.failure(3) != nil)
+  }
+
   @Test("Nothing is sent to a silent leader that the other nodes have lost too, and the error says why")
   func cutOffFromLeader() {
     let cluster = warm()

@@ -14,6 +14,7 @@ struct EarlierClusterTests {
   init() {
     cluster.stranger = 2
     cluster.servers[2].leader = nil
+    cluster.servers[2].term = Term(era: 5).rawValue
     cluster.servers[2].isCutOff = true
   }
 

@@ -1,5 +1,6 @@
 import Glibc
 import QuartetBase
+import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetSystem
@@ -17,7 +18,11 @@ private final class KeepingNode: Sendable {
     var discarded: String?
   }
   private let state = Mutex(State())
-  let rows = [
+  let rows: [StateRow]
+
+  init(rows: [StateRow] = plainRows) { self.rows = rows }
+
+  static let plainRows = [
     StateRow(
       revision: Revision(328), ordinal: 0, key: Key("call/1"), value: Value(Array("to Leeds".utf8)),
       createRevision: Revision(328), version: 1),
@@ -63,6 +68,31 @@ struct AsideCommandTests {
     let directory = try TemporaryDirectory()
     try LocalFiles.replace(directory.path + "/raft.db", with: [])
     return directory
+  }
+
+  @Test("decrypts a copy of the files with the right key file, and otherwise warns", arguments: ["6", "7", nil])
+  func encrypted(dataKey: String?) throws {
+    func keyFile(_ dataKey: String) -> [UInt8] {
+      let names = Nation.allCases.map(\.description) + ["demographics"]
+      let start = String(repeating: "0123456789abcdef", count: 4).dropLast()
+      let keys = names.enumerated().map { #""\#($1)":"\#(start)\#($0)""# }.joined(separator: ",")
+      return Array(#"{\#(keys),"data":["\#(start)\#(dataKey)"]}"#.utf8)
+    }
+    var row = KeepingNode.plainRows[0]
+    row.value = RowCipher(try IndexKeys(file: keyFile("6")), of: .england).stored(
+      Array("Leeds".utf8), at: row.key, like: nil)
+    let (node, directory) = (KeepingNode(rows: [row]), try TemporaryDirectory())
+    let (out, keys) = (directory.path + "/out", directory.path + "/keys")
+    try LocalFiles.replace(directory.path + "/aside-england-330.db", with: [])
+    try LocalFiles.replace(keys, with: keyFile(dataKey ?? ""))
+    let done =
+      dataKey == nil
+      ? node.run("export", "england-330", "--data", directory.path, "--out", out)
+      : node.run("export", "england-330", "--data", directory.path, "--out", out, "--index-keys", keys)
+    #expect(done.exit == .ok && done.errors.contains("stay encrypted") == (dataKey != "6"))
+    #expect(
+      String(decoding: try LocalFiles.contents(of: directory.path + "/out"), as: UTF8.self).contains("Leeds")
+        == (dataKey == "6"))
   }
 
   @Test("names what a node keeps, and what it would need to know")

@@ -97,6 +97,21 @@ struct StatusDoubtTests {
     #expect(SupplierIsolation.nodesLackingEntries(in: others) == (hasLostEntries ? ["scotland-1", "wales-1"] : []))
   }
 
+  @Test("Nodes of an earlier era do not count for the quorum after an isolation", arguments: [true, false])
+  func copiesDoNotCount(areCopies: Bool) {
+    let all = MadeUpCluster().view { status, _ in
+      for place in status.groups.indices where areCopies && status.supplier == "B" { status.groups[place].term = 9 }
+    }
+    let others = ClusterView(nodes: all.nodes.filter { $0.file.supplier != "C" })
+    #expect((SupplierIsolation.lostMajority(in: others) != nil) == areCopies)
+  }
+
+  @Test("Status names an older program in a cluster that has eras")
+  func olderProgram() {
+    let view = MadeUpCluster().view { status, _ in if status.node == "scotland-1" { status.detail?.featureLevel = 3 } }
+    #expect(view.warnings.first?.hasPrefix("scotland-1 runs version 0.1.0, which the cluster refuses") == true)
+  }
+
   @Test(
     "An isolation waits for its own nodes to leave, and not for a replacement that hangs", arguments: [true, false])
   func hangingReplacement(haveLeft: Bool) throws {

@@ -83,19 +83,30 @@ extension MadeUpCluster {
     #expect(view.warnings.contains("wales-1 and england-1: its certificate has expired"))
   }
 
-  @Test("A leader of an earlier era is a rival, whatever its voters and indexes", arguments: [true, false])
-  func earlierEra(hasLeader: Bool) throws {
+  @Test("A leader of an earlier era is a rival, whatever its voters and indexes", arguments: [true, false], [1, 9])
+  func earlierEra(hasLeader: Bool, rival: Int) throws {
     let cluster = MadeUpCluster(leaders: hasLeader ? ["england": "wales-1", "wales": "wales-1"] : [:])
     let view = cluster.view { status, facts in
       for place in status.groups.indices where status.node == "england-1" {
         facts.replicas[place].configurationIndex = 900
         status.groups[place].term = 40
-        status.groups[place].role = "leader"
+        status.groups[place].role = rival == 1 ? "leader" : "follower"
+        status.groups[place].leader = "england-\(rival)"
       }
     }
     #expect(view.keyspaces.allSatisfy { $0.leader?.node == (hasLeader ? "wales-1" : nil) })
-    #expect(try #require(view.warnings.first).hasPrefix("england, wales: england-1 claims to lead under outdated"))
+    #expect(try #require(view.warnings.first).hasPrefix("england, wales: england-\(rival) claims to lead"))
     #expect(view.text.contains("term 1.4;"))
+  }
+
+  @Test("Status asks again if an era began between the nodes' answers")
+  func openingEra() {
+    let view = MadeUpCluster().view { status, _ in
+      for place in status.groups.indices where status.node == "scotland-1" {
+        status.groups[place].term = Term(era: 2).rawValue
+      }
+    }
+    #expect(view.keyspaces.allSatisfy { $0.mayBeElecting })
   }
 
   @Test("Status warns from the first upgraded node until the first era", arguments: [0, 1], [0, 1] as [UInt32])

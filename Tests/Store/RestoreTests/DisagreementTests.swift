@@ -1,6 +1,7 @@
 import QuartetArchive
 import QuartetBase
 import QuartetModel
+import QuartetRaft
 import QuartetReplica
 import QuartetRestore
 import QuartetStorage
@@ -49,6 +50,16 @@ struct DisagreementTests {
     let earlier = try bench.restore { $0.leftOut = ["wales/wales-1.0.0002"] }
     #expect(earlier.state.header.setHash == first.store.header.setHash)
     #expect(bench.refusal { $0.leftOut = ["wales/none"] }?.code == .notThere)
+  }
+
+  @Test("The advice keeps the later era, although an old copy wrote last")
+  func laterEra() throws {
+    let command = Command(envelope: Envelope(), body: .put("era"))
+    let entry = Entry.after(first.store.header.mark, command, term: Term(era: 2).rawValue, at: bench.time)
+    _ = try Applier.apply(ApplyBatch(group: Bench.group, entries: [entry], resultsFrom: nil), to: first.store)
+    first.backUp()
+    try goOn(for: 6)
+    #expect(try advice() == ["wales/wales-1.0.0002"])
   }
 
   @Test("Two histories under one name can be told apart")

@@ -47,8 +47,9 @@ package struct RevocationCheck {
     // A node that does not answer here may still be part of a majority, and may have this key.
     if out.isEmpty, isOfClient { return [] }
     var statuses: [NodeStatus] = []
+    let own = try await client.cluster().cluster
     for address in staying.values {
-      if let status = try? await client.status(at: "\(address)") { statuses.append(status) }
+      if let status = try? await client.status(at: "\(address)"), status.cluster == own { statuses.append(status) }
     }
     if let loss = Self.lostMajority(among: statuses, leaves: out.contains) {
       let taken = out.isEmpty ? "" : "it takes out \(out.sorted().joined(separator: ", ")), and "
@@ -72,10 +73,11 @@ package struct RevocationCheck {
     let away = ruled.subtracting(groups.filter { !$0.leader.isEmpty }.map(\.keyspace))
     let rows = staying.flatMap(\.controlRows.nodes.values)
     let gone = Set(rows.filter { $0.state != .member }.map(\.node.id.name))
-    for group in groups {
+    for group in groups where !group.isOfEarlierEra(than: groups) {
       let serving = staying.filter { node in
         node.groups.contains {
           $0.group == group.group && $0.quarantine.isEmpty && ($0.role != "suspended" || resumes(node))
+            && !$0.isOfEarlierEra(than: [group])
         }
       }
       for voters in [group.voters, group.outgoing] where !voters.isEmpty {
@@ -93,5 +95,12 @@ package struct RevocationCheck {
       }
     }
     return nil
+  }
+}
+
+extension NodeStatus.Group {
+  /// Such a replica is cut off from the others, even if it serves: it may follow an old disk copy.
+  func isOfEarlierEra(than others: [NodeStatus.Group]) -> Bool {
+    others.contains { $0.group == group && Term($0.term).era > Term(term).era }
   }
 }

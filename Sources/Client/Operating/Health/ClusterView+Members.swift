@@ -31,7 +31,7 @@ extension ClusterView {
     }
   }
 
-  private var isElecting: Bool { keyspaces.contains { $0.problem?.mayEndByElection == true } }
+  private var isElecting: Bool { keyspaces.contains(where: \.mayBeElecting) }
 
   /// Asks all members. A leader that cannot be reached from here is asked through a relay, as writes reach it.
   package static func ask(
@@ -51,6 +51,7 @@ extension ClusterView {
     guard nodes.contains(where: \.isRelayed) else { return direct }
     var view = ClusterView(nodes: nodes)
     if !direct.dissenters.isEmpty { view.dissenters = direct.dissenters }
+    view.removedRivals = direct.removedRivals
     return view
   }
 
@@ -76,6 +77,8 @@ extension ClusterView {
     var view = ClusterView(nodes: kept + more)
     // The side that is shown may not count them as members.
     if !first.dissenters.isEmpty { view.dissenters = first.dissenters }
+    let rivals = first.keyspaces.flatMap(\.rivals).map(\.node)
+    view.removedRivals = first.nodes.map(\.name).filter { rivals.contains($0) && view.node($0) == nil }
     return view
   }
 

@@ -5,9 +5,23 @@ import QuartetWire
 extension ClusterView {
   /// What an administrator should look at. Causes come before their effects.
   package var warnings: [String] {
-    dissentWarnings + rivalWarnings + revocationWarnings + nodeWarnings + nodes.flatMap(troubles)
+    dissentWarnings + rivalWarnings + removedRivalWarnings + versionWarnings + revocationWarnings + nodeWarnings
+      + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
       + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings + upgradeWarnings
+  }
+
+  private var versionWarnings: [String] {
+    guard keyspaces.contains(where: { Term($0.term).era > 0 }) else { return [] }
+    return nodes.compactMap(\.status).filter { $0.detail?.featureLevel ?? 1 < Versions.levelOfEras }.map {
+      "\($0.node) runs version \($0.version), which the cluster refuses since its upgrade was finished: upgrade it"
+    }
+  }
+
+  private var removedRivalWarnings: [String] {
+    removedRivals.map {
+      "\($0) claims to lead although it was removed, and may accept writes. Stop it, and see 'Split brain' in RECOVERY.md"
+    }
   }
 
   /// Upgraded nodes guard against old disk copies only by eras.
@@ -39,7 +53,7 @@ extension ClusterView {
   private var rivalWarnings: [String] {
     byKeyspace { keyspace in
       keyspace.rivals.map { rival in
-        "\(rival.node) claims to lead under outdated voters (\(rival.group.voters.joined(separator: ", "))). "
+        "\(rival.node) claims to lead under outdated voters (\(rival.voters.joined(separator: ", "))). "
           + "It may run from an old copy of its disk, and writes that it acknowledges may be set aside: see "
           + "'Split brain' in RECOVERY.md"
       }.joined(separator: "; ")

@@ -36,8 +36,8 @@ package struct KeyspaceHealth {
   /// The replica that a majority of the present voters follows. Failing that, one that leads these voters by its own
   /// word.
   package private(set) var leader: Replica?
-  /// Replicas that lead other voters or in an earlier era, such as old copies of disks that elected each other.
-  private(set) var rivals: [Replica] = []
+  /// Who leads other voters or in an earlier era, such as old copies of disks that elected each other.
+  private(set) var rivals: [(node: String, voters: [String])] = []
   /// Why it takes no writes now; nil when it does.
   package private(set) var problem: WriteProblem?
   /// The nodes that the leader has heard lately, and that are in service and caught up.
@@ -69,6 +69,8 @@ package struct KeyspaceHealth {
   }
 
   package var term: UInt64 { leader?.group.term ?? replicas.map(\.group.term).max() ?? 0 }
+  /// A leader that opens an era looks like a rival if it answered just before, and its followers just after.
+  var mayBeElecting: Bool { problem?.mayEndByElection == true || (leader == nil && !rivals.isEmpty) }
   package var voters: Set<String> { Set(halves.joined()) }
 
   // MARK: What may be lost
@@ -156,7 +158,12 @@ package struct KeyspaceHealth {
     let eligible = claimants.filter { $0.era == era }
     leader = eligible.first(where: hasMajority) ?? eligible.first { $0.group.voters == newest.voters }
     if let group = leader?.group { halves = [group.voters, group.outgoing].filter { !$0.isEmpty } }
-    rivals = claimants.filter { $0.era != era || Set($0.group.voters) != Set(halves.first ?? []) }
+    rivals = claimants.filter { Set($0.group.voters) != Set(halves.first ?? []) }.map { ($0.node, $0.group.voters) }
+    // Followers tell too, because their leader may be a removed node, which is not asked.
+    for group in replicas.filter({ $0.era != era }).map(\.group) where !group.leader.isEmpty {
+      guard group.leader != leader?.node, !rivals.contains(where: { $0.node == group.leader }) else { continue }
+      rivals.append((group.leader, group.voters))
+    }
   }
 
   /// A node that does not answer the command, but that a follower has just heard as its leader.

@@ -68,14 +68,6 @@ package struct ClusterRecord {
       throw OperatingError.refused(
         "upgrade \(WriteProblem.list(outdated)) first: the program there is too old for this")
     }
-    // A membership change would give old disk copies an era of their own, in which they could overtake the cluster.
-    if let system = view.keyspaces.first(where: { $0.name == ControlKey.keyspace }), !system.rivals.isEmpty,
-      Term(system.term).era > max(rows.era, genesis.era)
-    {
-      throw OperatingError.refused(
-        "nothing was changed: the command reached a rival history, led by "
-          + "\(WriteProblem.list(system.rivals.map(\.node))). See 'Split brain' in RECOVERY.md")
-    }
     return try await editor.write(rows.raisingEra(with: changes, in: genesis), as: caller)
   }
 }

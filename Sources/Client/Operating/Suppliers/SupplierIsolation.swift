@@ -126,7 +126,10 @@ package struct SupplierIsolation {
 
   /// What may be lost afterwards.
   package var margin: String {
-    let serving = Set(view.nodes.filter { $0.status?.notServing.isEmpty == true }.compactMap { NodeID($0.name) })
+    let statuses = view.nodes.compactMap(\.status)
+    let groups = statuses.flatMap(\.groups)
+    let current = statuses.filter { $0.notServing.isEmpty && !$0.groups.contains { $0.isOfEarlierEra(than: groups) } }
+    let serving = Set(current.compactMap { NodeID($0.node) })
     let placed = placements.filter { !cutOff.contains($0.nation.description) }.compactMap(\.voters)
     let electorates = [electorate] + placed.map { Electorate(voters: $0.map { Voter($0) }) }
     return SurvivalMargin(ofAll: electorates.map { ($0, serving) }).text

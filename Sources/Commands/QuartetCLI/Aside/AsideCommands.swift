@@ -46,7 +46,10 @@ enum AsideCommands {
       from "key" up to but excluding that one, or all later keys if it is null. A value with "key_id" is encrypted.
       """,
     arguments: [idArgument],
-    options: [dataOption, OptionSpec("--out", "FILE", "The file to write. It must not exist.")],
+    options: [
+      dataOption, OptionSpec("--out", "FILE", "The file to write. It must not exist."),
+      OptionSpec("--index-keys", "FILE", "Decrypt values. DIR may hold just copies of aside-* and truncated-*."),
+    ],
     examples: [
       .init("quartet aside export england-330 --data .quartet/england-2 --out england-330.ndjson", "Before a discard.")
     ],
@@ -102,15 +105,17 @@ enum AsideCommands {
     guard !LocalFiles.exists(path) else {
       throw CommandFailure.usage("'\(path)' is there already, and an export replaces nothing: name another file")
     }
+    let values = ExportedValues(cipher: invocation.has("--index-keys") ? try invocation.cipher(of: item.keyspace) : nil)
     let file = try OutputFile(path)
     var (digest, count) = (SHA256(), 0)
-    try item.lines { value in
+    try item.lines(values) { value in
       let line = value.serialized(.compact) + [0x0A]
       digest.update(line)
       try file.write(line)
       count += 1
     }
     try file.finish()
+    if let warning = values.warning { invocation.console.say(warning) }
     let sum = digest.finish().description
     let whole = try LocalFiles.absolute(path)
     try item.noteExport("\(UTCText.time(Clock.wall())): \(count) \(item.unit)s to \(whole), SHA-256 \(sum)\n")
@@ -159,7 +164,8 @@ enum AsideCommands {
     guard let directory = invocation.text("--data") else {
       throw .usage("--data DIR is needed: the node's data directory")
     }
-    guard LocalFiles.exists(directory + "/raft.db") else {
+    let names = (try? LocalFiles.names(in: directory)) ?? []
+    guard names.contains(where: { $0 == "raft.db" || $0.hasPrefix("aside-") || $0.hasPrefix("truncated-") }) else {
       throw .usage("'\(directory)' is no node's data directory: there is no raft.db in it")
     }
     return (engine, directory)
@@ -168,12 +174,13 @@ enum AsideCommands {
   /// A history or the commands of one truncation, as far as export and discard treat them alike.
   private struct Item {
     let id: String
+    let keyspace: String
     let text: String
     /// What one line of the export describes.
     let unit: String
     let export: String?
     var isDamaged = false
-    let lines: ((JSONValue) throws -> Void) throws -> Void
+    let lines: (ExportedValues, (JSONValue) throws -> Void) throws -> Void
     let noteExport: (String) throws -> Void
     let discard: (String) throws -> Void
   }
@@ -185,8 +192,10 @@ enum AsideCommands {
     let names = try files.list()
     if let name = names.first(where: { $0.id == id }), let commands = try TruncatedCommands(name, in: files) {
       return Item(
-        id: id, text: commands.text, unit: "command", export: commands.export, isDamaged: commands.isDamaged,
-        lines: { write in for record in commands.records { try write(TruncatedCommands.line(record)) } },
+        id: id, keyspace: name.keyspace, text: commands.text, unit: "command", export: commands.export,
+        isDamaged: commands.isDamaged,
+        lines: { values, write in for record in commands.records { try write(TruncatedCommands.line(record, values)) }
+        },
         noteExport: { try files.noteExport(of: name, $0) }, discard: { try files.discard(name, $0) })
     }
     let known = try engine.list(directory)
@@ -196,10 +205,10 @@ enum AsideCommands {
       throw CommandFailure(.notApplied, "notFound", "this node keeps no '\(id)': \(hint)")
     }
     return Item(
-      id: id, text: text(history), unit: "change", export: history.export,
-      lines: { write in
+      id: id, keyspace: history.keyspace, text: text(history), unit: "change", export: history.export,
+      lines: { values, write in
         do {
-          try engine.changes(directory, id) { try write(json($0)) }
+          try engine.changes(directory, id) { try write(json($0, values)) }
         } catch let error as StorageError {
           throw CommandFailure(
             .storage, "unreadable",
@@ -234,11 +243,11 @@ enum AsideCommands {
     ]
   }
 
-  private static func json(_ row: StateRow) -> JSONValue {
+  private static func json(_ row: StateRow, _ values: ExportedValues) -> JSONValue {
     var members = [
       JSONMember("revision", .integer(row.revision.rawValue)), ByteForm.automatic.member("key", row.key.bytes),
     ]
-    if let value = row.value { members.append(ByteForm.automatic.member("value", value.bytes)) }
+    if let value = row.value { members += values.members(of: value, at: row.key) }
     members.append(JSONMember("deleted", .bool(row.value == nil)))
     return .object(members)
   }

@@ -40,7 +40,7 @@ struct TruncatedCommands {
 
   // MARK: Export
 
-  static func line(_ record: TruncatedFiles.Record) -> JSONValue {
+  static func line(_ record: TruncatedFiles.Record, _ values: ExportedValues) -> JSONValue {
     var members = [
       JSONMember("index", .integer(record.index)), JSONMember("term", .integer(record.term)),
       JSONMember("proposed", .string(UTCText.time(record.time))), JSONMember("status", .string(mark)),
@@ -54,12 +54,12 @@ struct TruncatedCommands {
       ("request", envelope.request == .zero ? "" : envelope.request.description),
     ]
     for (name, text) in origin where !text.isEmpty { members.append(JSONMember(name, .string(text))) }
-    return .object(members + describe(logged.command.body))
+    return .object(members + describe(logged.command.body, values))
   }
 
   private static func kind(_ name: String) -> JSONMember { JSONMember("command", .string(name)) }
 
-  private static func describe(_ body: CommandBody) -> [JSONMember] {
+  private static func describe(_ body: CommandBody, _ values: ExportedValues) -> [JSONMember] {
     switch body {
     case .openSession: return [kind("open-session")]
     case .closeSession: return [kind("close-session")]
@@ -68,8 +68,8 @@ struct TruncatedCommands {
       if let step = transaction.leaseStep { return describe(step) }
       return [
         kind("transaction"), JSONMember("compare", .array(transaction.compares.map(condition))),
-        JSONMember("success", .array(transaction.success.compactMap { change($0, transaction.leases) })),
-        JSONMember("failure", .array(transaction.failure.compactMap { change($0, transaction.leases) })),
+        JSONMember("success", .array(transaction.success.compactMap { change($0, transaction.leases, values) })),
+        JSONMember("failure", .array(transaction.failure.compactMap { change($0, transaction.leases, values) })),
       ]
     }
   }
@@ -103,13 +103,12 @@ struct TruncatedCommands {
   }
 
   /// Uses the fields of a history's export. Returns nil for a read.
-  private static func change(_ operation: Operation, _ leases: [Key: LeaseID]) -> JSONValue? {
+  private static func change(_ operation: Operation, _ leases: [Key: LeaseID], _ values: ExportedValues) -> JSONValue? {
     let form = ByteForm.automatic
     switch operation {
     case .range: return nil
     case .put(let key, let value, _):
-      var members = [form.member("key", key.bytes), form.member("value", value.bytes)]
-      if value.isEncrypted { members.append(JSONMember("key_id", .integer(value.keyID))) }
+      var members = [form.member("key", key.bytes)] + values.members(of: value, at: key)
       if let lease = leases[key] { members.append(JSONMember("lease", .integer(lease.rawValue))) }
       return .object(members + [JSONMember("deleted", .bool(false))])
     case .delete(let range, _):

@@ -82,7 +82,8 @@ extension Replicas {
     guard case .value(.range(let found), let revision) = done.result, revision >= reading.revision else { return }
     let rows = found.items.filter { ControlKey($0.key) != nil }
     let own = ControlCopy(revision: revision, rows: rows.map { .init(key: $0.key, value: $0.value?.bytes ?? []) })
-    if own.rows != control.own?.rows || control.eraCommand != nil, let genesis, let parsed = try? ControlRows(rows) {
+    let isWritten = rows.contains { $0.modRevision > control.own?.revision ?? .zero }
+    if isWritten || own.rows != control.own?.rows, let genesis, let parsed = try? ControlRows(rows) {
       control.ownEra = parsed.era
       control.eraCommand = parsed.missingEra(in: genesis).map {
         Command(envelope: Envelope(), body: .transaction(parsed.transaction([$0])))

@@ -7,7 +7,7 @@ extension Replicas {
   /// A rival is reported for so long after it was last heard.
   private static let rivalMemory = Interval.seconds(10)
 
-  /// The refused nodes that have another history of a keyspace, as far as they were heard lately.
+  /// The refused nodes that may have another history of a keyspace, as far as they were heard lately.
   public func rivals(at now: Moment) -> [(node: NodeID, keyspace: String)] {
     groups.flatMap { group in
       group.refusedRivals.filter { now - $0.value < Self.rivalMemory }.keys.sorted().map { ($0, group.keyspace) }
@@ -20,19 +20,13 @@ extension Replicas {
   }
 
   /// A node that is refused at its greeting never sets its writes aside. Only the ends of its logs show what it has.
+  /// An end that is compacted here may be another history's too.
   mutating func noteRefusedRival(_ hello: PeerHello, at now: Moment) {
     for end in hello.logs {
       guard let slot = slot(end.group), groups[slot].raft.leader != nil, !groups[slot].raft.isCatchingUp,
-        end.last.term.era < groups[slot].raft.committedEra, !isBeginning(slot, end.last)
+        end.last.term.era < groups[slot].raft.committedEra, groups[slot].raft.term(at: end.last.index) != end.last.term
       else { continue }
       groups[slot].refusedRivals[hello.node] = now
     }
-  }
-
-  /// Whether a log that ends there can be a beginning of this replica's.
-  private func isBeginning(_ slot: Int, _ last: EntryID) -> Bool {
-    let raft = groups[slot].raft
-    let start = raft.firstIndex - 1
-    return last.index < start ? last.term <= raft.term(at: start) ?? .zero : raft.term(at: last.index) == last.term
   }
 }

@@ -120,7 +120,8 @@ struct RivalTests {
   func acknowledgement() throws {
     let bench = try grown()
     bench.elect(in: era + 1)
-    let matched = Message.Body.appendReply(AppendReply(round: Round(1), result: .matched(LogIndex(5)), fsyncAge: .zero))
+    let reply = AppendReply(round: Round(1), result: .matched(LogIndex(5)), fsyncAge: .zero)
+    let matched = Message.Body.appendReply(reply)
     bench.receive(from: 3, term: era + 1, matched)
     bench.receive(from: 2, term: 1, matched)
     #expect(raft(bench).commit == LogIndex(4))
@@ -160,7 +161,8 @@ struct RivalTests {
       Lists(testDescription: "an unknown voter", voters: [1, 2, 3, 4, 5, 6]),
       Lists(testDescription: "a departed voter", removed: [6], voters: [1, 2, 3, 4, 5, 6]),
       Lists(testDescription: "a missed voter", wanted: [1, 2, 3], removed: [4, 5, 6], voters: [1, 2, 3, 5, 6]),
-      Lists(testDescription: "a missed successor", wanted: [1, 2, 3, 4, 7], removed: [5, 6], voters: [1, 2, 3, 4, 6]),
+      Lists(
+        testDescription: "a missed successor", wanted: [1, 2, 3, 4, 7], removed: [5, 6], voters: [1, 2, 3, 4, 6]),
       Lists(testDescription: "a successor of the same name", removed: [6], replaced: [5], voters: [1, 2, 3, 4, 6]),
       Lists(testDescription: "missed growth", wanted: Array(1...6), removed: [7], voters: Array(1...7)),
       Lists(testDescription: "a former learner", removed: [6], replaced: [5], voters: [1, 2, 3, 4, 6], learners: [5]),
@@ -213,6 +215,10 @@ struct RivalTests {
     bench.greet(3, last: 9)
     #expect(bench.replicas.rivals(at: bench.now).map(\.node) == [Bench.nodes[2]])
     #expect(bench.replicas.rivals(at: bench.now + .seconds(11)).isEmpty)
+    bench.replicas.groups[0].refusedRivals = [:]
+    bench.call { $0.step(0, .cut(LogIndex(4)), at: $1, into: &$2) }
+    bench.greet(3, last: 3, term: 9)
+    #expect(bench.replicas.rivals(at: bench.now).count == 1, "also where the log here is compacted")
   }
 
   // MARK: Refusals

@@ -1,0 +1,27 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+
+/// Gives the values of one export their fields, and counts those that nobody could review.
+final class ExportedValues {
+  private let cipher: RowCipher?
+  private var encryptedCount = 0
+
+  init(cipher: RowCipher?) { self.cipher = cipher }
+
+  /// A value that cannot be decrypted is exported as it is, because this may be its last copy.
+  func members(of stored: Value, at key: Key) -> [JSONMember] {
+    let value = (try? cipher?.open(stored, at: key)) ?? stored
+    let member = ByteForm.automatic.member("value", value.bytes)
+    guard value.isEncrypted else { return [member] }
+    encryptedCount += 1
+    return [member, JSONMember("key_id", .string(DataKeys.text(ofKeyID: value.keyID)))]
+  }
+
+  var warning: String? {
+    guard encryptedCount > 0 else { return nil }
+    let advice = cipher == nil ? "export with --index-keys" : "find the key file that fits"
+    return "warning: \(encryptedCount) of the values stay encrypted: \(advice) before you discard them"
+  }
+}
