@@ -18,6 +18,39 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("Beyond the bound, the one surviving disk exports every acknowledged write")
+    func beyondTheBound() async throws {
+      try await LabCluster.with { lab in
+        let (survivor, others) = ("scotland-1", restored + joined)
+        try await lab.untilWriting()
+        try await lab.kill(others)
+        for name in others { try LabFiles.copy(lab.data(name), to: lab.data(name) + ".copy") }
+        // With these alone, every quorum includes the survivor. It dies before it has applied the last writes.
+        for name in restored { try lab.start(name) }
+        try await put("first", in: "england", lab)
+        let keys = (0..<20).map { "acknowledged-\($0)." }
+        for key in keys { try await lab.client.keyspace("england").put(Key(key), "x") }
+        try await lab.kill([survivor] + restored)
+
+        for name in others {
+          try LabFiles.remove(lab.data(name))
+          try LabFiles.copy(lab.data(name) + ".copy", to: lab.data(name))
+          try lab.start(name)
+        }
+        try await put("later", in: "england", lab)
+        try lab.start(survivor)
+        try await lab.untilCaughtUp(within: .seconds(90))
+
+        var exported = ""
+        for line in try await lab.does("aside", "list", "--all", "--data", lab.data(survivor)).split(separator: "\n") {
+          let id = String(line.prefix { $0 != ":" })
+          try await lab.does("aside", "export", id, "--data", lab.data(survivor), "--out", "\(lab.directory)/\(id).out")
+          exported += LabFiles.text(of: "\(lab.directory)/\(id).out")
+        }
+        #expect(keys.filter { !exported.contains($0) } == [])
+      }
+    }
+
     /// Starts the copies alone until they have taken a write, and then the other nodes.
     func splitAndReunite(_ lab: LabCluster) async throws {
       try await lab.kill(restored)

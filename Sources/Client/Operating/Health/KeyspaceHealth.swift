@@ -161,8 +161,8 @@ package struct KeyspaceHealth {
     rivals = claimants.filter { Set($0.group.voters) != Set(halves.first ?? []) }.map { ($0.node, $0.group.voters) }
     // Followers tell too, because their leader may be a removed node, which is not asked.
     for group in replicas.filter({ $0.era != era }).map(\.group) where !group.leader.isEmpty {
-      guard group.leader != leader?.node, !rivals.contains(where: { $0.node == group.leader }) else { continue }
-      rivals.append((group.leader, group.voters))
+      guard group.lastContact <= Self.delayMax, group.leader != leader?.node else { continue }
+      if !rivals.contains(where: { $0.node == group.leader }) { rivals.append((group.leader, group.voters)) }
     }
   }
 
