@@ -149,6 +149,7 @@ extension RaftGroup {
     if new != nil {
       failedElections = 0
       rejoining.passedOver = []
+      rejoining.givenUp = []
     }
     isSuccessor = false
     leaderRound = Round(0)

@@ -25,6 +25,8 @@ struct Rejoining: Sendable {
   var holder: ReplicaID?
   /// Such voters that answered, and did not lead in time. They count as silent.
   var passedOver: [ReplicaID] = []
+  /// The voters that the last inquiry did without, until a leader is heard.
+  var givenUp: [ReplicaID] = []
   /// When the last inquiry ended.
   var ended = Moment.zero
   /// See ``Event/isolated(_:)``.
@@ -43,7 +45,7 @@ extension RaftGroup {
   public var awaitedVoters: [ReplicaID] {
     guard rejoining.isWaiting, let inquiry = rejoining.inquiry else { return [] }
     // A voter that waits itself has answered, and starting it would not help.
-    return inquiry.voters.filter { voter in voter != replica && !inquiry.answers.contains { $0.voter == voter } }
+    return inquiry.silentVoters.filter { $0 != replica }
   }
 
   /// When this replica takes part without those who are silent now; nil when it never does, or takes part already.
@@ -71,10 +73,13 @@ extension RaftGroup {
     rejoining.isWaiting = true
     rejoining.holder = nil
     rejoining.passedOver = []
+    rejoining.givenUp = []
     beginInquiry()
   }
 
-  private mutating func beginInquiry() { rejoining.inquiry = Inquiry(standingConfigurations, at: clock) }
+  private mutating func beginInquiry() {
+    rejoining.inquiry = Inquiry(standingConfigurations, givenUp: rejoining.givenUp, at: clock)
+  }
 
   private var standingConfigurations: [Standing.Placed] {
     configurations.fromCommitted(commit).map { Standing.Placed(index: $0.index, configuration: $0.configuration) }
@@ -144,6 +149,7 @@ extension RaftGroup {
     rejoining.inquiry = nil
     rejoining.isWaiting = false
     rejoining.ended = clock
+    rejoining.givenUp = reach == .everybody ? inquiry.silentVoters : []
     if inquiry.highestTerm > hardState.term { enter(inquiry.highestTerm, into: &effects) }
     if hardState.votedFor == nil, !inquiry.answers.isEmpty {
       hardState.votedFor = replica

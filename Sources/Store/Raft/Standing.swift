@@ -61,6 +61,8 @@ struct Inquiry: Sendable {
 
   /// When it began; a voter that never answered has been silent since.
   let began: Moment
+  /// The voters that the last inquiry did without. They have had their time, and get only a tenth of it again.
+  private let givenUp: [ReplicaID]
   /// When everybody was asked last.
   var asked: Moment
   var nextQuestion: Moment
@@ -69,8 +71,9 @@ struct Inquiry: Sendable {
   /// The configurations that may be in force, ascending; the first is committed.
   private(set) var configurations: [Standing.Placed]
 
-  init(_ configurations: [Standing.Placed], at now: Moment) {
+  init(_ configurations: [Standing.Placed], givenUp: [ReplicaID] = [], at now: Moment) {
     began = now
+    self.givenUp = givenUp
     asked = now
     nextQuestion = now
     self.configurations = configurations
@@ -82,6 +85,8 @@ struct Inquiry: Sendable {
     for placed in configurations { all.formUnion(placed.configuration.incoming + placed.configuration.outgoing) }
     return all.sorted()
   }
+
+  var silentVoters: [ReplicaID] { voters.filter { voter in !answers.contains { $0.voter == voter } } }
 
   var highestTerm: Term { answers.map(\.term).max() ?? .zero }
 
@@ -148,6 +153,7 @@ struct Inquiry: Sendable {
     // Only fresh answers count beside a silence: one that was given before somebody else stopped may hide what that one knew.
     let isSettled = others.filter { !excused.contains($0) }.allSatisfy { other in
       let heard = replies.first { $0.voter == other }?.at
+      let patience = heard == nil && givenUp.contains(other) ? patience.map { $0 / 10 } : patience
       return heard.map { $0 >= asked } ?? false || patience.map { now - (heard ?? began) >= $0 } ?? false
     }
     if isSettled { return .everybody }

@@ -103,6 +103,15 @@ import Testing
     #expect(world.leader != nil)
   }
 
+  @Test("A voter that is down costs its ten seconds only once")
+  func holderBesideSilentVoter() {
+    play("cluster 1 2 3 4 5", "elect 1", "crash 2", "crash 3", "crash 4", "crash 5", "propose 1 a", "run 1000")
+    play("suspend 1", "start 2 asks", "start 3 asks", "start 4 asks", "run 19000")
+    #expect(world.leader == nil)
+    play("run 4000")
+    #expect(world.leader != nil)
+  }
+
   @Test("A replica that knows of its loss keeps waiting for that holder")
   func knownLossWaits() {
     restartBehindLongestLog()
