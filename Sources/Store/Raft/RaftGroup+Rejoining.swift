@@ -81,8 +81,11 @@ extension RaftGroup {
     rejoining.inquiry = Inquiry(standingConfigurations, givenUp: rejoining.givenUp, at: clock)
   }
 
+  /// A loss of power can take the commit index far back. But a configuration has a successor only once it is committed.
   private var standingConfigurations: [Standing.Placed] {
-    configurations.fromCommitted(commit).map { Standing.Placed(index: $0.index, configuration: $0.configuration) }
+    configurations.fromCommitted(commit).suffix(2).map {
+      Standing.Placed(index: $0.index, configuration: $0.configuration)
+    }
   }
 
   mutating func tickInquiry(into effects: inout Effects) {

@@ -104,7 +104,9 @@ struct Inquiry: Sendable {
     let counted = answers.filter { !passedOver.contains($0.voter) }
     guard let holder = counted.filter({ $0.last == end }).map(\.voter).min() else { return nil }
     let others = counted.map(\.voter).filter { $0 != holder } + [asker]
-    return halves.allSatisfy { $0.count(where: others.contains) > $0.count / 2 } ? holder : nil
+    // One configuration is enough, because a candidate counts votes by its newest alone.
+    let couldElect = configurations.contains { Quorum($0.configuration).tally(others.contains) == .won }
+    return couldElect ? holder : nil
   }
 
   mutating func record(_ answer: Answer, _ reported: [Standing.Placed]) {

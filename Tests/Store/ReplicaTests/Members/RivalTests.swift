@@ -116,6 +116,16 @@ struct RivalTests {
     #expect(!raft(bench).isCatchingUp)
   }
 
+  @Test("Nor does it wait for a voter whose removal has ended, though nobody remembers that commit")
+  func removedBeforeStart() throws {
+    let bench = try Bench()
+    let remaining = Array(founders(bench).members.dropLast())
+    bench.receive(from: 2, term: era, bench.append(bench.endedChange(to: remaining), commit: 4))
+    try bench.restart(isAnswered: false)
+    try #require(raft(bench).commit == .genesis)
+    #expect(raft(bench).awaitedVoters == [ReplicaID(2)])
+  }
+
   @Test("A leader does not count what a rival acknowledges, and takes its log beyond the rival's")
   func acknowledgement() throws {
     let bench = try grown()
