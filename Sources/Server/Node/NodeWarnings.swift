@@ -79,7 +79,8 @@ enum NodeWarnings {
   /// Returns one warning for each node that has another history.
   static func rivals(_ rivals: [(node: NodeID, keyspace: String)]) -> [String] {
     Dictionary(grouping: rivals, by: \.node).sorted { $0.key < $1.key }.map { node, led in
-      "\(node) is refused, and may have a rival history of \(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")). "
+      "\(node) is refused, and may have a divergent history of "
+        + "\(led.map { "'\($0.keyspace)'" }.joined(separator: ", ")). "
         + "Stop it. If any node ran from a disk copy, read 'Split brain' in RECOVERY.md before you erase it"
     }
   }

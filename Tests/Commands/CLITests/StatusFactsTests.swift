@@ -179,7 +179,8 @@ extension MadeUpCluster {
     let oneChanged = try view(rivalsRemove: false)
     #expect(oneChanged.rows.nodes.count == 5 && oneChanged.dissenters.isEmpty)
     let warning = try #require(try view(rivalsRemove: true).warnings.first)
-    #expect(warning.hasPrefix("a rival history with other members runs on scotland-1, wales-1 and northern-ireland-1."))
+    #expect(
+      warning.hasPrefix("a divergent history with other members runs on scotland-1, wales-1 and northern-ireland-1."))
   }
 
   @Test("Goals are shown with whether they are met now")

@@ -44,7 +44,7 @@ extension ClusterView {
   private var dissentWarnings: [String] {
     guard !dissenters.isEmpty else { return [] }
     return [
-      "a rival history with other members runs on \(WriteProblem.list(dissenters)). Both sides have changed their "
+      "a divergent history with other members runs on \(WriteProblem.list(dissenters)). Both sides have changed their "
         + "members, so either may win when they meet, and this status shows only one. Stop the nodes of the side that you "
         + "give up: see 'Split brain' in RECOVERY.md"
     ]

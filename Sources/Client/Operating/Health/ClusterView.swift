@@ -44,7 +44,7 @@ package struct ClusterView: Sendable {
   package let rows: ControlRows
   /// The nodes that follow a leader and have a change of members that these rows lack.
   var dissenters: [String]
-  /// The nodes of the cluster file that are no members, and lead a rival history.
+  /// The nodes of the cluster file that are no members, and lead a divergent history.
   var removedRivals: [String] = []
   /// The dates of the asker's own certificate, its authorities and the root, if it wants to be warned of them.
   package var ownChain: [Validity] = []

@@ -36,7 +36,7 @@ package struct KeyspaceHealth {
   /// The replica that a majority of the present voters follows. Failing that, one that leads these voters by its own
   /// word.
   package private(set) var leader: Replica?
-  /// Who leads other voters or in an earlier era, such as old copies of disks that elected each other.
+  /// The leaders of a split brain. They have outdated voters, or a term of an earlier era.
   private(set) var rivals: [(node: String, voters: [String])] = []
   /// Why it takes no writes now; nil when it does.
   package private(set) var problem: WriteProblem?
