@@ -16,6 +16,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let duplicate = Code("duplicate")
     /// Under this id the record of another person is stored, or something of another patient: it is no new version.
     public static let anothersRecord = Code("anothers-record")
+    /// The resource was made or last changed by somebody else, so a plain write over FHIR does not replace it.
+    public static let notOwner = Code("not-owner")
     /// The record says that the patient has died. Set `despiteDeath` if that is wrong.
     public static let deceased = Code("deceased")
     /// The resource's status does not allow it.
@@ -83,6 +85,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
 }
 
 extension EncounterError {
+  static let requestRecordGone = EncounterError(.unavailable, "the request's record is gone: ask again")
+
   static func notFound(_ type: String, _ id: ResourceID) -> EncounterError {
     EncounterError(.notFound, "there is no such \(type)", about: ["\(type)/\(id)"])
   }

@@ -419,7 +419,7 @@ struct Catalogue {
       node, Self.referredCode, "it refers to what is refused at \(refusal.place.short): \(path)\(issue.reason)")
   }
 
-  private static let referredCode = "referred"
+  static let referredCode = "referred"
 
   /// Refuses all resources that refer to a refused one, directly or indirectly.
   ///

@@ -14,9 +14,13 @@ package struct ContentHome {
 
   package func statedHome(of resource: JSONValue) -> Nation? {
     if let home = resource["id"]?.string.flatMap({ ResourceID($0) })?.home { return home }
-    let tag = resource["meta"]?["tag"]?.array?.first { $0["system"]?.string == Vocabulary.homeTag }
-    if let home = tag?["code"]?.string.flatMap({ Nation($0) }) { return home }
+    if let home = Self.taggedHome(of: resource) { return home }
     return resource["resourceType"]?.string == R4.Patient.type ? home(ofPatient: resource) : nil
+  }
+
+  static func taggedHome(of resource: JSONValue) -> Nation? {
+    let tag = resource["meta"]?["tag"]?.array?.first { $0["system"]?.string == Vocabulary.homeTag }
+    return tag?["code"]?.string.flatMap { Nation($0) }
   }
 
   /// According to the number beside the reference to the patient, or in a contained patient.

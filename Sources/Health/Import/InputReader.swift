@@ -134,6 +134,8 @@ struct ImportEntry {
   var method: String?
   /// `ifNoneExist` of a conditional create.
   var condition: String?
+  /// Its id in the source that was given, whatever the resource and its `fullUrl` say.
+  var assignedID: String?
 
   init(_ resource: JSONValue, _ place: ImportPlace, _ order: Int, entry: JSONValue? = nil, number: Int? = nil) {
     self.resource = resource
@@ -149,5 +151,5 @@ struct ImportEntry {
 
   /// Whether its id is a placeholder that is valid within its bundle only. A server gives a new id to what is created
   /// with POST.
-  var isPlaceholder: Bool { method == "POST" || fullURL != nil && resource["id"] == nil }
+  var isPlaceholder: Bool { assignedID == nil && (method == "POST" || fullURL != nil && resource["id"] == nil) }
 }

@@ -21,6 +21,8 @@ struct RecordFinder<Store: KeyValueStore> {
   let options: ImportOptions
   let now: Instant
   var catalogue: Catalogue
+  /// By node, the record that a request names. If it is set, all ids have been looked up, and new ones are provisional.
+  var namedRecords: [ResourceID?]?
   /// The first patient of the import with each number.
   var holders: [PatientNumber: Int] = [:]
   /// Numbers for which a patient was refused, as conditions. What names a patient by one of them may be that one's.
@@ -56,10 +58,13 @@ struct RecordFinder<Store: KeyValueStore> {
   /// - Parameter order: all resources, targets of references first.
   mutating func find(in order: [Int]) async throws(ImportError) {
     let (encounters, timeout) = (encounters, options.timeout)
-    hidesNumbers = try await ask([()]) { (_) async throws(EncounterError) in
-      [try await encounters.isEncrypted(timeout: timeout)]
-    }.contains(true)
-    try await findNames()
+    if namedRecords == nil {
+      hidesNumbers = try await ask([()]) { (_) async throws(EncounterError) in
+        [try await encounters.isEncrypted(timeout: timeout)]
+      }.contains(true)
+      try await findNames()
+    }
+    try await findNumbers()
     let patients = catalogue.nodes.indices.filter { catalogue.nodes[$0].type == R4.Patient.type }
     refuseCircles(among: patients)
     // An active patient makes the record that inactive ones of the same person share.
@@ -150,6 +155,10 @@ struct RecordFinder<Store: KeyValueStore> {
         catalogue.setFound(place, finding(of: catalogue.names[place], sighting))
       }
     }
+  }
+
+  private mutating func findNumbers() async throws(ImportError) {
+    let places = catalogue.names.indices.filter { catalogue.names[$0].node == nil }
     let asked = places.compactMap { place in number(askedFor: catalogue.names[place]).map { (place: place, number: $0) }
     }
     for ((place, _), people) in zip(asked, try await people(with: asked.map(\.number))) {
@@ -209,7 +218,12 @@ struct RecordFinder<Store: KeyValueStore> {
     for start in stride(from: 0, to: nodes.count, by: Self.partSize * Self.partsMax) {
       let part = nodes[start..<min(start + Self.partSize * Self.partsMax, nodes.count)]
         .filter { catalogue.nodes[$0].refusal == nil }
-      let sightings = try await sightings(of: part.map { sought(catalogue.nodes[$0]) })
+      let sightings: [EncounterStore<Store>.Sighting] =
+        if let namedRecords {
+          part.map { .init(linked: [namedRecords[$0]]) }
+        } else {
+          try await sightings(of: part.map { sought(catalogue.nodes[$0]) })
+        }
       var places: [(node: Int, known: ResourceID, isMeant: Bool)] = []
       for (node, sighting) in zip(part, sightings) {
         let records = sighting.linked.compactMap { $0 }.prefix(1)

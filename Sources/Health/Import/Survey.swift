@@ -116,6 +116,18 @@ struct Survey {
     places.append(map.number)
   }
 
+  /// Takes the entries of one request as its only input. Their ids must differ, so that each becomes a node.
+  ///
+  /// - Parameter base: the address behind which references mean the same as relative ones.
+  mutating func take(_ entries: [ImportEntry], from sourceName: String, base: String) -> [ReferenceContext] {
+    catalogue.inputs = ["the request"]
+    catalogue.bundles = [Catalogue.Bundle()]
+    let map = InputMap(form: .bundle, number: 0, bundle: 0, source: catalogue.source(named: sourceName))
+    _ = catalogue.source(ofBase: base, in: 0, given: map.source, isOfEntry: true)
+    for entry in entries { _ = take(entry, map, 0) }
+    return entries.map { catalogue.context(of: $0, map.source, 0, 0) }
+  }
+
   /// Whether so much of the input was of no use that it is not read from `place` on.
   private mutating func stops(at place: ImportPlace, _ order: Int) -> Bool {
     guard useless > max(ImportLimits.uselessMax, usable * ImportLimits.uselessPerUsable) else { return false }
@@ -317,9 +329,9 @@ struct Survey {
     let context = catalogue.context(of: entry, map.source, map.number, bundle)
     // Conditional creates with the same condition mean the same resource.
     let isNamed = !entry.isPlaceholder || entry.condition != nil
-    let id = id(of: entry)
+    let id = entry.assignedID ?? id(of: entry)
     let isOwn = ResourceID(id)?.isMadeHere ?? false
-    let source = isOwn || entry.condition != nil ? 0 : context.source
+    let source = isOwn || entry.condition != nil ? 0 : entry.assignedID == nil ? context.source : map.source
     var node = Catalogue.Node(
       type: type, id: id, name: isNamed ? catalogue.name(type, id, of: source) : nil, source: source, input: map.number,
       line: entry.place.line, entry: entry.number, order: entry.order, bundle: bundle,

@@ -132,7 +132,7 @@ struct Call: Sendable {
       throw .badRequest("'X-Actor', 'X-Actor-Role' and 'X-Organisation' take 255 bytes each at most")
     }
     let principal = pass?.caller.principal
-    let proven = principal?.description ?? "quartet serve"
+    let proven = principal?.description ?? Sender.unauthenticated
     return Agent(
       user: principal?.kind == .person ? proven : named[0] ?? proven, role: named[1] ?? "",
       organisation: named[2] ?? "",

@@ -4,7 +4,7 @@ import QuartetHTTP
 import QuartetJSON
 
 extension Call {
-  /// These operations make the types that cannot be written plainly.
+  /// These operations make the types for live work.
   private static let makers: [String: [String]] = [
     "Task": [RequestAmbulance.name, RequestCallback.name], "ServiceRequest": [RequestAmbulance.name],
     "Appointment": [BookAppointment.name], "Schedule": [PublishSlots.name],
@@ -45,10 +45,10 @@ extension Call {
       return try await search(path[2], [(type.lowercased(), id().text)] + request.decodedQuery())
     case .history where isGet:
       let page = try page(at: "\(type)/\(id())/_history")
-      return try await reading(pins: page.pins) { try await $0.history(type, id(), page) }
+      return try await reading(pins: page.pins) { try await $0.history(type, storedID(type, id()), page) }
     case .version where isGet:
       try requireNoQuery()
-      return try await reading { try await $0.read(type, id(), version: UInt64(path[3]) ?? 0) }
+      return try await reading { try await $0.read(type, storedID(type, id()), version: UInt64(path[3]) ?? 0) }
     case .history, .version: throw Problem.notAllowed("history can only be read", allow: "GET")
     case .compartment, .unknown: throw Problem.notFound("nothing is served at this path")
     }
@@ -71,17 +71,19 @@ extension Call {
 
   private func answer(type: String) async throws -> HTTPResponse {
     if isGet { return try await search(type, try request.decodedQuery()) }
-    let isCreated = SaveResources.types.contains(type)
-    guard request.method == .post, isCreated else { throw needsOperation(type, allow: isCreated ? "GET, POST" : "GET") }
-    return try await writing(needsID: false) { try await $0.create(type) }
+    let isWritten = !LiveWork.unwritableTypes.contains(type)
+    guard isWritten, request.method == .post || request.method == .put && request.query != nil else {
+      throw needsOperation(type, allow: isWritten ? "GET, POST" : "GET")
+    }
+    return try await writing(needsID: false) { try await $0.write(PlainWrite(body(type), id: nil, in: request)) }
   }
 
   private func answer(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
     try requireNoQuery()
-    let (isUpdated, isDeleted) = (Writer.updatedTypes.contains(type), type == R4.Encounter.type)
+    let (isUpdated, isDeleted) = (!LiveWork.unwritableTypes.contains(type), type == R4.Encounter.type)
     switch request.method {
     case .get, .head:
-      var response = try await reading { try await $0.read(type, id) }
+      var response = try await reading { try await $0.read(type, storedID(type, id)) }
       if isUnmodified(response) {
         response.status = .notModified
         response.body = []
@@ -134,6 +136,7 @@ extension Call {
       throw Problem.notServed("$everything takes only '_count' and '_partial', in the query")
     }
     let page = try page(at: "\(type)/\(id)/$everything")
+    let id = try await storedID(type, id)
     return try await reading(page) {
       type == R4.Patient.type
         ? try await $0.everything(ofPatient: id, page) : try await $0.everything(ofEncounter: id, page)

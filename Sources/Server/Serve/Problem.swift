@@ -29,6 +29,9 @@ struct Problem: Error, Sendable {
   static func wrongVersion(_ message: String) -> Problem { Problem(.preconditionFailed, "conflict", message) }
   static func overloaded(_ message: String) -> Problem { Problem(.tooManyRequests, "overloaded", message) }
 
+  static let noVersion: Problem = Problem(
+    .preconditionRequired, "no-version", "name the version that you read, in 'If-Match' or meta.versionId")
+
   static func invalid(_ path: String, _ message: String) -> Problem {
     Problem(.unprocessableContent, "invalid", message, at: path)
   }

@@ -128,6 +128,12 @@ extension JSONValue {
     return found
   }
 
+  /// The texts of all references, wherever they point.
+  package var references: [String] {
+    let own = self["reference"]?.string.map { [$0] } ?? []
+    return own + (array ?? members?.map(\.value) ?? []).flatMap(\.references)
+  }
+
   private func collectReferences(into found: inout [LocalReference]) {
     switch self {
     case .object(let members):

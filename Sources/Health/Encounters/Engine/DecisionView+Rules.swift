@@ -129,6 +129,10 @@ extension DecisionView {
     for reference in given.localReferences where reference.mustExist && !known.contains(reference) {
       try requireExists(reference.type, reference.id)
     }
+    if given.references.contains(where: { $0.hasPrefix("urn:") }) {
+      let text = "a 'urn:' reference in the \(given.resourceType ?? "") names no entry of this request, so nobody can follow it"
+      if case let warning = EncounterWarning(.unresolved, text), !warnings.contains(warning) { warnings.append(warning) }
+    }
   }
 
   /// Refuses what only operations may write: Quartet's own extensions, and the links of a merge.

@@ -224,7 +224,9 @@ public struct DecisionView: Sendable {
   /// A request that 0.2.0 could carry out must not be refused for the index rows of 0.3.0. If they do not fit, they
   /// are left out, and the keyspace is marked as in need of a rebuild.
   mutating func fitIntoOneTransaction() {
-    guard written.count > Limits.transactionOperationsMax else { return }
+    // A sender's identifiers matter less, so the request is first tried again without those.
+    guard written.count > Limits.transactionOperationsMax, request.isMinimal || !written.keys.contains(where: \.isOfSourceID)
+    else { return }
     written = written.filter { key, bytes in
       !key.isFiling && !(key.isOfPlainSpelling && bytes.flatMap { try? JSONValue(parsing: $0) }?["variants"] != nil)
     }

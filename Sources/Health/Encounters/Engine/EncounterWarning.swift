@@ -107,6 +107,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let patientOnBoard = Code("patient-on-board")
     /// A task was completed, and no unit had reported that it reached the patient.
     public static let notReached = Code("not-reached")
+    /// A reference leads to no stored resource, and was kept as it is.
+    public static let unresolved = Code("unresolved")
     /// Only earlier releases return it, when they repeat a request of this one.
     public static let unfinished = Code("unfinished")
 
@@ -126,7 +128,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   /// The ``substance`` of an allergy that cannot be read, or that a search must not show.
   package static let withheldSubstance = "not shown"
 
-  init(_ code: Code, _ message: String, about: [String] = []) {
+  package init(_ code: Code, _ message: String, about: [String] = []) {
     self.code = code
     self.message = message
     self.about = about

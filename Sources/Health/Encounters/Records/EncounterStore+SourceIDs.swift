@@ -66,6 +66,8 @@ extension EncounterStore {
     package var isDisputed = false
     /// The records that the sources use the id for, in the order of ``Sought/names``.
     package var linked: [ResourceID?]
+
+    package init(linked: [ResourceID?]) { self.linked = linked }
   }
 
   /// An id to look up.
@@ -112,7 +114,7 @@ extension EncounterStore {
     return sightings
   }
 
-  private static func lastKnown(
+  static func lastKnown(
     _ keys: [Key], in store: EncryptedKeyspace<Store>, _ timeout: Interval
   ) async throws(QuartetError) -> [KeyValue?] {
     do {
@@ -136,7 +138,7 @@ extension EncounterStore {
   ) async throws(EncounterError) -> [Stored?] {
     let keys = resources.flatMap { [Keys.body($0.type, $0.id), Keys.oldBody($0.type, $0.id, 1)] }
     let rows = try await reading { () async throws(QuartetError) in
-      try await Self.lastKnown(keys, in: store(of: nation), timeout)
+      try await Self.lastKnown(keys, in: watchedStore(of: nation), timeout)
     }
     return resources.indices.map { place in
       guard let body = rows[2 * place]?.json else { return nil }

@@ -62,14 +62,8 @@ extension DecisionView {
         let advice = "write Encounter/ID for an encounter of this store, and an identifier or a full URL for another"
         throw .refused(.invalid("\(type).encounter", "'\(type).encounter' leads nowhere: \(advice)"))
       }
-      let found = try evidence(R4.Encounter.self, encounter)
-      try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
-      if type == R4.AllergyIntolerance.type {
-        let nation = try home(of: R4.Encounter.type, encounter)
-        try require(nation == home, "\(type).encounter", "an allergy is at home with its encounter, in '\(nation)'")
-      }
+      own = try self.subject(of: encounter, gaining: type) ?? [:]
       try requireExists(R4.Patient.type, subject)
-      own = found.json["subject"] ?? [:]
       note(encounter: encounter, patient: subject)
     } else {
       _ = try activePatient(subject)
@@ -81,6 +75,22 @@ extension DecisionView {
     }
     try stageFinding(body, type, id, replacing: nil)
     return subject
+  }
+
+  /// Returns the subject of an encounter, if a resource of this type may be added to it here.
+  mutating func subject(of encounter: ResourceID, gaining type: String) throws(DecisionStop) -> JSONValue? {
+    let found = try evidence(R4.Encounter.self, encounter)
+    try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
+    if type == R4.AllergyIntolerance.type {
+      let nation = try home(of: R4.Encounter.type, encounter)
+      try require(nation == home, "\(type).encounter", "an allergy is at home with its encounter, in '\(nation)'")
+    }
+    return found.json["subject"]
+  }
+
+  func requireSubstance(in json: JSONValue) throws(DecisionStop) {
+    guard let allergy = R4.AllergyIntolerance(json: json), !json.isEnteredInError else { return }
+    try require(!allergy.substances.isEmpty, "AllergyIntolerance.code", "say what the patient reacts to")
   }
 
   func namedPatient(in body: JSONValue) throws(DecisionStop) -> ResourceID {
@@ -97,9 +107,7 @@ extension DecisionView {
   )
     throws(DecisionStop)
   {
-    if let allergy = R4.AllergyIntolerance(json: json), !json.isEnteredInError {
-      try require(!allergy.substances.isEmpty, "\(type).code", "say what the patient reacts to")
-    }
+    try requireSubstance(in: json)
     // The usual check passes over what these two members hold.
     for var member in [json[json.patientMember], json["encounter"]].compactMap(\.self) {
       member.setMember("reference", to: nil)

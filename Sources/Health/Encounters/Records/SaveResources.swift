@@ -8,6 +8,8 @@ package struct SaveResources: EncounterOperation {
   /// These types have no life cycle here, so they can be written as they are.
   package static let findingTypes: [String] = ["Observation", "Condition", "Procedure", R4.AllergyIntolerance.type]
   package static let types: [String] = [R4.Patient.type, R4.Encounter.type] + findingTypes
+  /// Such a transaction is for ``ReceiveResources``.
+  package static let severalPatients: EncounterError = .invalid("Bundle.entry.subject", "it is about several patients")
 
   /// A resource is created only if none has this identifier.
   package enum Condition: Hashable, Sendable {
@@ -19,7 +21,7 @@ package struct SaveResources: EncounterOperation {
       switch self {
       case .number(let number): R4.Patient(json: resource)?.numbers.contains { $0.number == number } == true
       case .identifier(let system, let value):
-        (resource["identifier"]?.array ?? []).contains {
+        resource.identifiers.contains {
           $0["value"]?.string == value && (system == nil || $0["system"]?.string == system)
         }
       }
@@ -85,14 +87,11 @@ package struct SaveResources: EncounterOperation {
 
   /// The result names the resources in the order of the entries.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-    guard !isKnownRepeat else {
-      throw .refused(EncounterError(.unavailable, "the request's record is gone: ask again"))
-    }
+    guard !isKnownRepeat else { throw .refused(.requestRecordGone) }
     let types = entries.map { $0.json.resourceType ?? "" }
     try view.require(
       types.allSatisfy(Self.types.contains), "Bundle.entry", "only \(Self.types.joined(separator: ", ")) are saved")
-    let onePatient = "a transaction is about one patient: send one for each"
-    try view.require(types.count { $0 == R4.Patient.type } <= 1, "Bundle.entry", onePatient)
+    guard types.count(where: { $0 == R4.Patient.type }) <= 1 else { throw .refused(Self.severalPatients) }
     var names: [VersionedID] = []
     var targets: [String: String] = [:]
     for (place, entry) in entries.enumerated() {
@@ -110,13 +109,17 @@ package struct SaveResources: EncounterOperation {
         patients.insert(try create(bodies[place], names[place].id, mayOpen: place == opening, &view))
       }
     }
-    try view.require(patients.count == 1, "Bundle.entry", onePatient)
+    guard patients.count == 1 else { throw .refused(Self.severalPatients) }
     for place in new {
       try view.requireNew(AnyResource(bodies[place]), types[place])
+      if case .number(let number) = entries[place].condition, let patient = R4.Patient(json: bodies[place]) {
+        try view.reserveNumbers(of: patient, for: names[place].id, condition: number)
+      }
       let name = names[place].reference
       view.warnings += entries[place].replacedMembers.map { .replaced($0, of: name) }
       view.warnings += entries[place].doubts.map { EncounterWarning(.doubtfulCode, $0, about: [name]) }
     }
+    try view.linkIdentifiers()
     view.note(encounter: view.encounter, patient: patients.first)
     return Written(names)
   }
@@ -187,6 +190,10 @@ package struct SaveResources: EncounterOperation {
   }
 }
 
+extension SaveResources: Reducible {
+  func isReduced(after error: EncounterError) -> Bool { [.tooMuch, .unauthorised].contains(error.code) }
+}
+
 extension SaveResources: PatientRecording {
   var recorded: R4.Patient? {
     entries.lazy.filter { $0.existing == nil }.compactMap { R4.Patient(json: $0.json) }.first
@@ -199,16 +206,7 @@ extension DecisionView {
   fileprivate mutating func store(
     asItStands encounter: R4.Encounter, _ id: ResourceID, of subject: ResourceID, _ patient: R4.Patient
   ) throws(DecisionStop) {
-    if let start = encounter.toldStart.earliest,
-      let end = PartialDateTime(encounter.json["period"]?["end"]?.string).latest
-    {
-      try require(start <= end, "Encounter.period", "the period ends before it starts")
-    }
-    if encounter.status != .planned, encounter.status?.isTerminal == false, let start = encounter.toldStart.earliest {
-      try require(
-        start <= now.adding(seconds: 3_600), "Encounter.period",
-        "the encounter starts later: give it the status planned")
-    }
+    try requirePossiblePeriod(of: encounter)
     let own = JSONValue.reference(R4.Patient.type, subject)
     _ = try self.patient(stated: encounter.json["subject"], in: encounter.json, is: own, at: "Encounter.subject")
     warn(ofAlertsIn: patient, subject)
@@ -221,8 +219,21 @@ extension DecisionView {
     note(encounter: self.encounter ?? id, patient: subject)
   }
 
+  func requirePossiblePeriod(of encounter: R4.Encounter) throws(DecisionStop) {
+    if let start = encounter.toldStart.earliest,
+      let end = PartialDateTime(encounter.json["period"]?["end"]?.string).latest
+    {
+      try require(start <= end, "Encounter.period", "the period ends before it starts")
+    }
+    if encounter.status != .planned, encounter.status?.isTerminal == false, let start = encounter.toldStart.earliest {
+      try require(
+        start <= now.adding(seconds: 3_600), "Encounter.period",
+        "the encounter starts later: give it the status planned")
+    }
+  }
+
   /// Counts a recent encounter as a call. Returns it with the verdict on its caller, if it is still going on.
-  private mutating func counting(
+  mutating func counting(
     _ encounter: R4.Encounter, _ id: ResourceID, of subject: ResourceID, _ patient: R4.Patient
   ) throws(DecisionStop) -> R4.Encounter {
     let windowStart = now.adding(seconds: -RepeatCaller.windowSeconds)
@@ -248,7 +259,7 @@ extension JSONValue {
   /// FHIR's rules for transactions name references and URIs. An identifier's value stays, as it names something beyond the bundle.
   private static let links: Set<String> = ["reference", "url", "valueUri", "valueUrl", "valueCanonical"]
 
-  fileprivate func replacingReferences(_ targets: [String: String]) -> JSONValue {
+  package func replacingReferences(_ targets: [String: String]) -> JSONValue {
     switch self {
     case .array(let elements): .array(elements.map { $0.replacingReferences(targets) })
     case .object(let members):

@@ -16,6 +16,10 @@ public struct StoreResources: EncounterOperation {
   package var additions: [PatientAddition]?
   /// An item of this nation that a stored dispense has given out.
   package var dispensed: DispensedItem?
+  /// Set by ``ReceiveResources``, which compares the patients of two versions itself.
+  var sender: Sender?
+
+  typealias Item = (type: String, id: ResourceID, json: JSONValue)
 
   public init(at nation: Nation, _ resources: [JSONValue], replaces: Bool = false, links: [SourceLink] = []) {
     self.nation = nation
@@ -55,14 +59,18 @@ public struct StoreResources: EncounterOperation {
           })
     }
     if replaces { try needWriters(&view, of: items) }
+    return Written(try store(items, &view))
+  }
+
+  func store(_ items: [Item], _ view: inout DecisionView) throws(DecisionStop) -> [VersionedID] {
     let services = try self.services(&view, of: items)
     var written: [VersionedID] = []
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }
-    for link in links { try store(&view, link) }
+    for link in links ?? [] { try store(&view, link) }
     for addition in additions ?? [] { try addition.apply(&view) }
     try requireRules(&view)
     try countCalls(&view)
-    return Written(written)
+    return written
   }
 
   /// Has a source's id mean a record, which is stored or was stored just now.
@@ -98,7 +106,7 @@ public struct StoreResources: EncounterOperation {
     if type == R4.Patient.type {
       let (now, earlier) = (PersonIdentity(patient: json, at: time), PersonIdentity(patient: before, at: time))
       (difference, isOfNumber) = (now.obstacle(toReplacing: earlier), now.difference(from: earlier) == .number)
-    } else if !(links ?? []).contains(where: { $0.id.type == type && $0.record == id }),
+    } else if sender == nil, !(links ?? []).contains(where: { $0.id.type == type && $0.record == id }),
       let earlier = before.patientReferred, let now = json.patientReferred, earlier != now
     {
       difference = "another patient"
@@ -165,15 +173,18 @@ public struct StoreResources: EncounterOperation {
 
   /// Whether the version as it stands came by import. What an operation has made of an imported resource since, as that
   /// a prescription was dispensed, must not be undone by the same file read again.
-  private func isAsImported(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ current: ResourceHead)
+  func isAsImported(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ current: ResourceHead)
     throws(DecisionStop) -> Bool
   {
     var head = current
-    while head.isImported, let bytes = try view.row(Keys.request(head.request)),
+    // An encounter that a sender has opened as a call has a life cycle here.
+    while head.isImported || sender != nil && type != R4.Encounter.type, let bytes = try view.row(Keys.request(head.request)),
       let record = RequestRecord(bytes, request: head.request, home: view.home)
     {
-      if record.operation == Self.name, type != R4.Patient.type { return true }
-      let stored = record.operation == Self.name ? Written(recorded: record.result, home: view.home)?.resources : nil
+      if sender?.hasSent(record) == true { return true }
+      let isImport = sender == nil && record.operation == Self.name
+      if isImport, type != R4.Patient.type { return true }
+      let stored = isImport ? Written(recorded: record.result, home: view.home)?.resources : nil
       if stored?.contains(where: { $0.type == type && $0.id == id }) == true { return true }
       // A patient's next version keeps what these operations wrote, so they do not stand in its way.
       let kept = [Self.name, MergePatients.name, AnnounceMerge.name, CorrectNumber.name]
@@ -195,10 +206,10 @@ public struct StoreResources: EncounterOperation {
       patient.setReplaces(id, false)
       json = patient.json
     }
-    let isHidden = json["status"]?.string == "entered-in-error"
+    let isHidden = sender == nil ? json["status"]?.string == "entered-in-error" : json.isEnteredInError
     let id = ResourceID(id.text, at: view.home) ?? id
     // What has no head has no body: one condition is enough for what is taken to be new.
-    if view.isFirstTry, !replaces, try view.fresh(Keys.head(type, id)) == nil {
+    if view.isFirstTry && !replaces || sender != nil, try view.fresh(Keys.head(type, id)) == nil {
       view.stage(Staged(type: type, id: id, before: nil, body: json, isHidden: isHidden, isImported: true))
       return VersionedID(type: type, id: id, version: 1)
     }

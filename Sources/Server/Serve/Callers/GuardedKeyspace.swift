@@ -134,7 +134,7 @@ struct GuardedKeyspace: ChangeSource {
   }
 
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
-    try require(.write(command))
+    try require(.write(command.withoutSourceIDs))
     var options = options
     if let caller = ledger.pass?.caller { options.actor = caller.actor(claiming: options.actor.principal) }
     return try await store.write(command, options: options)
@@ -154,6 +154,15 @@ struct GuardedKeyspace: ChangeSource {
     case .invalidArgument, .tooLarge: .badRequest("a value of the request is too long or malformed: \(error.message)")
     default: .unavailable(error.message)
     }
+  }
+}
+
+extension CommandBody {
+  /// The server keeps a caller's ids for it. The right to write the resources, in the same transaction, covers them.
+  fileprivate var withoutSourceIDs: CommandBody {
+    guard case .transaction(var transaction) = self else { return self }
+    transaction.success.removeAll { if case .put(let key, _, _) = $0 { key.isOfSourceID } else { false } }
+    return transaction.success.isEmpty ? self : .transaction(transaction)
   }
 }
 

@@ -50,7 +50,7 @@ enum Capabilities {
           "interaction": [
             [
               "code": "transaction",
-              "documentation": .string("POSTs of \(SaveResources.types.joined(separator: ", ")), for one patient."),
+              "documentation": "POSTs and PUTs that write in one nation. Live work needs its operations.",
             ],
             ["code": "batch"],
           ],
@@ -61,8 +61,8 @@ enum Capabilities {
 
   private static func capabilities(of type: String, base: String) -> JSONValue {
     var interactions = ["read", "vread", "history-instance", "search-type"]
-    if SaveResources.types.contains(type) { interactions.append("create") }
-    if Writer.updatedTypes.contains(type) { interactions.append("update") }
+    let isWritten = !LiveWork.unwritableTypes.contains(type)
+    if isWritten { interactions += ["create", "update"] }
     if type == R4.Encounter.type { interactions.append("delete") }
     let parameters = Search.all(of: type).flatMap { search in
       search.parameters.map { parameter -> JSONValue in
@@ -83,8 +83,8 @@ enum Capabilities {
       + Operation.all.filter { $0.type == type }.map { ($0.name, "\(base)/OperationDefinition/\($0.name)") }
     return .object(present: [
       "type": .string(type), "interaction": .array(interactions.map { ["code": .string($0)] }),
-      "versioning": Writer.updatedTypes.contains(type) ? "versioned-update" : "versioned", "readHistory": true,
-      "updateCreate": false, "conditionalCreate": .bool(SaveResources.types.contains(type)),
+      "versioning": isWritten ? "versioned-update" : "versioned", "readHistory": true,
+      "updateCreate": .bool(isWritten), "conditionalCreate": .bool(isWritten), "conditionalUpdate": .bool(isWritten),
       "conditionalRead": "not-match",
       "searchInclude": .list(Includes.values(of: type).map { .string($0) }),
       "searchParam": .array(parameters + filters),

@@ -177,7 +177,7 @@ struct Reader: Sendable {
 
   /// Notes whom a search is about, and returns the id with its home.
   func ask(about type: String, _ id: ResourceID) async throws -> ResourceID {
-    let located = try await store.locate(type, id, timeout: timeout)
+    let located = try await store.locate(type, call.storedID(type, id), timeout: timeout)
     let subjects: [String: Access.Subject] = [
       R4.Patient.type: .patient(located, near: located.home ?? .england),
       R4.Encounter.type: .encounter(located, near: located.home ?? .england),

@@ -15,7 +15,7 @@ struct Batch: Sendable {
     "prefer", "x-actor", "x-actor-role", "x-organisation", "x-correlation-id", "x-max-age-ms", "x-purpose",
     "x-break-glass",
   ]
-  private static let conditions: [(member: String, header: String)] = [
+  static let conditions: [(member: String, header: String)] = [
     ("ifMatch", "if-match"), ("ifNoneMatch", "if-none-match"), ("ifNoneExist", "if-none-exist"),
   ]
 

@@ -15,46 +15,47 @@ struct Submission: Sendable {
 
   var type: String { json["resourceType"]?.string ?? "" }
 
-  /// Whether it has a condition, or names something by a number or a search.
+  /// Whether it has a condition, or names something by an identifier, a search or an id that may be the caller's own.
   var needsLookUp: Bool {
-    condition != nil || json[json.patientMember]?.patientNumber != nil || json.references.contains { $0.contains("?") }
+    if case .relative(_, let id) = ReferenceText(json[json.patientMember]?["reference"]?.string ?? ""),
+      ResourceID(id)?.isMadeHere == false
+    {
+      return true
+    }
+    return condition != nil || json[json.patientMember]?["identifier"] != nil
+      || json.references.contains { $0.contains("?") }
   }
 
   init(_ json: JSONValue) { self.json = json }
 
-  /// - Parameter query: the condition, or nothing.
-  init(creating given: JSONValue, unless query: [QueryItem]) throws(Problem) {
-    var resource = given
+  /// - Parameter write: it must be ``PlainWrite/isOfCall``.
+  init(_ write: PlainWrite) throws(Problem) {
+    var resource = write.resource
     resource.setMember("id", to: nil)
     (json, doubts) = try Call.validatedWithDoubts(resource)
-    sourceID = given["id"]?.string
-    guard !query.isEmpty else { return }
-    guard let condition = SaveResources.Condition(query, for: type) else { throw Self.conditionNotServed(for: type) }
-    guard condition.isMet(by: json) else {
+    sourceID = write.resource["id"]?.string
+    fullURL = write.fullURL
+    condition = SaveResources.Condition(write.condition, for: type)
+    guard condition?.isMet(by: json) != false else {
       throw .invalid("\(type).identifier", "the resource does not have the identifier of the condition")
     }
-    self.condition = condition
-  }
-
-  private static func conditionNotServed(for type: String) -> Problem {
-    .notServed(
-      type == R4.Patient.type
-        ? "the only condition served for a Patient is 'identifier=SYSTEM|NUMBER', with a valid NHS, CHI or H&C number"
-        : "the only condition served for \(type) is 'identifier=SYSTEM|VALUE'")
   }
 }
 
 extension SaveResources.Condition {
+  /// For a patient, only a national number counts.
   init?(_ query: [QueryItem], for type: String) {
+    self.init(query)
+    guard type == R4.Patient.type else { return }
+    guard let number = Search.patientNumber(query[0].value) else { return nil }
+    self = .number(number)
+  }
+
+  init?(_ query: [QueryItem]) {
     guard query.count == 1, query[0].name == "identifier", !query[0].value.contains(",") else { return nil }
-    if type == R4.Patient.type {
-      guard let number = Search.patientNumber(query[0].value) else { return nil }
-      self = .number(number)
-    } else {
-      let parts = query[0].value.split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-      guard let value = parts.last, !value.isEmpty else { return nil }
-      self = .identifier(system: parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil, value: value)
-    }
+    let parts = query[0].value.split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+    guard let value = parts.last, !value.isEmpty else { return nil }
+    self = .identifier(system: parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil, value: value)
   }
 }
 
@@ -69,79 +70,44 @@ extension Writer {
     return items.filter { !Presentation.parameters.contains($0.name) }
   }
 
-  func create(_ type: String) async throws -> HTTPResponse {
-    let condition = try call.query() + (call.request.headers["if-none-exist"].map(Self.condition) ?? [])
-    let saved = try await save([try Submission(creating: try call.body(type), unless: condition)])
-    if let performed = saved.performed { return await answer(.created, performed.result.resources[0], of: performed) }
-    guard let found = saved.existing[0] else { preconditionFailure("an entry was neither found nor created") }
-    var response = answer(.ok, found.name, found, warnings: saved.warnings)
-    if response.body == found.served.serialized() { response.body = await call.disclosing(found).serialized() }
-    response.add(saved.warnings)
-    return response
+  func write(_ write: PlainWrite) async throws -> HTTPResponse {
+    let saved = try await save([write], isTransaction: false)
+    let name = saved.names[0]
+    if saved.isNew[0], let performed = saved.performed { return await answer(.created, name, of: performed) }
+    var found = saved.found
+    if found == nil { found = try? await store.version(name.version, name.type, name.id, timeout: call.timeout) }
+    var response = answer(.ok, name, found, warnings: saved.warnings)
+    if let found, response.body == found.served.serialized() {
+      response.body = await call.disclosing(found).serialized()
+    }
+    return saved.noted(in: response)
   }
 
   func transaction(_ given: [JSONValue]) async throws -> HTTPResponse {
-    let submissions = try given.enumerated().map { try submission($1, at: $0) }
-    let placeholders = submissions.compactMap(\.fullURL)
+    guard call.request.headers["if-match"] == nil else {
+      throw Problem.badRequest("'If-Match' does not go with a transaction: use 'request.ifMatch' in its entries")
+    }
+    let writes = try Problem.forEach(of: given) { try PlainWrite(entry: $0, at: $1) }
+    let placeholders = writes.compactMap(\.fullURL)
     guard Set(placeholders).count == placeholders.count else {
       throw Problem.invalid("Bundle.entry.fullUrl", "two entries have the same fullUrl")
     }
-    for (place, submission) in submissions.enumerated() {
-      guard submission.json.references.allSatisfy({ !$0.hasPrefix("urn:uuid:") || placeholders.contains($0) }) else {
-        throw Problem.invalid(
-          "Bundle.entry[\(place)]", "entry \(place) refers to an entry that the bundle does not have")
-      }
-    }
-    let saved = try await save(submissions)
-    let names = saved.performed?.result.resources ?? saved.existing.compactMap { $0?.name }
+    let saved = try await save(writes, isTransaction: true)
     var entries: [JSONValue] = []
-    for (name, existing) in zip(names, saved.existing) {
+    for (place, name) in saved.names.enumerated() {
       // The first entry also has the warnings that are about none of the entries.
       let warnings = saved.warnings.filter { warning in
-        name == (names.first { warning.about.contains($0.reference) } ?? names[0])
+        name == (saved.names.first { warning.about.contains($0.reference) } ?? saved.names[0])
       }
-      var isNew = existing == nil
-      if saved.performed?.isRepeat == true, submissions[entries.count].condition != nil {
+      var isNew = saved.isNew[place]
+      if saved.performed?.isRepeat == true, !writes[place].isPut, !writes[place].condition.isEmpty {
         isNew = (try? await hasMade(name)) ?? isNew
       }
       entries.append(await entry(name, isNew: isNew, warnings: warnings))
     }
-    var response = HTTPResponse.fhir(
-      .ok, .object(present: ["resourceType": "Bundle", "type": "transaction-response", "entry": .list(entries)]))
-    if let performed = saved.performed { return response.noting(performed) }
-    response.add(saved.warnings)
-    return response
-  }
-
-  private func submission(_ entry: JSONValue, at place: Int) throws(Problem) -> Submission {
-    let request = entry["request"] ?? [:]
-    let type = entry["resource"]?["resourceType"]?.string ?? ""
-    guard let json = entry["resource"], SaveResources.types.contains(type), request["method"] == "POST" else {
-      throw .notServed(
-        "entry \(place) is not served: a transaction has only POSTs of \(SaveResources.types.joined(separator: ", ")). "
-          + "Name staff and organisations by an identifier instead, and use 'ifNoneExist' instead of PUT. "
-          + "A batch takes other requests, and 'quartet import' takes any bundle")
-    }
-    let url = request["url"]?.string ?? ""
-    guard url.prefix(while: { $0 != "?" }).split(separator: "/").last == type[...] else {
-      throw .invalid("Bundle.entry[\(place)].request.url", "entry \(place) must have the 'url' \(type)")
-    }
-    guard ["ifMatch", "ifNoneMatch", "ifModifiedSince"].allSatisfy({ request[$0] == nil }) else {
-      throw .notServed("entry \(place) is a POST, so it takes no condition but 'ifNoneExist'")
-    }
-    do throws(Problem) {
-      var condition: [QueryItem] = []
-      for case let text? in [url.contains("?") ? url : nil, request["ifNoneExist"]?.string] {
-        condition += try Self.condition(text)
-      }
-      var submission = try Submission(creating: json, unless: condition)
-      submission.fullURL = entry["fullUrl"]?.string
-      return submission
-    } catch {
-      var problem = error
-      problem.message = "entry \(place): \(problem.message)"
-      throw problem
-    }
+    return saved.noted(
+      in: .fhir(
+        .ok, .object(present: ["resourceType": "Bundle", "type": "transaction-response", "entry": .list(entries)])))
   }
 
   private func entry(_ name: VersionedID, isNew: Bool, warnings: [EncounterWarning]) async -> JSONValue {
@@ -168,18 +134,62 @@ extension Writer {
 
   // MARK: Saving
 
-  private struct Saved {
-    /// For each entry, the resource that met its condition.
-    var existing: [StoredVersion?]
+  struct Saved {
+    var names: [VersionedID]
+    var isNew: [Bool]
+    var warnings: [EncounterWarning]
     /// It is nil if nothing was left to create.
     var performed: Performed<Written>?
-    var warnings: [EncounterWarning]
+    /// The first entry's match, which may be from the last copy of a nation that is away.
+    var found: StoredVersion?
+
+    init(_ performed: Performed<Written>, isNew: [Bool]) {
+      (names, warnings) = (performed.result.resources, performed.warnings)
+      self.isNew = isNew
+      self.performed = performed
+    }
+
+    init(existing: [StoredVersion?], warnings: [EncounterWarning]) {
+      names = existing.compactMap { $0?.name }
+      isNew = names.map { _ in false }
+      self.warnings = warnings
+      found = existing.first ?? nil
+    }
+
+    func noted(in response: HTTPResponse) -> HTTPResponse {
+      if let performed { return response.noting(performed) }
+      var response = response
+      response.add(warnings)
+      return response
+    }
+  }
+
+  private func save(_ writes: [PlainWrite], isTransaction: Bool) async throws -> Saved {
+    guard writes.allSatisfy(\.isOfCall), writes.count(where: { $0.type == R4.Patient.type }) <= 1 else {
+      return try await receive(writes)
+    }
+    let submissions = try Problem.forEach(of: writes) { write, _ in try Submission(write) }
+    let placeholders = Set(writes.compactMap(\.fullURL))
+    for (place, submission) in submissions.enumerated() where isTransaction {
+      guard submission.json.references.allSatisfy({ !$0.hasPrefix("urn:uuid:") || placeholders.contains($0) }) else {
+        throw Problem.invalid(
+          "Bundle.entry[\(place)]", "entry \(place) refers to an entry that the bundle does not have")
+      }
+    }
+    // Only the store can tell whether two references mean one patient. A repeat meets the record of the second way.
+    do { return try await save(submissions) } catch let error as EncounterError
+      where writes.count > 1 && (error.path == SaveResources.severalPatients.path || error.code == .requestReused)
+    {
+      return try await receive(writes)
+    }
+  }
+
+  /// Returns the nation that has carried this request out before, if any.
+  func homeOfEarlierCopy() async throws -> Nation? {
+    request.isNew ? nil : try await store.home(ofRequest: request.id, timeout: min(call.timeout, .seconds(1)))
   }
 
   private func save(_ submissions: [Submission]) async throws -> Saved {
-    guard call.request.headers["if-match"] == nil else {
-      throw Problem.badRequest("'If-Match' does not go with a new resource")
-    }
     if let repeated = try await repeated(submissions) { return repeated }
     var refusal: (error: EncounterError, found: Int)?
     while true {
@@ -191,7 +201,7 @@ extension Writer {
       do {
         var performed = try await Self.refusingMissingReferences { try await perform(try await resolver.entries()) }
         performed.warnings += resolver.warnings
-        return Saved(existing: resolver.existing, performed: performed, warnings: performed.warnings)
+        return Saved(performed, isNew: resolver.existing.map { $0 == nil })
       } catch let error as EncounterError
         where error.code == .duplicate && submissions.contains(where: { $0.condition != nil })
       {
@@ -202,9 +212,7 @@ extension Writer {
 
   /// A number may lead to another record by now, even in another nation. So a repeat looks nothing up again.
   private func repeated(_ submissions: [Submission]) async throws -> Saved? {
-    guard !request.isNew, submissions.contains(where: \.needsLookUp),
-      let nation = try await store.home(ofRequest: request.id, timeout: min(call.timeout, .seconds(1)))
-    else { return nil }
+    guard submissions.contains(where: \.needsLookUp), let nation = try await homeOfEarlierCopy() else { return nil }
     if submissions.count == 1, let resolver = try? await Resolver(writer: self, submissions),
       let found = resolver.existing[0], try await hasMade(found.name)
     {
@@ -213,7 +221,7 @@ extension Writer {
     var saving = SaveResources(at: nation, submissions.map { SaveResources.Entry($0.json, placeholder: $0.fullURL) })
     saving.isKnownRepeat = true
     let performed = try await store.perform(saving, as: request)
-    return Saved(existing: submissions.map { _ in nil }, performed: performed, warnings: performed.warnings)
+    return Saved(performed, isNew: submissions.map { _ in true })
   }
 
   /// A number is claimed before its record is stored, so a rival's patient may not be there to be found yet.

@@ -22,6 +22,8 @@ struct Resolver: Sendable {
   private var subjects: [PatientNumber: String] = [:]
   /// What each conditional reference has found.
   private var targets: [String: String] = [:]
+  /// What the caller's own ids and identifiers in references mean.
+  private var own: [SourceID: SenderLookup] = [:]
   /// The patient's resources of the types that conditions ask for.
   private var records: [String: [Found]] = [:]
 
@@ -35,6 +37,7 @@ struct Resolver: Sendable {
     guard Set(conditions).count == conditions.count else {
       throw Problem.invalid("Bundle.entry.request.ifNoneExist", "two entries have the same condition: send one of them")
     }
+    try await lookUpOwnNames()
     if let place = submissions.firstIndex(where: { $0.type == R4.Patient.type }) {
       existing[place] = try await existingPatient(submissions[place])
       patient = existing[place]?.name.id
@@ -44,9 +47,7 @@ struct Resolver: Sendable {
     for (place, submission) in submissions.enumerated() where submission.type != R4.Patient.type {
       guard let condition = submission.condition else { continue }
       // A match on one patient's record must never stand in for what was sent about another.
-      guard try await namedPatient(of: submission) == patient else {
-        throw Problem.invalid("Bundle.entry[\(place)]", "a transaction is about one patient: send one for each")
-      }
+      guard try await namedPatient(of: submission) == patient else { throw SaveResources.severalPatients }
       let isWithdrawn = submission.json.isEnteredInError
       guard let id = try await match(submission.type, condition, alsoWithdrawn: isWithdrawn) else { continue }
       try await requireOwnNumber(in: submission)
@@ -167,6 +168,43 @@ struct Resolver: Sendable {
     return found
   }
 
+  // MARK: The caller's own names
+
+  private mutating func lookUpOwnNames() async throws {
+    let references: [JSONValue] = submissions.flatMap { submission in
+      submission.json.references.map { ["reference": .string($0)] } + [submission.json[submission.json.patientMember] ?? [:]]
+    }
+    let names = Array(Set(references.compactMap(ownName)))
+    guard names.count <= SenderLookup.namesMax else { throw SenderLookup.tooMany }
+    own = Dictionary(uniqueKeysWithValues: zip(names, try await writer.call.lookUp(names)))
+  }
+
+  /// - Parameter reference: one that has only an identifier must be a subject.
+  private func ownName(in reference: JSONValue) -> SourceID? {
+    let sender = writer.call.sender
+    guard let text = reference["reference"]?.string else {
+      return sender.names(ofIdentifiersIn: ["resourceType": "Patient", "identifier": reference["identifier"] ?? []]).first
+    }
+    switch ReferenceText(String(text.trimmingPrefix(writer.call.base + "/"))) {
+    case .relative(let type, let id) where ResourceID(id)?.isMadeHere == false: return sender.name(type, id: id)
+    case .conditional(let type, let query):
+      // Numbers are looked up for all callers, and a patient's record is searched for the others of these types.
+      let condition = (try? Writer.condition(query)) ?? []
+      guard !SaveResources.types.contains(type) || SaveResources.Condition(condition, for: type) == nil,
+        case .identifier(let system?, let value) = SaveResources.Condition(condition)
+      else { return nil }
+      return sender.name(type, system: system, value: value)
+    default: return nil
+    }
+  }
+
+  private func ownTarget(of reference: JSONValue) throws(Problem) -> String? {
+    guard let name = ownName(in: reference), let lookup = own[name] else { return nil }
+    // Staff who were sent twice must not stop a finding.
+    guard lookup.matches.count == 1 || SaveResources.types.contains(name.type) else { return nil }
+    return try lookup.ownMatch(of: name.type).map { "\(name.type)/\($0.survivor)" }
+  }
+
   // MARK: References
 
   private mutating func resolving(_ json: JSONValue, in submission: Submission) async throws -> JSONValue {
@@ -180,8 +218,10 @@ struct Resolver: Sendable {
     guard let text = json["reference"]?.string, !submissions.contains(where: { $0.fullURL == text }) else {
       return resolved
     }
-    if case .conditional(let type, let query) = ReferenceText(text), !SaveResources.types.contains(type) {
-      // Nothing of such a type can be searched for here, and the identifier says the same.
+    if case .conditional(let type, let query) = ReferenceText(text), !SaveResources.types.contains(type),
+      try ownTarget(of: json) == nil
+    {
+      // The caller has stored no such resource, and the identifier says the same.
       guard json["identifier"] == nil, !query.contains(","), let (system, value) = ReferenceText.identifier(of: query)
       else { return resolved }
       resolved.setMember("reference", to: nil)
@@ -194,6 +234,7 @@ struct Resolver: Sendable {
   }
 
   private mutating func target(of text: String, in submission: Submission) async throws -> String {
+    let stated: JSONValue = ["reference": .string(text)]
     switch ReferenceText(text) {
     case .relative(let type, let id):
       var absolute: String?
@@ -203,12 +244,13 @@ struct Resolver: Sendable {
       let place =
         submissions.firstIndex { absolute != nil && $0.fullURL == absolute }
         ?? submissions.firstIndex { isForeign && $0.type == type && $0.sourceID == id }
-      return place.map(SaveResources.link) ?? text
+      return try place.map(SaveResources.link) ?? ownTarget(of: stated) ?? text
     case .absolute(let base, let type, let id):
       let isSubject = [R4.Patient.type, R4.Encounter.type].contains(type)
       let isOwn = base == writer.call.base || isSubject && ResourceID(id)?.isMadeHere == true
-      return isOwn ? String(text.dropFirst(base.count + 1)) : text
+      return isOwn ? try ownTarget(of: stated) ?? String(text.dropFirst(base.count + 1)) : text
     case .conditional(let type, let query):
+      if let own = try ownTarget(of: stated) { return own }
       // The operation refuses such a reference as a subject or an encounter.
       guard let condition = SaveResources.Condition((try? Writer.condition(query)) ?? [], for: type) else {
         return text
@@ -232,7 +274,12 @@ struct Resolver: Sendable {
   private mutating func findSubjectByNumber(of entry: inout SaveResources.Entry) async throws {
     let member = entry.json.patientMember
     let type = entry.json["resourceType"]?.string ?? ""
-    guard var subject = entry.resolved[member], let number = subject.patientNumber else { return }
+    guard var subject = entry.resolved[member] else { return }
+    if subject["reference"] == nil, let own = try ownTarget(of: subject) {
+      subject.setMember("reference", to: .string(own))
+      entry.resolved.setMember(member, to: subject)
+    }
+    guard let number = subject.patientNumber else { return }
     if let text = subject["reference"]?.string {
       guard place(of: text) == nil, !text.hasPrefix("#"), try await stored(patient: text) == nil else { return }
       entry.replacedMembers.append("\(type).\(member).reference")

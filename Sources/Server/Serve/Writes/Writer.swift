@@ -15,12 +15,15 @@ struct Writer: Sendable {
 
   /// An imported id may stand in several nations. All must answer, or a repeat could reach another nation's resource.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
-    let ledger = Ledger(call.pass, pins: [:])
+    let (id, ledger) = (try await call.storedID(type, id), Ledger(call.pass, pins: [:]))
     return try await ledger.whole { try await ledger.guarding(call.cluster).locate(type, id, timeout: call.timeout) }
   }
 
-  func update(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
+  func update(_ type: String, _ named: ResourceID) async throws -> HTTPResponse {
     let given = try call.body(type)
+    guard Self.updatedTypes.contains(type), let id = try await amended(type, named, by: given) else {
+      return try await write(PlainWrite(given, id: named, in: call.request))
+    }
     guard given["id"]?.string == id.text else { throw Problem.badRequest("the body's id must be the one in the path") }
     let json = try Call.validatedWithDoubts(given).resource
     let located = try await locate(type, id)
@@ -36,6 +39,13 @@ struct Writer: Sendable {
       return try await store.perform(revision, as: try writer.versioned(by: given))
     }
     return await answer(.ok, performed.result, of: performed)
+  }
+
+  /// Returns the stored id if the caller changes a resource that it has read here, and nil if it sends its own.
+  private func amended(_ type: String, _ id: ResourceID, by given: JSONValue) async throws -> ResourceID? {
+    guard !id.isMadeHere else { return id }
+    let matches = try await call.lookUp([call.sender.name(type, id: id.text)])[0].matches
+    return matches.contains(where: \.isByStoreID) ? id : matches.first { $0.record.text == given["id"]?.string }?.record
   }
 
   /// Turns the conditions that name no single version into the version that meets them now.
@@ -100,7 +110,7 @@ struct Writer: Sendable {
     return try await store.perform(AmendPatient(id, to: patient), as: request)
   }
 
-  /// Everything else in an encounter has rules of its own, and so an operation.
+  /// Everything else in a call has rules of its own, and so an operation.
   private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue) async throws -> HTTPResponse {
     let request = try versioned(by: given)
     guard
@@ -109,8 +119,12 @@ struct Writer: Sendable {
     else { throw Problem.wrongVersion("the resource has no such version: read it again") }
     if let reasons = json["reasonCode"] { before.setMember("reasonCode", to: reasons) }
     guard before.unserved.withSortedMembers == json.withSortedMembers else {
-      throw Problem.invalid(
-        "Encounter", "PUT can only replace 'reasonCode': use $amendEncounter, $linkPatient or another operation")
+      do { return try await write(PlainWrite(given, id: id, in: call.request)) } catch let error as EncounterError
+        where error.code == .notOwner
+      {
+        throw Problem.invalid(
+          "Encounter", "PUT can only replace 'reasonCode': use $amendEncounter, $linkPatient or another operation")
+      }
     }
     var amendment = AmendEncounter(id)
     amendment.reasons = json["reasonCode"]?.array
@@ -118,17 +132,18 @@ struct Writer: Sendable {
     return await answer(.ok, performed.result.encounter, of: performed)
   }
 
-  private func versioned(by resource: JSONValue) throws(Problem) -> Request {
+  static func requireWhole(_ resource: JSONValue) throws(Problem) {
     guard !Presentation.isSubset(resource) else {
       throw .invalid(
         "meta.tag", "this is a subset, and storing it would lose the rest: read it without '_elements' and '_summary'")
     }
+  }
+
+  private func versioned(by resource: JSONValue) throws(Problem) -> Request {
+    try Self.requireWhole(resource)
     var request = request
     request.expectedVersion = request.expectedVersion ?? resource["meta"]?["versionId"]?.string.flatMap { UInt64($0) }
-    guard request.expectedVersion != nil else {
-      throw Problem(
-        .preconditionRequired, "no-version", "name the version that you read, in 'If-Match' or meta.versionId")
-    }
+    guard request.expectedVersion != nil else { throw .noVersion }
     return request
   }
 
@@ -190,12 +205,5 @@ extension HTTPResponse {
     for warning in warnings.prefix(Self.warningTextsMax) {
       headers.append("x-warning-text", "\(warning.code): \(warning)".shortened(to: TextLimit.name))
     }
-  }
-}
-
-extension JSONValue {
-  var references: [String] {
-    let own = self["reference"]?.string.map { [$0] } ?? []
-    return own + (array ?? members?.map(\.value) ?? []).flatMap(\.references)
   }
 }

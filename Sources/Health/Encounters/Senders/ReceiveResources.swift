@@ -1,0 +1,177 @@
+package import QuartetBase
+package import QuartetJSON
+
+/// Stores a sender's transaction by the rules of ``StoreResources``, with the checks that an import can do without
+/// because it trusts its input.
+package struct ReceiveResources: EncounterOperation, Reducible {
+  /// Every release treats what was written under this name as records of another system.
+  package static let name: String = StoreResources.name
+
+  package struct Entry: Sendable {
+    package enum Action: Sendable { case create, replace, keep }
+
+    package var action: Action
+    package var record: ResourceID
+    /// The resource as it would be stored.
+    package var json: JSONValue
+    /// The id or identifier that the request gave, if it did not lead to the record yet.
+    package var newName: (name: SourceID, seen: Set<ResourceID>)?
+    package var expectedVersion: UInt64?
+
+    package init(_ action: Action, _ record: ResourceID, _ json: JSONValue) {
+      self.action = action
+      self.record = record
+      self.json = json
+    }
+
+    package var type: String { json.resourceType ?? "" }
+    package var reference: String { "\(type)/\(record)" }
+  }
+
+  /// Only what was sent is an argument. What was looked up for it may differ when the request is repeated.
+  private let sent: [JSONValue]
+  private let sender: Sender
+  package let home: Nation?
+  /// It is empty for a known repeat, which only the request's record may answer.
+  package var entries: [Entry] = []
+  package var warnings: [EncounterWarning] = []
+
+  private enum CodingKeys: CodingKey { case sent, sender }
+
+  package init(_ sent: [JSONValue], from sender: Sender, at nation: Nation) {
+    self.sent = sent
+    self.sender = sender
+    home = nation
+  }
+
+  func isReduced(after error: EncounterError) -> Bool { error.code == .tooMuch }
+
+  /// The result names the resources in the order of the entries.
+  package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    guard !entries.isEmpty else { throw .refused(.requestRecordGone) }
+    try needRows(&view)
+    try linkNames(&view)
+    var storing: StoreResources = StoreResources(at: view.home, [], replaces: true)
+    storing.sender = sender
+    var items: [StoreResources.Item] = []
+    var names: [VersionedID] = []
+    for entry in entries {
+      names.append(VersionedID(type: entry.type, id: entry.record, version: try version(of: entry, &view)))
+      if let json = try body(of: entry, storing, &view) { items.append((entry.type, entry.record, json)) }
+    }
+    let written: [VersionedID] = try storing.store(items, &view)
+    for entry in entries where entry.action != .create { try view.requireSamePatient(entry) }
+    for staged in view.staged { try view.check(received: staged) }
+    try view.linkIdentifiers()
+    view.warnings += warnings
+    view.note(encounter: nil, patient: patients.first)
+    return Written(names.map { name in written.first { $0.reference == name.reference } ?? name })
+  }
+
+  /// The patients whom the entries are about. The request's record names only the first.
+  package var patients: [ResourceID] {
+    var seen: Set<ResourceID> = []
+    return entries.compactMap { $0.type == R4.Patient.type ? $0.record : PatientReference(in: $0.json)?.record }
+      .filter { seen.insert($0).inserted }
+  }
+
+  /// Asks at once for what would otherwise take a round trip for each entry.
+  private func needRows(_ view: inout DecisionView) throws(DecisionStop) {
+    var rows: [RowAddress] = []
+    for entry in entries {
+      let nation: Nation = entry.record.home ?? view.home
+      rows.append(RowAddress(nation, Keys.head(entry.type, entry.record)))
+      if entry.action != .create { rows.append(RowAddress(nation, Keys.body(entry.type, entry.record))) }
+      if let name = entry.newName?.name { rows.append(RowAddress(view.home, view.secrets.key(of: name))) }
+    }
+    try view.needEvidence(rows, mustAnswer: true)
+  }
+
+  private func linkNames(_ view: inout DecisionView) throws(DecisionStop) {
+    var names: [(name: SourceID, target: SenderRow.Target)] = []
+    for entry in entries {
+      let target: SenderRow.Target = SenderRow.Target(record: entry.record, isOwn: entry.action != .keep)
+      if let (name, seen) = entry.newName {
+        guard try view.senderRow(of: name).targets.allSatisfy({ seen.contains($0.record) }) else {
+          throw .refused(EncounterError(.duplicate, "another request has created it"))
+        }
+        names.append((name, target))
+      }
+      // The record does not gain the sender's identifiers, but later references will use them.
+      if entry.action == .keep, entry.type == R4.Patient.type {
+        names += sender.names(ofIdentifiersIn: entry.json).map { ($0, target) }
+      }
+    }
+    try view.link(names)
+  }
+
+  /// Returns the version before this request, or 0.
+  private func version(of entry: Entry, _ view: inout DecisionView) throws(DecisionStop) -> UInt64 {
+    let key: Key = Keys.head(entry.type, entry.record)
+    var version: UInt64 = 0
+    if case .row(let bytes?) = try view.elsewhere(entry.record.home ?? view.home, key, mustAnswer: true) {
+      guard let head = ResourceHead(bytes) else { throw .refused(.unreadable(entry.type, entry.record, row: key)) }
+      version = head.version
+    }
+    if let expected = entry.expectedVersion, expected != version {
+      throw .refused(.wrongVersion(version, not: expected, of: entry.reference))
+    }
+    return version
+  }
+
+  /// Returns nil if the stored resource stays as it is.
+  private func body(of entry: Entry, _ storing: StoreResources, _ view: inout DecisionView) throws(DecisionStop)
+    -> JSONValue?
+  {
+    guard entry.action == .replace else { return entry.action == .create ? entry.json : Optional.none }
+    guard let before = try view.stored(entry.type, entry.record) else {
+      throw .refused(.notFound(entry.type, entry.record))
+    }
+    let isCreator: Bool = try hasCreated(entry, before.head, &view)
+    if isCreator, try storing.isAsImported(&view, entry.type, entry.record, before.head) {
+      return try view.version(received: entry, after: before.body)
+    }
+    // A desk's correction of a patient must not stop all that the sender has to tell about them.
+    if entry.type == R4.Patient.type, entry.expectedVersion == nil {
+      view.warnings.append(.patientKept(entry.record))
+      return Optional.none
+    }
+    let cause: String = isCreator ? "an operation or another caller has changed it" : "this caller did not send it"
+    let advice: String =
+      ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
+      ? "read it and PUT it alone, with its stored id and version" : "use an operation"
+    throw .refused(
+      EncounterError(
+        .notOwner, "the resource is not replaced, because \(cause): leave it out, or \(advice)",
+        about: [entry.reference]))
+  }
+
+  private func hasCreated(_ entry: Entry, _ current: ResourceHead, _ view: inout DecisionView) throws(DecisionStop)
+    -> Bool
+  {
+    var first: ResourceHead? = current
+    if current.version > 1 {
+      first = try view.row(Keys.oldHead(entry.type, entry.record, 1)).flatMap { ResourceHead($0) }
+    }
+    guard let request = first?.request, let bytes = try view.row(Keys.request(request)) else { return false }
+    return RequestRecord(bytes, request: request, home: view.home).map(sender.hasSent) ?? false
+  }
+}
+
+extension ReceiveResources: PatientRecording {
+  /// The numbers of a new patient have been looked up already.
+  private var replacedPatient: Entry? { entries.first { $0.action == .replace && $0.type == R4.Patient.type } }
+
+  var recorded: R4.Patient? { replacedPatient.flatMap { R4.Patient(json: $0.json) } }
+  var amended: ResourceID? { replacedPatient?.record }
+}
+
+extension EncounterWarning {
+  /// It does not say which details differ, because that would confirm guesses about a restricted patient.
+  package static func patientKept(_ id: ResourceID) -> EncounterWarning {
+    EncounterWarning(
+      .factsLeftOut,
+      "the patient's stored record was used, and the details that were sent did not change it: to amend it, read it "
+        + "and PUT it alone", about: ["\(R4.Patient.type)/\(id)"])
+  }
+}

@@ -1,0 +1,52 @@
+import QuartetBase
+import QuartetIdentifiers
+package import QuartetJSON
+
+/// A caller of the FHIR server as a source. Its ids and identifiers mean nothing to any other caller.
+package struct Sender: Hashable, Sendable, Encodable {
+  /// The software of all callers in a cluster without TLS.
+  package static let unauthenticated: String = "quartet serve"
+
+  private static let plainWrites: Set<String> = [
+    StoreResources.name, SaveResources.name, ReviseFinding.name, AmendPatient.name,
+  ]
+
+  private let name: String
+
+  /// The server records the authenticated name as the software.
+  package init(software: String) { name = software }
+
+  /// No source of an import has this form.
+  package var source: String { "sender/" + (name == Self.unauthenticated ? "anonymous" : name) }
+
+  package func name(_ type: String, id: String) -> SourceID { SourceID(source: source, type: type, id: id) }
+
+  package func name(_ type: String, system: String, value: String) -> SourceID {
+    name(type, id: "?identifier=\(system)|\(value)")
+  }
+
+  /// A patient's national number is left out, because it is the same for all senders and has its own index.
+  package func names(ofIdentifiersIn resource: JSONValue) -> [SourceID] {
+    let type: String = resource.resourceType ?? ""
+    return resource.identifiers.compactMap { identifier in
+      guard let system = identifier["system"]?.string, let value = identifier["value"]?.string,
+        type != R4.Patient.type || PatientNumber(identifier: identifier) == nil
+      else { return nil }
+      return name(type, system: system, value: value)
+    }
+  }
+
+  /// Whether the request was a POST or PUT of this sender. What its operations made is not its own to replace.
+  func hasSent(_ record: RequestRecord) -> Bool {
+    record.agent.software == name && Self.plainWrites.contains(record.operation)
+  }
+}
+
+extension SourceID {
+  package var isIdentifier: Bool { id.hasPrefix("?") }
+}
+
+extension JSONValue {
+  /// A few types have a single identifier instead of a list.
+  var identifiers: [JSONValue] { self["identifier"].map { $0.array ?? [$0] } ?? [] }
+}

@@ -1,0 +1,201 @@
+import QuartetBase
+package import QuartetClient
+package import QuartetEncounters
+import QuartetIdentifiers
+package import QuartetJSON
+
+/// Decides by the import's rules what a sender's transaction writes. It writes nothing itself.
+package struct TransactionPlanner<Store: KeyValueStore> {
+  private let entries: [SentEntry]
+  private let request: Request
+  private let sender: Sender
+  private var links: LinkWriter = LinkWriter(Catalogue())
+  private var inputs: [(resource: JSONValue, context: ReferenceContext)] = []
+
+  /// - Parameters:
+  ///   - base: the server's own address.
+  ///   - store: it has the caller's rights.
+  ///   - directory: the same with the server's rights, to translate the sender's ids.
+  package init(
+    _ entries: [SentEntry], of request: Request, base: String, store: EncounterStore<Store>,
+    directory: EncounterStore<Store>
+  ) async throws(EncounterError) {
+    self.entries = entries
+    self.request = request
+    sender = Sender(software: request.agent.software)
+    var options: ImportOptions = ImportOptions()
+    (options.timeout, options.patience) = (request.deadline / 2, .zero)
+
+    var survey: Survey = Survey(options, at: request.at, report: ImportReport()) { _ in }
+    let given: [ImportEntry] = entries.indices.map(importEntry)
+    inputs = Array(zip(given.map(\.resource), survey.take(given, from: sender.source, base: base)))
+    var catalogue: Catalogue = survey.end()
+    for (node, entry) in entries.enumerated() {
+      for name in sender.names(ofIdentifiersIn: entry.resource) {
+        catalogue.setCondition(entry.type, String(name.id.dropFirst()), to: node)
+      }
+    }
+    try await findReferenced(in: &catalogue, directory, timeout: options.timeout)
+    let order: [Int] = catalogue.setLevels()
+    var finder: RecordFinder<Store> = RecordFinder(store, options, catalogue, at: request.at)
+    finder.namedRecords = entries.map { $0.match?.record }
+    do { try await finder.find(in: order) } catch {
+      guard case .encounters(let cause) = error else { throw EncounterError(.unavailable, "\(error)") }
+      throw cause
+    }
+    links.catalogue = finder.end()
+    try requireNoRefusal()
+  }
+
+  private func importEntry(_ place: Int) -> ImportEntry {
+    let sent: SentEntry = entries[place]
+    var entry: ImportEntry = ImportEntry(sent.resource, ImportPlace(source: "", line: 1, entry: ""), 1, number: place)
+    entry.fullURL = sent.fullURL
+    entry.assignedID = sent.name.flatMap { $0.isIdentifier ? nil : $0.id } ?? "\(request.id)-\(place)"
+    // The import would take a resource with such an id for an export, and trust it.
+    if ResourceID(sent.resource["id"]?.string ?? "")?.isMadeHere == true { entry.resource.setMember("id", to: nil) }
+    return entry
+  }
+
+  /// Resolves references beyond the transaction. Whatever their URL says, they never reach another source's ids.
+  private func findReferenced(in catalogue: inout Catalogue, _ directory: EncounterStore<Store>, timeout: Interval)
+    async throws(EncounterError)
+  {
+    let outside: [Int] = catalogue.names.indices.filter { catalogue.names[$0].node == nil }
+    guard outside.count <= SenderLookup.namesMax else { throw SenderLookup.tooMany }
+    let given: Int = catalogue.source(named: sender.source)
+    let sources: Set<Int> = Set(inputs.map(\.context.source) + [0, given])
+    var asked: [Int] = []
+    for place in outside where sources.contains(catalogue.names[place].source) {
+      if let id = ResourceID(catalogue.names[place].id), id.isMadeHere {
+        catalogue.setFound(place, .record(id))
+      } else {
+        asked.append(place)
+      }
+    }
+    let names: [SourceID] = asked.map { sender.name(catalogue.names[$0].type, id: catalogue.names[$0].id) }
+    let found: [SenderLookup] = try await directory.lookUp(names, of: sender, needsAllNations: true, timeout: timeout)
+    for (place, lookup) in zip(asked, found) {
+      // Behind the address of the sender's own server, an id cannot be one of this store.
+      let matches: [SenderLookup.Match] = lookup.matches.filter {
+        !$0.isByStoreID || catalogue.names[place].source == given
+      }
+      guard let match = matches.first else { continue }
+      guard matches.count == 1 || catalogue.names[place].type != R4.Patient.type else {
+        throw EncounterError(.conflict, "a reference matches several patients: merge them, or name one by its id")
+      }
+      if matches.count == 1 { catalogue.setFound(place, .record(match.survivor)) }
+    }
+  }
+
+  private func requireNoRefusal() throws(EncounterError) {
+    for node in entries.indices {
+      guard let issue = links.catalogue.refusal(of: node)?.issues.first, issue.code != Catalogue.referredCode else {
+        continue
+      }
+      // The import's own advice names its flags.
+      let (code, reason): (EncounterError.Code, String) =
+        switch issue.code {
+        case "unknownRecord": (.notFound, "its patient or encounter, or the target of a condition, is not stored")
+        case "ambiguous": (.invalid, "a reference matches several resources: name one by its fullUrl or id")
+        case "anothersRecord", "anotherPerson": (.anothersRecord, issue.reason)
+        default: (.invalid, issue.reason)
+        }
+      throw EncounterError(code, (entries.count > 1 ? "entry \(node): " : "") + reason, path: issue.path)
+    }
+  }
+
+  // MARK: The operation
+
+  /// - Parameter sent: what tells a repeat from another use of the request's id.
+  package mutating func operation(for sent: [JSONValue], secrets: IndexKeys) throws(EncounterError) -> ReceiveResources
+  {
+    let nation: Nation = try home()
+    var renamed: [String: ResourceID] = [:]
+    for node in entries.indices where action(of: node) == .create {
+      let name: SourceID = sender.name(entries[node].type, id: "\(request.id) \(node)")
+      renamed[reference(to: node)] = secrets.recordID(for: name, home: nation)
+    }
+    for node in entries.indices { links.catalogue.nodes[node].record = renamed[reference(to: node)] ?? record(of: node) }
+
+    var operation: ReceiveResources = ReceiveResources(sent, from: sender, at: nation)
+    for (node, given) in entries.enumerated() {
+      var entry: ReceiveResources.Entry = ReceiveResources.Entry(action(of: node), record(of: node), body(of: node))
+      if entry.action == .keep, !given.isConditionalCreate { operation.warnings.append(.patientKept(entry.record)) }
+      // It is unchanged, or its nation would be the home.
+      if entry.record.home != nation { entry.action = .keep }
+      if entry.action != .keep {
+        guard !operation.entries.contains(where: { $0.action != .keep && $0.reference == entry.reference }) else {
+          throw EncounterError(.invalid, "entry \(node) writes the same resource as an earlier one: send one of them")
+        }
+        operation.warnings += Set(links.notes.map(\.reason)).sorted().map {
+          EncounterWarning(.unresolved, $0, about: [entry.reference])
+        }
+      }
+      if given.match == nil { entry.newName = given.name.map { ($0, given.seen) } }
+      entry.expectedVersion = given.expectedVersion
+      operation.entries.append(entry)
+    }
+    return operation
+  }
+
+  private func record(of node: Int) -> ResourceID {
+    guard let record = links.catalogue.nodes[node].record else { preconditionFailure("an entry has no record") }
+    return record
+  }
+
+  private func reference(to node: Int) -> String { "\(entries[node].type)/\(record(of: node))" }
+
+  private mutating func body(of node: Int) -> JSONValue {
+    var targets: [String: String] = [:]
+    for (other, entry) in entries.enumerated() {
+      if let url = entry.fullURL { targets[url] = reference(to: other) }
+    }
+    return links.stored(inputs[node].resource, as: record(of: node), inputs[node].context).replacingReferences(targets)
+  }
+
+  private func action(of node: Int) -> ReceiveResources.Entry.Action {
+    let entry: SentEntry = entries[node]
+    guard links.catalogue.nodes[node].isThere else { return .create }
+    guard !entry.isConditionalCreate else { return .keep }
+    guard entry.type == R4.Patient.type, entry.expectedVersion == nil else { return .replace }
+    // A PUT by national number has no name. The operation finds out whose record that is.
+    guard let match = entry.match else {
+      return entry.replaces && entry.name == nil && links.catalogue.nodes[node].holder == nil ? .replace : .keep
+    }
+    return match.isOwn && match.record == record(of: node) ? .replace : .keep
+  }
+
+  /// Returns the one nation that is written. Staff and organisations that are sent unchanged may be in another.
+  private mutating func home() throws(EncounterError) -> Nation {
+    let new: [Int] = entries.indices.filter { action(of: $0) == .create }
+    var homes: Set<Nation> = Set(new.compactMap { ContentHome.taggedHome(of: entries[$0].resource) })
+    if homes.isEmpty { homes = Set(new.compactMap(home(ofNew:))) }
+    for node in entries.indices where action(of: node) == .replace {
+      let match: SenderLookup.Match? = entries[node].match
+      if match?.isOwn == true, match?.json?.withSortedMembers == body(of: node).withSortedMembers { continue }
+      homes.insert(record(of: node).home ?? .england)
+    }
+    guard homes.count <= 1 else {
+      let names: String = homes.map(\.description).sorted().joined(separator: " and ")
+      throw EncounterError(
+        .invalid,
+        "the transaction would write in \(names), and is atomic only within one nation: send one for each nation",
+        path: "Bundle.entry")
+    }
+    return homes.first ?? record(of: 0).home ?? .england
+  }
+
+  /// Returns nil if the resource can go wherever the other entries go.
+  private func home(ofNew node: Int) -> Nation? {
+    let catalogue: Catalogue = links.catalogue
+    if let home = catalogue.nodes[node].statedHome { return home }
+    for role in [Catalogue.Reference.Role.encounter, .patient, .described] {
+      for (_, target) in catalogue.targets(of: node).filter({ $0.role == role }) {
+        if case .node(let other) = target, !catalogue.nodes[other].isThere { return nil }
+        if let home = catalogue.record(of: target)?.home { return home }
+      }
+    }
+    return nil
+  }
+}

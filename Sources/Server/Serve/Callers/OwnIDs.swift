@@ -1,0 +1,34 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetRights
+
+/// A caller may use the id under which it has PUT a resource wherever the stored id is taken.
+extension Call {
+  var sender: Sender { Sender(software: pass?.caller.principal.description ?? Sender.unauthenticated) }
+
+  /// The server's own rights apply, because a caller learns only what it has written itself.
+  func lookUp(_ names: [SourceID]) async throws -> [SenderLookup] {
+    try await cluster.lookUp(names, of: sender, needsAllNations: false, timeout: min(timeout / 2, .seconds(1)))
+  }
+
+  /// Returns the id itself unless it is one of the caller's own.
+  func storedID(_ type: String, _ id: ResourceID) async throws -> ResourceID {
+    guard id.home == nil else { return id }
+    return try await lookUp([sender.name(type, id: id.text)])[0].ownMatch(of: type)?.record ?? id
+  }
+}
+
+extension SenderLookup {
+  func onlyMatch(of type: String) throws(Problem) -> Match? {
+    guard matches.count > 1 else { return matches.first }
+    let names: String = matches.map { "\(type)/\($0.record)" }.joined(separator: ", ")
+    throw Problem(
+      .preconditionFailed, "duplicate",
+      "several resources have this id or identifier: withdraw or merge the duplicates, or name one of \(names)")
+  }
+
+  func ownMatch(of type: String) throws(Problem) -> Match? {
+    matches.allSatisfy(\.isByStoreID) ? nil : try onlyMatch(of: type)
+  }
+}

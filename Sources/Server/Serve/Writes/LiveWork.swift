@@ -1,0 +1,60 @@
+import QuartetEncounters
+import QuartetJSON
+
+/// Recognises resources that somebody must act on. Only their operations check for a second ambulance, an allergy or a
+/// taken slot, so a plain write never stores them.
+enum LiveWork {
+  /// A stored AuditEvent would pass for the access log's, and a Bundle would hide its patients from the guard.
+  static let unwritableTypes: Set<String> = [AuditEvents.type, "Bundle", "Subscription", R4.MedicationDispense.type]
+
+  private static let endedStatuses: Set<String> = [
+    "completed", "cancelled", "stopped", "failed", "rejected", "revoked", "fulfilled", "noshow", "not-done",
+    "entered-in-error",
+  ]
+  /// The Booking and Referral Standard's requests to an ambulance service.
+  private static let ambulanceReferrals: Set<String> = ["a6t1", "a6t2", "a6t3"]
+
+  /// Returns why the resource is refused, with the operations to use, or nil.
+  static func refusal(of resource: JSONValue) -> String? {
+    let type: String = resource["resourceType"]?.string ?? ""
+    let isOpen: Bool = isOpen(resource)
+    switch type {
+    case R4.Task.type where isOpen: return advice("an open task", RequestAmbulance.name, RequestCallback.name)
+    case R4.ServiceRequest.type where isOpen && isForAmbulance(resource):
+      return advice("an ambulance request", RequestAmbulance.name)
+    case R4.MedicationRequest.type where isOpen: return advice("a live prescription", IssuePrescription.name)
+    case R4.MedicationDispense.type: return advice("a dispense", RecordDispense.name)
+    case R4.Appointment.type where isOpen || resource["slot"] != nil && resource["status"] != "cancelled":
+      return advice("a booking", BookAppointment.name)
+    case R4.Communication.type where isOpen && R4.Communication(json: resource)?.channel != nil:
+      return advice("a message for the outbox", CloseEncounter.name, IssuePrescription.name)
+    default: return unwritableTypes.contains(type) ? "the type \(type) can only be read" : nil
+    }
+  }
+
+  /// An ambulance request in a code that is not known here must not be stored without a word.
+  static func warning(of entry: ReceiveResources.Entry) -> EncounterWarning? {
+    guard entry.type == R4.ServiceRequest.type, entry.action != .keep, isOpen(entry.json) else { return nil }
+    let text: String = "the request is on record, but in no queue: " + advice("an ambulance", RequestAmbulance.name)
+    return EncounterWarning(.notListed, text, about: [entry.reference])
+  }
+
+  private static func isOpen(_ resource: JSONValue) -> Bool { !endedStatuses.contains(resource["status"]?.string ?? "") }
+
+  private static func isForAmbulance(_ request: JSONValue) -> Bool {
+    let concepts: [JSONValue] =
+      request.elements("category") + [request["code"], request["performerType"]].compactMap(\.self)
+    return concepts.contains { concept in
+      concept.text().lowercased().contains("ambulance")
+        || concept.elements("coding").contains {
+          ambulanceReferrals.contains($0["code"]?.string?.lowercased() ?? "")
+            || $0["system"]?.string?.hasPrefix("https://quartet.example/") == true
+        }
+    }
+  }
+
+  private static func advice(_ what: String, _ operations: String...) -> String {
+    let routes: [String] = Operation.all.filter { operations.contains($0.name) }.map(\.route)
+    return "\(what) needs the operation \(routes.joined(separator: " or "))"
+  }
+}

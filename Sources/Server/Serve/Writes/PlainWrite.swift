@@ -1,0 +1,85 @@
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+
+/// A POST or PUT of a resource, as a request of its own or as an entry of a transaction.
+struct PlainWrite: Sendable {
+  let resource: JSONValue
+  let isPut: Bool
+  /// The id in a PUT's URL.
+  var id: ResourceID?
+  var condition: [QueryItem] = []
+  var fullURL: String?
+  var ifMatch: EntityTags?
+  var ifNoneMatch: EntityTags?
+
+  var type: String { resource["resourceType"]?.string ?? "" }
+
+  /// What a repeat must have in common with the first request.
+  var arguments: JSONValue {
+    let query: [JSONValue] = condition.map { [.string($0.name), .string($0.value)] }
+    return [.bool(isPut), .string(id?.text ?? ""), .array(query), .string(fullURL ?? ""), resource]
+  }
+
+  /// Whether ``SaveResources`` takes it. That opens calls, and looks for matches in the patient's whole record.
+  var isOfCall: Bool {
+    !isPut && SaveResources.types.contains(type)
+      && (condition.isEmpty || SaveResources.Condition(condition, for: type) != nil)
+  }
+
+  init(_ resource: JSONValue, id: ResourceID?, in request: HTTPRequest) throws(Problem) {
+    self.resource = resource
+    self.id = id
+    isPut = request.method == .put
+    ifMatch = try EntityTags("if-match", of: request)
+    ifNoneMatch = isPut ? try EntityTags("if-none-match", of: request) : nil
+    if id == nil {
+      condition = try request.decodedQuery().filter { !Presentation.parameters.contains($0.name) }
+      if !isPut, let text = request.headers["if-none-exist"] { condition += try Writer.condition(text) }
+    }
+    if let refusal = LiveWork.refusal(of: resource) { throw .notAllowed(refusal, allow: "GET") }
+    guard isPut || ifMatch == nil else { throw .badRequest("'If-Match' does not go with a new resource") }
+    guard !isPut || id != nil || !condition.isEmpty else {
+      throw .notAllowed("a PUT needs an id, or the condition 'identifier=SYSTEM|VALUE'", allow: "GET, POST")
+    }
+  }
+
+  init(entry: JSONValue, at place: Int) throws(Problem) {
+    let given: JSONValue = entry["request"] ?? [:]
+    guard let resource = entry["resource"], let type = resource["resourceType"]?.string,
+      Capabilities.types.contains(type), let method = given["method"]?.string, ["POST", "PUT"].contains(method)
+    else { throw .notServed("a transaction has only POSTs and PUTs of resources: send other requests in a batch") }
+    let url: [Substring] = (given["url"]?.string ?? "").split(
+      separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+    let path: [Substring] = url[0].split(separator: "/")
+    let id: ResourceID? = method == "PUT" && url.count == 1 ? ResourceID(String(path.last ?? "")) : nil
+    guard path.dropLast(id == nil ? 0 : 1).last == type[...] else {
+      let form: String = method == "PUT" ? "\(type)/ID or \(type)?identifier=SYSTEM|VALUE" : type
+      throw .invalid("Bundle.entry[\(place)].request.url", "it must have the 'url' \(form)")
+    }
+    let refused: [String] = ["ifModifiedSince"] + (method == "PUT" ? ["ifNoneExist"] : ["ifMatch", "ifNoneMatch"])
+    if let member = refused.first(where: { given[$0] != nil }) { throw .notServed("a \(method) takes no '\(member)'") }
+
+    var request: HTTPRequest = HTTPRequest(
+      method: HTTPMethod(method), path: "/", query: url.dropFirst().first.map(String.init))
+    for (member, header) in Batch.conditions {
+      if let value = given[member]?.string { request.headers.set(header, value) }
+    }
+    do { try self.init(resource, id: id, in: request) } catch {
+      throw error.status == .methodNotAllowed ? .notServed(error.message) : error
+    }
+    fullURL = entry["fullUrl"]?.string
+  }
+}
+
+extension Problem {
+  /// Runs `work` for each entry, and says in a refusal which of several it is about.
+  static func forEach<Entry, Value>(of entries: [Entry], _ work: (Entry, Int) throws -> Value) throws -> [Value] {
+    try entries.enumerated().map { place, entry in
+      do { return try work(entry, place) } catch var problem as Problem where entries.count > 1 {
+        problem.message = "entry \(place): \(problem.message)"
+        throw problem
+      }
+    }
+  }
+}

@@ -1,0 +1,154 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetIdentifiers
+import QuartetImport
+import QuartetJSON
+
+/// Stores plain writes by the import's rules, with the caller as their source.
+extension Writer {
+  /// Each attempt that loses a race finds what the winner has created.
+  private static let attemptsMax: Int = 4
+
+  func receive(_ writes: [PlainWrite]) async throws -> Saved {
+    let checked: [(entry: SentEntry, doubts: [String])] = try Problem.forEach(of: writes) { write, _ in
+      try sentEntry(write)
+    }
+    let names: [SourceID] = checked.compactMap(\.entry.name)
+    guard Set(names).count == names.count else {
+      throw Problem.invalid("Bundle.entry.request", "two entries have the same id or condition: send one of them")
+    }
+    if let repeated = try await repeated(writes) { return repeated }
+    var attempts: Int = 0
+    while true {
+      attempts += 1
+      do {
+        return try await attempt(writes, checked.map(\.entry), doubts: checked.map(\.doubts))
+      } catch let error as EncounterError where error.code == .duplicate {
+        guard attempts == Self.attemptsMax else { continue }
+        throw error.rule == nil ? Problem.unavailable("other requests write the same resources: retry") : Problem(error)
+      } catch let problem as Problem where problem.status == .preconditionFailed {
+        // What stands in the way may be a copy of this request, which another server has just carried out.
+        guard let repeated = try await repeated(writes) else { throw problem }
+        return repeated
+      }
+    }
+  }
+
+  private func repeated(_ writes: [PlainWrite]) async throws -> Saved? {
+    guard let nation = try await homeOfEarlierCopy() else { return nil }
+    let operation: ReceiveResources = ReceiveResources(writes.map(\.arguments), from: call.sender, at: nation)
+    return try await saved(repeated: store.perform(operation, as: request))
+  }
+
+  private func saved(repeated performed: Performed<Written>) async throws -> Saved {
+    var isNew: [Bool] = []
+    for name in performed.result.resources { isNew.append(name.version == 1 ? try await hasMade(name) : false) }
+    return Saved(performed, isNew: isNew)
+  }
+
+  private func attempt(_ writes: [PlainWrite], _ given: [SentEntry], doubts: [[String]]) async throws -> Saved {
+    var lookups: ArraySlice<SenderLookup> = try await call.cluster.lookUp(
+      given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
+    let entries: [SentEntry] = try Problem.forEach(of: writes) { write, place in
+      try matching(given[place], write, given[place].name == nil ? nil : lookups.popFirst())
+    }
+    return try await Self.refusingMissingReferences {
+      var planner: TransactionPlanner<GuardedKeyspace> = try await TransactionPlanner(
+        entries, of: request, base: call.base, store: store, directory: call.cluster)
+      var operation: ReceiveResources = try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
+      for (place, entry) in operation.entries.enumerated() {
+        if entry.action != .create, writes[place].ifNoneMatch != nil {
+          throw Problem.wrongVersion("\(entry.reference) exists, which 'If-None-Match' rules out")
+        }
+        if entry.action == .replace { try await permitReplacing(entry) }
+        operation.warnings += doubts[place].map { EncounterWarning(.doubtfulCode, $0, about: [entry.reference]) }
+      }
+      operation.warnings += operation.entries.compactMap(LiveWork.warning)
+      var request: Request = request
+      request.isDivisible = true
+      let performed: Performed<Written> = try await store.perform(operation, as: request)
+      guard !performed.isRepeat else { return try await saved(repeated: performed) }
+      try await logChange(of: operation.patients.dropFirst(), in: performed.nation)
+      return Saved(performed, isNew: operation.entries.map { $0.action == .create })
+    }
+  }
+
+  private func sentEntry(_ write: PlainWrite) throws(Problem) -> (entry: SentEntry, doubts: [String]) {
+    try Self.requireWhole(write.resource)
+    guard write.ifMatch == nil || write.ifMatch == .any || write.ifMatch?.single != nil,
+      write.ifNoneMatch ?? .any == .any
+    else { throw .notServed("this write takes one version or * in 'If-Match', and * in 'If-None-Match'") }
+    var resource: JSONValue = write.resource
+    // R4 has a server ignore the id of a POST. A valid one stays, because other entries may refer to it.
+    if ResourceID(resource["id"]?.string ?? "") == nil { resource.setMember("id", to: nil) }
+    let (json, doubts): (JSONValue, [String]) = try Call.validatedWithDoubts(resource)
+    var entry: SentEntry = SentEntry(json)
+    entry.fullURL = write.fullURL
+    entry.replaces = write.isPut
+    entry.isConditionalCreate = !write.isPut && !write.condition.isEmpty
+    entry.name = try name(of: write)
+    return (entry, doubts)
+  }
+
+  /// Returns nil for a plain POST, and for a national number, by which every patient is looked up anyway.
+  private func name(of write: PlainWrite) throws(Problem) -> SourceID? {
+    if let id = write.id { return call.sender.name(write.type, id: id.text) }
+    guard !write.condition.isEmpty else { return nil }
+    let parsed: SaveResources.Condition? =
+      SaveResources.Condition(write.condition, for: write.type) ?? SaveResources.Condition(write.condition)
+    switch parsed {
+    case nil, .identifier(nil, _): throw .notServed("the only condition served is 'identifier=SYSTEM|VALUE'")
+    case let condition? where !condition.isMet(by: write.resource):
+      throw .invalid("\(write.type).identifier", "the resource does not have the identifier of the condition")
+    case .identifier(let system?, let value): return call.sender.name(write.type, system: system, value: value)
+    case .number: return nil
+    }
+  }
+
+  /// Applies R4's rules for updates and conditions to what the entry's name has found.
+  private func matching(_ given: SentEntry, _ write: PlainWrite, _ lookup: SenderLookup?) throws(Problem) -> SentEntry {
+    var entry: SentEntry = given
+    (entry.match, entry.seen) = (try lookup?.onlyMatch(of: write.type), lookup?.seen ?? [])
+    if write.id == nil, entry.match?.json?.isEnteredInError == true, !write.resource.isEnteredInError {
+      entry.match = nil
+    }
+    let statedID: String? = write.resource["id"]?.string
+    let isOfStored: Bool = write.isPut && entry.match.map { $0.isByStoreID || $0.record.text == statedID } == true
+    guard write.id == nil || statedID != nil && [write.id?.text, entry.match?.record.text].contains(statedID) else {
+      throw .badRequest("the body's id must be the one in the path")
+    }
+    guard entry.match != nil || entry.name == nil || write.ifMatch == nil && write.id?.isMadeHere != true else {
+      throw .notFound("there is no such \(write.type)")
+    }
+    entry.expectedVersion = write.ifMatch?.single
+    let meta: JSONValue? = write.resource["meta"]
+    if isOfStored {
+      entry.expectedVersion = entry.expectedVersion ?? meta?["versionId"]?.string.flatMap { UInt64($0) }
+      if entry.match?.isByStoreID == true, entry.expectedVersion == nil, write.ifMatch == nil { throw .noVersion }
+    } else if write.isPut, let updated = meta?["lastUpdated"] {
+      // The version and the time are those of the sender's own system. The time keeps a late copy from undoing a change.
+      var kept: JSONValue = entry.resource["meta"] ?? [:]
+      kept.setMember("lastUpdated", to: updated)
+      entry.resource.setMember("meta", to: kept)
+    }
+    return entry
+  }
+
+  private func permitReplacing(_ entry: ReceiveResources.Entry) async throws {
+    guard call.isGuarded, let patient = R4.Patient(json: entry.json),
+      let earlier = R4.Patient(json: try await store.newest(entry.type, entry.record, timeout: call.timeout).json),
+      patient.mayLiftRestriction(of: earlier)
+    else { return }
+    try await call.permitLifting(from: .patient(entry.record, near: .england))
+  }
+
+  private func logChange(of patients: ArraySlice<ResourceID>, in nation: Nation) async throws {
+    let accesses: [Access] = try patients.map { patient in
+      var access: Access = try call.access(to: .patient(patient, near: nation), shown: "the transaction \(request.id)")
+      access.types = ["change"]
+      return access
+    }
+    await call.oversight?.record(accesses)
+  }
+}
