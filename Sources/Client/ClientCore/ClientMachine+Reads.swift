@@ -87,6 +87,7 @@ extension ClientMachine {
     guard routes[slot].isFenced(reply.header.term) else { return reply }
     switch reply.body {
     case .read(let result) where result.staleness == nil: break
+    case .changes: break
     // An earlier write may have been committed just before the era began.
     case .applied where request.sentAt >= routes[slot].era.since: break
     default: return reply

@@ -19,6 +19,8 @@ struct Call: Sendable {
   let cluster: GuardedStore
   var timeout: Interval
   var oversight: Oversight?
+  var queues: QueueCache?
+  var scheduler: ReadScheduler?
 
   /// A nation that has not answered by then counts as silent, if the caller has asked for an answer without it.
   private static let patience: Interval = .seconds(1)
@@ -42,7 +44,7 @@ struct Call: Sendable {
   func reading(_ page: Page, _ read: (Reader) async throws -> Reader.Answer) async throws -> HTTPResponse {
     let silent =
       page.seeksSilent ? try await cluster.silentNations(within: min(timeout / 2, Self.patience)) : page.silent
-    do { return try await reading(pins: page.pins, without: silent, read) } catch {
+    do { return try await reading(pins: page.pins, without: silent, page: page, read) } catch {
       if (error as? EncounterError)?.code == .wrongIndexKeys, !page.pins.isEmpty {
         throw Problem(.gone, "compacted", "the data key has changed since the first page: begin the search again")
       }
@@ -59,28 +61,36 @@ struct Call: Sendable {
 
   /// Runs a read as of one moment in each nation. With `X-Max-Age-Ms` it falls back to a node's own state.
   func reading(
-    pins: [String: Revision] = [:], without silent: [Nation] = [], _ read: (Reader) async throws -> Reader.Answer
+    pins: [String: Revision] = [:], without silent: [Nation] = [], page: Page? = nil,
+    _ read: (Reader) async throws -> Reader.Answer
   ) async throws -> HTTPResponse {
-    func answer(_ store: GuardedStore, within timeout: Interval) async throws -> Reader.Answer {
+    func unmasked(_ store: GuardedStore, within timeout: Interval) async throws -> (
+      answer: Reader.Answer, withheld: [String: Restriction], ledger: Ledger
+    ) {
       let ledger = Ledger(pass, pins: pins)
       let guarded = ledger.guarding(silent.isEmpty ? store : store.without(silent).erased)
       let reader = Reader(
         call: self, unpinned: store, store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
-      var answer = try await ledger.whole { try await read(reader) }
+      let answer = try await ledger.whole { try await read(reader) }
       var disclosure = ledger.facts.withLock { $0.disclosure }
       if !pins.isEmpty { disclosure.isOfPast = true }
-      answer.json = try await disclosure.apply(to: answer.json, of: self, in: store)
-      return answer
+      return (answer, try await disclosure.withheld(from: self, in: store, isSearch: answer.json.isSearchResult), ledger)
     }
-    guard let header = request.headers["x-max-age-ms"] else {
-      return try await answer(cluster, within: timeout).response
+    func fresh(within timeout: Interval) async throws -> HTTPResponse {
+      let (answer, withheld, ledger) = try await unmasked(cluster, within: timeout)
+      if let page, ledger.facts.withLock({ $0.disclosure.list?.isQueue == true }) {
+        return try await self.answer(queue: answer, page, ledger, withheld: withheld)
+      }
+      return Reader.Answer(json: answer.json.masking(withheld), headers: answer.headers).response
     }
+    guard let header = request.headers["x-max-age-ms"] else { return try await fresh(within: timeout) }
     guard let maxAge = UInt32(header) else { throw Problem.badRequest("'X-Max-Age-Ms' takes a number of milliseconds") }
-    do { return try await answer(cluster, within: Self.patience).response } catch {
+    do { return try await fresh(within: Self.patience) } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
     var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(maxAge))) {
-      try await answer($0.erased, within: timeout)
+      let (answer, withheld, _) = try await unmasked($0.erased, within: timeout)
+      return Reader.Answer(json: answer.json.masking(withheld), headers: answer.headers)
     }
     let age = "\(known.isAgeLeast ? "at least" : "at most") \(known.age.milliseconds) ms"
     known.staleValue.json.tag("stale", "No majority answered. This is what one node knew last. It is \(age) old.")

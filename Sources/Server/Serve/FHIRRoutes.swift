@@ -82,13 +82,7 @@ extension Call {
     try requireNoQuery()
     let (isUpdated, isDeleted) = (!LiveWork.unwritableTypes.contains(type), type == R4.Encounter.type)
     switch request.method {
-    case .get, .head:
-      var response = try await reading { try await $0.read(type, storedID(type, id)) }
-      if isUnmodified(response) {
-        response.status = .notModified
-        response.body = []
-      }
-      return response
+    case .get, .head: return unlessKnown(try await reading { try await $0.read(type, storedID(type, id)) })
     case .put where isUpdated: return try await writing(needsID: false) { try await $0.update(type, id) }
     case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
     default: throw needsOperation(type, allow: "GET" + (isUpdated ? ", PUT" : "") + (isDeleted ? ", DELETE" : ""))

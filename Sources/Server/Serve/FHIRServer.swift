@@ -54,7 +54,11 @@ package final class FHIRServer: Sendable {
   private let troubles: StoreTroubles
   private let lackOfRoom: @Sendable () async -> [String: String]
   private let log: @Sendable (String) -> Void
-  private let admission = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
+  /// Each kind of request has its own places, so that a flood of one leaves room for the others.
+  private let operations = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
+  private let writes = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
+  private let scheduler = ReadScheduler()
+  private let queues: QueueCache
   private let answersByStatus = Mutex<[Int: Int]>([:])
   private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
   private let running = Mutex<Running?>(nil)
@@ -73,6 +77,7 @@ package final class FHIRServer: Sendable {
     cluster = store.erased
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     restores = RestoreWatch(client)
+    queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
     self.lackOfRoom = lackOfRoom
     oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name, report: log)
     troubles = StoreTroubles(cluster: cluster)
@@ -162,16 +167,41 @@ package final class FHIRServer: Sendable {
     let route = ServeRoute(request)
     if route == .liveness { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
     if route == .readiness { return answerReadiness(request, responder) }
+    let urgency = Urgency(request, at: route)
+    if urgency.isRead { return schedule(read: request, at: route, urgency, responder) }
     let name = callers?.nameWithShare(of: request)
     let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
+    let admission = urgency == .operation ? operations : writes
     guard let ticket = admission.enter(for: name, atMost: places, bytes: request.body.count) else {
       let refusal = Problem.overloaded("too many requests are under way: try again later")
       return respond(refusal.response(to: request), to: request, by: responder)
     }
-    Task {
+    start(request, at: route, urgency, responder) { ticket.leave() }
+  }
+
+  private func schedule(read request: HTTPRequest, at route: ServeRoute, _ urgency: Urgency, _ responder: HTTPResponder) {
+    let caller = callers?.name(of: request)
+    let lane = ReadLane(of: request, urgency, by: caller)
+    scheduler.schedule(in: lane, bytes: request.body.count) { [self] mayRun in
+      guard mayRun else { return respond(ReadScheduler.refusal.response(to: request), to: request, by: responder) }
+      let run: @Sendable (QueueCache.Hit?) -> Void = { [self] hit in
+        start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }
+      }
+      guard callers == nil || caller != nil, let poll = CachedQueue.Name(request) else { return run(nil) }
+      queues.confirm(poll, then: run)
+    }
+  }
+
+  private func start(
+    _ request: HTTPRequest, at route: ServeRoute, _ urgency: Urgency, _ responder: HTTPResponder,
+    from hit: QueueCache.Hit? = nil, leave: @escaping @Sendable () -> Void
+  ) {
+    Task(priority: urgency.priority) {
       let response: HTTPResponse
-      do { response = try await answer(request, at: route) } catch { response = Problem(error).response(to: request) }
-      ticket.leave()
+      do { response = try await answer(request, at: route, from: hit) } catch {
+        response = Problem(error).response(to: request)
+      }
+      leave()
       if let callers { oversight.noteRefusal(in: response, to: request, of: callers.statedName(of: request)) }
       respond(response, to: request, by: responder)
     }
@@ -187,7 +217,7 @@ package final class FHIRServer: Sendable {
     responder.respond(response)
   }
 
-  private func answer(_ request: HTTPRequest, at route: ServeRoute) async throws -> HTTPResponse {
+  private func answer(_ request: HTTPRequest, at route: ServeRoute, from hit: QueueCache.Hit?) async throws -> HTTPResponse {
     guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
     if path.last == "" { path.removeLast() }
     // Probes come by whatever address the machine has, and their answers hold nothing of patients.
@@ -200,7 +230,7 @@ package final class FHIRServer: Sendable {
       if let problem = restores.problem { throw problem }
       return Call(
         request: request, pass: try callers?.admit(request), base: base, cluster: cluster,
-        timeout: settings.timeout, oversight: oversight)
+        timeout: settings.timeout, oversight: oversight, queues: queues, scheduler: scheduler)
     }
     if let preflight = settings.otherServers.preflight(request) { return preflight }
     let admit: @Sendable () throws -> Pass? = { [callers] in try callers?.admit(request) }
@@ -215,20 +245,22 @@ package final class FHIRServer: Sendable {
     case .boardCall: return .json(try await Board.details(call()))
     case .boardEvents: return try board.events(call(), admit: admit)
     case .feed: return try await board.feed(call(), admit: admit)
-    case .fhir: return try await answer(fhir: Array(path.dropFirst(2)), request, base: base, call)
+    case .fhir: return try await answer(fhir: Array(path.dropFirst(2)), request, base: base, from: hit, call)
     case .liveness, .readiness, .metrics, .unknown: break
     }
     throw Problem.notFound("FHIR is at /fhir/R4, and the board at /board")
   }
 
-  private func answer(fhir path: [String], _ request: HTTPRequest, base: String, _ call: () throws -> Call) async throws
+  private func answer(fhir path: [String], _ request: HTTPRequest, base: String, from hit: QueueCache.Hit?, _ call: () throws -> Call) async throws
     -> HTTPResponse
   {
     let isGet = request.method == .get || request.method == .head
     let presentation = try Presentation(request)
     var response: HTTPResponse
     do {
-      if isGet, let description = try Capabilities.answer(path, to: request, base: base) {
+      if let hit, let cached = try await call().answer(from: hit) {
+        response = cached
+      } else if isGet, let description = try Capabilities.answer(path, to: request, base: base) {
         response = description
       } else {
         response = try await call().answer(path)
@@ -277,7 +309,10 @@ package final class FHIRServer: Sendable {
     for (status, count) in answersByStatus.withLock({ $0 }).sorted(by: <) {
       text.sample(["status": "\(status)"], count)
     }
-    text.single("serve_requests_under_way", .gauge, "Requests waiting for the cluster.", admission.load.requests)
+    let underWay = operations.load.requests + writes.load.requests + scheduler.readCount
+    text.single("serve_requests_under_way", .gauge, "Requests waiting for the cluster.", underWay)
+    text.single("serve_reads_shed_total", .counter, "Reads refused because of overload.", scheduler.shedCount)
+    text.single("serve_queue_cache_hits_total", .counter, "Polls that found their queue unchanged.", queues.hitCount)
     text.single("serve_boards_open", .gauge, "Boards receiving events.", board.viewerCount)
     text.single("serve_accesses_waiting", .gauge, "Unwritten access log records.", oversight.log.waitingCount)
     text.single("serve_accesses_failing", .gauge, "1 while access log writes fail.", oversight.log.isFailing ? 1 : 0)

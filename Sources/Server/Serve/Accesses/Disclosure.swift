@@ -38,7 +38,22 @@ struct Disclosure: Sendable {
   ///
   /// - Parameter store: it has the server's own rights, and is as fresh as the answer.
   func apply(to answer: JSONValue, of call: Call, in store: GuardedStore) async throws -> JSONValue {
-    guard let oversight = call.oversight else { return answer }
+    answer.masking(try await withheld(from: call, in: store, isSearch: answer.isSearchResult))
+  }
+
+  /// Forgets what nobody who works on a queue is checked or logged for.
+  mutating func removeWork(of call: Call, in store: GuardedStore) async throws {
+    let work = try await work(of: call, in: store)
+    shown.removeAll { work.contains($0.name.reference) }
+  }
+
+  /// The same as ``apply(to:of:in:)``, but it only names the entries to mask.
+  func withheld(from call: Call, in store: GuardedStore, isSearch: Bool) async throws -> [String: Restriction] {
+    guard let oversight = call.oversight else { return [:] }
+    if let list, shown.isEmpty, asked == nil, narrowed.isEmpty {
+      await oversight.record([try call.access(to: .everybody(list.nation), shown: list.name)])
+      return [:]
+    }
     let work = try await work(of: call, in: store)
     let personal = shown.filter { list?.isQueue != true || !work.contains($0.name.reference) }
     var items = await zip(personal, store.subjects(of: personal, timeout: call.timeout)).map { version, subjects in
@@ -58,15 +73,13 @@ struct Disclosure: Sendable {
       items[index].restriction = strictest
     }
 
-    let isSearch = answer["type"] == "searchset" && answer["id"] == nil
     let ofWhole = isSearch ? clearance.restriction(of: narrowed) : strictest
     if list == nil, call.breakGlass == nil { clearance.noteRefusal(Restriction([ofWhole, strictest])) }
     if let refusal = clearance.refusal(ofWhole) { throw refusal }
     await oversight.record(
       try accesses(for: items.filter { clearance.refusal($0.restriction) == nil }, clearance, call))
     let withheld = items.filter { clearance.refusal($0.restriction) != nil }
-    return answer.masking(
-      Dictionary(withheld.map { ($0.version.name.reference, $0.restriction) }) { first, _ in first })
+    return Dictionary(withheld.map { ($0.version.name.reference, $0.restriction) }) { first, _ in first }
   }
 
   // MARK: Work in hand

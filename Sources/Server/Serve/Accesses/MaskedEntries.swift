@@ -4,6 +4,9 @@ import QuartetFHIR
 import QuartetJSON
 
 extension JSONValue {
+  /// A stored Bundle has an id.
+  var isSearchResult: Bool { self["type"] == "searchset" && self["id"] == nil }
+
   func masked(for restriction: Restriction) -> JSONValue {
     let label: JSONValue =
       restriction.isRestricted

@@ -14,6 +14,8 @@ final class Ledger: Sendable {
   struct Facts {
     /// Every read of a keyspace is as of the revision of its first.
     var pins: [String: Revision] = [:]
+    /// The terms of the leaders that answered.
+    var terms: Set<UInt64> = []
     var refusal: Problem?
     var failure: Problem?
     /// The keyspaces that were found to have no leader in reach.
@@ -90,6 +92,7 @@ struct GuardedKeyspace: ChangeSource {
     }
     let isAtPin = ledger.facts.withLock { facts in
       facts.reads.append((name, query))
+      facts.terms.insert(reply.origin.term)
       facts.clusterTime = reply.origin.clusterTime ?? facts.clusterTime
       facts.pins[name] = facts.pins[name] ?? reply.revision
       return pin != nil || facts.pins[name] == reply.revision

@@ -61,6 +61,11 @@ struct Page: Sendable {
   /// One row beyond the page tells whether the list goes on.
   var rowsNeeded: Int { (isCounted ? Self.rowsMax : min(offset + count, Self.rowsMax)) + 1 }
 
+  /// Returns the value of `_page` for the page after this one.
+  func nextPosition(at pins: [String: Revision]) -> String {
+    (["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }).joined(separator: ".")
+  }
+
   func cut<List: Collection>(_ list: List) -> List.SubSequence { list.dropFirst(offset).prefix(count) }
 
   /// Passes over parameters. The link `self` then tells the caller which ones were used.
@@ -72,8 +77,7 @@ struct Page: Sendable {
 
   func bundle(_ type: String, _ entries: [JSONValue], found: Int, isWhole: Bool, by reader: Reader) -> Reader.Answer {
     let pins = reader.ledger.facts.withLock { $0.pins }
-    let place = ["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }
-    let next: QueryItem? = offset + count < found ? ("_page", place.joined(separator: ".")) : nil
+    let next: QueryItem? = offset + count < found ? ("_page", nextPosition(at: pins)) : nil
     return bundle(type, entries, total: isWhole ? found : nil, next: next, by: reader)
   }
 

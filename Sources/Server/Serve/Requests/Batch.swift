@@ -72,7 +72,13 @@ struct Batch: Sendable {
       let own = Call(
         request: request, pass: call.pass, base: call.base, cluster: call.cluster, timeout: call.timeout,
         oversight: call.oversight)
-      var response = try await own.answer(path)
+      var response: HTTPResponse
+      if let scheduler = call.scheduler, case let urgency = Urgency(request, below: path), urgency.isRead {
+        let lane = ReadLane(of: request, urgency, by: call.pass?.caller.principal)
+        response = try await scheduler.run(in: lane) { try await own.answer(path) }
+      } else {
+        response = try await own.answer(path)
+      }
       presentation.apply(to: &response)
       return response
     } catch {

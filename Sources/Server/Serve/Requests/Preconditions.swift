@@ -5,11 +5,19 @@ enum EntityTags: Hashable, Sendable {
   case any
   case versions([UInt64])
 
-  /// Returns nil without the header. Some clients leave out the quotes, and Apache appends `-gzip` to a tag.
+  /// Some clients leave out the quotes, and Apache appends `-gzip` to a tag.
+  fileprivate static func bare(_ header: String, in headers: HTTPHeaders) -> [String] {
+    headers.tokens(of: header).map { token in
+      let tag = String(decoding: token.utf8.dropFirst(token.hasPrefix("w/") ? 2 : 0).filter { $0 != UInt8(ascii: "\"") }, as: UTF8.self)
+      return tag.hasSuffix("-gzip") ? String(tag.dropLast(5)) : tag
+    }
+  }
+
+  /// Returns nil without the header.
   init?(_ header: String, of request: HTTPRequest) throws(Problem) {
-    let tags = request.headers.tokens(of: header).map { $0.trimmingPrefix("w/").filter { $0 != "\"" } }
+    let tags = Self.bare(header, in: request.headers)
     guard !tags.isEmpty else { return nil }
-    let versions = tags.compactMap { UInt64($0.replacing("-gzip", with: "")) }.filter { $0 > 0 }
+    let versions = tags.compactMap { UInt64($0) }.filter { $0 > 0 }
     guard tags == ["*"] || versions.count == tags.count else {
       throw .badRequest("'\(header)' takes versions, as W/\"3\", or *")
     }
@@ -25,11 +33,12 @@ enum EntityTags: Hashable, Sendable {
 }
 
 extension Call {
-  /// Whether the caller has this answer to a read already. Two versions may be stored in one second, so only a tag tells.
-  func isUnmodified(_ response: HTTPResponse) -> Bool {
-    guard let known = try? EntityTags("if-none-match", of: request), let tag = response.headers["etag"],
-      let version = UInt64(tag.filter(\.isNumber))
-    else { return false }
-    return known.match(version)
+  /// Returns 304 if the caller has this answer already. Two versions may be stored in one second, so only a tag tells.
+  func unlessKnown(_ response: HTTPResponse) -> HTTPResponse {
+    let known = EntityTags.bare("if-none-match", in: request.headers)
+    guard !known.isEmpty, let tag = EntityTags.bare("etag", in: response.headers).first,
+      known == ["*"] || known.contains(tag)
+    else { return response }
+    return HTTPResponse(.notModified, headers: response.headers)
   }
 }

@@ -1,0 +1,90 @@
+import QuartetBase
+
+/// Decides which reads run, wait or are shed. Few run at once, so that they leave the server and the nodes time for
+/// operations. The others wait briefly, so that a burst is served.
+struct FairQueue<Job> {
+  struct Decisions {
+    var started: [Job] = []
+    var shed: [Job] = []
+  }
+
+  private struct Waiting {
+    let job: Job
+    let bytes: Int
+    let since: Moment
+  }
+
+  static var waitingMax: Int { 256 }
+  static var waitingBytesMax: Int { 4 << 20 }
+
+  private var running: [ReadLane: Int] = [:]
+  private var runningByPool: [ReadLane.Pool: Int] = [:]
+  private var waiting: [ReadLane: [Waiting]] = [:]
+  private var waitingBytes: Int = 0
+  private var waitingCount: Int = 0
+
+  var readCount: Int { runningByPool.values.reduce(waitingCount, +) }
+
+  mutating func add(_ job: Job, to lane: ReadLane, bytes: Int, at now: Moment) -> Decisions {
+    guard !hasPlace(lane) else {
+      count(1, in: lane)
+      return Decisions(started: [job])
+    }
+    waiting[lane, default: []].append(Waiting(job: job, bytes: bytes, since: now))
+    waitingCount += 1
+    waitingBytes += bytes
+    var shed: [Job] = removeOverdue(at: now)
+    while waitingCount > Self.waitingMax || waitingBytes > Self.waitingBytesMax,
+      let heaviest = waiting.keys.max(by: { rank(of: $0) < rank(of: $1) })
+    {
+      shed.append(removeFirst(of: heaviest))
+    }
+    return Decisions(shed: shed)
+  }
+
+  /// Gives the place of a finished read to the lightest caller that may have it.
+  mutating func finish(in lane: ReadLane, at now: Moment) -> Decisions {
+    count(-1, in: lane)
+    let shed: [Job] = removeOverdue(at: now)
+    func turn(_ lane: ReadLane) -> (Int, Moment) { (running[lane] ?? 0, waiting[lane]?.first?.since ?? now) }
+    guard let next = waiting.keys.filter(hasPlace).min(by: { turn($0) < turn($1) }) else {
+      return Decisions(shed: shed)
+    }
+    count(1, in: next)
+    return Decisions(started: [removeFirst(of: next)], shed: shed)
+  }
+
+  /// One caller gets half of the places at most.
+  private func hasPlace(_ lane: ReadLane) -> Bool {
+    runningByPool[lane.pool] ?? 0 < lane.pool.places && running[lane] ?? 0 < lane.pool.places / 2
+  }
+
+  /// The lane with the highest rank is shed first.
+  private func rank(of lane: ReadLane) -> (Int, Int) {
+    (lane.pool.isUrgent ? 0 : 1, (running[lane] ?? 0) + (waiting[lane]?.count ?? 0))
+  }
+
+  private mutating func count(_ change: Int, in lane: ReadLane) {
+    let count: Int = (running[lane] ?? 0) + change
+    running[lane] = count == 0 ? nil : count
+    runningByPool[lane.pool, default: 0] += change
+  }
+
+  private mutating func removeOverdue(at now: Moment) -> [Job] {
+    var overdue: [Job] = []
+    for lane in Array(waiting.keys) {
+      while let first = waiting[lane]?.first, now - first.since > lane.pool.waitMax {
+        overdue.append(removeFirst(of: lane))
+      }
+    }
+    return overdue
+  }
+
+  private mutating func removeFirst(of lane: ReadLane) -> Job {
+    guard let first = waiting[lane]?.removeFirst() else { preconditionFailure("an empty lane was kept") }
+    if waiting[lane]?.isEmpty == true { waiting[lane] = nil }
+    waitingCount -= 1
+    waitingBytes -= first.bytes
+    return first.job
+  }
+}

@@ -1,0 +1,39 @@
+import QuartetBase
+import QuartetNetwork
+import Synchronization
+
+/// Carries out the decisions of a ``FairQueue``.
+final class ReadScheduler: Sendable {
+  /// It gets false if the read is shed. Otherwise its owner calls ``finish(in:)`` later.
+  typealias Job = @Sendable (_ mayRun: Bool) -> Void
+
+  static let refusal: Problem = .overloaded("this server has too many reads: retry later, or at another server")
+
+  private let queue: Mutex<FairQueue<Job>> = Mutex(FairQueue())
+  private let shed: Atomic<Int> = Atomic(0)
+
+  var readCount: Int { queue.withLock { $0.readCount } }
+  var shedCount: Int { shed.load(ordering: .relaxed) }
+
+  func schedule(in lane: ReadLane, bytes: Int, _ job: @escaping Job) {
+    carryOut(queue.withLock { $0.add(job, to: lane, bytes: bytes, at: Clock.now()) })
+  }
+
+  func finish(in lane: ReadLane) { carryOut(queue.withLock { $0.finish(in: lane, at: Clock.now()) }) }
+
+  /// Runs a read when its turn has come.
+  func run<Value>(in lane: ReadLane, _ read: () async throws -> Value) async throws -> Value {
+    let mayRun: Bool = await withCheckedContinuation { waiter in
+      schedule(in: lane, bytes: 0) { waiter.resume(returning: $0) }
+    }
+    guard mayRun else { throw Self.refusal }
+    defer { finish(in: lane) }
+    return try await read()
+  }
+
+  private func carryOut(_ decisions: FairQueue<Job>.Decisions) {
+    shed.add(decisions.shed.count, ordering: .relaxed)
+    for job in decisions.shed { job(false) }
+    for job in decisions.started { job(true) }
+  }
+}

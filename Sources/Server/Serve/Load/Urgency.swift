@@ -1,0 +1,53 @@
+import QuartetEncounters
+import QuartetHTTP
+
+/// How much a request matters when the server cannot answer all. The least urgent comes first.
+enum Urgency: Comparable, Sendable {
+  case read
+  /// Queues, calls and allergies.
+  case urgentRead
+  /// Plain writes and batches. The reads in a batch take their turns one by one.
+  case write
+  case operation
+
+  private static let partsOfCall: Set<String> = [R4.Encounter.type, R4.ServiceRequest.type, R4.Location.type]
+
+  init(_ request: HTTPRequest, at route: ServeRoute) {
+    switch route {
+    case .fhir: self.init(request, below: (request.pathSegments ?? []).dropFirst(2).filter { !$0.isEmpty })
+    case .liveness, .readiness, .metrics: self = .operation
+    case .boardFile, .boardServers, .boardCluster, .boardQueues, .boardCall, .boardEvents, .feed: self = .urgentRead
+    case .redirect, .unknown: self = .read
+    }
+  }
+
+  /// - Parameter path: what follows `/fhir/R4`.
+  init(_ request: HTTPRequest, below path: [String]) {
+    let route: FHIRRoute = FHIRRoute(path)
+    guard request.method == .get || request.method == .head || [.searchByForm, .match, .everything].contains(route)
+    else {
+      self = route == .operation ? .operation : .write
+      return
+    }
+    let type: String = (route == .compartment ? path.last : path.first) ?? ""
+    let isUrgent: Bool =
+      switch route {
+      case .history, .version: false
+      case _ where type == R4.Task.type || type == R4.AllergyIntolerance.type: true
+      case .resource, .everything: Self.partsOfCall.contains(type)
+      default: type == R4.Encounter.type && request.queryItems?.contains { $0.name == "open-at" } == true
+      }
+    self = isUrgent ? .urgentRead : .read
+  }
+
+  var isRead: Bool { self <= .urgentRead }
+
+  /// Each priority has its own threads, so an operation never waits behind a long search.
+  var priority: TaskPriority {
+    switch self {
+    case .read, .write: .low
+    case .urgentRead: .medium
+    case .operation: .high
+    }
+  }
+}

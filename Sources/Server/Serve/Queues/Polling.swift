@@ -1,0 +1,54 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetHTTP
+import QuartetJSON
+import Synchronization
+
+/// Answers queue searches, which desks repeat all day.
+extension Call {
+  /// Returns nil if the cached answer is not for this caller, who then gets the ordinary search or its refusal.
+  func answer(from hit: QueueCache.Hit) async -> HTTPResponse? {
+    guard sharesQueues(of: hit.queue.nation), pass?.refusal(of: hit.queue.reads) == nil,
+      UInt32(request.headers["x-max-age-ms"] ?? "0") != nil,
+      let withheld = try? await hit.queue.disclosure.withheld(from: self, in: cluster, isSearch: true)
+    else { return nil }
+    let whole: HTTPResponse = hit.queue.response(at: hit.revision)
+    guard !withheld.isEmpty else { return unlessKnown(whole) }
+    guard let json = try? JSONValue(parsing: whole.body, limits: Presentation.answerLimits) else { return nil }
+    return unlessKnown(tagged(Reader.Answer(json: json.masking(withheld))))
+  }
+
+  /// Returns the response to a queue search that was read from the cluster, and keeps the queue for the next poll.
+  func answer(queue answer: Reader.Answer, _ page: Page, _ ledger: Ledger, withheld: [String: Restriction]) async throws
+    -> HTTPResponse
+  {
+    let whole: HTTPResponse = tagged(answer)
+    var facts: Ledger.Facts = ledger.facts.withLock { $0 }
+    if let queues, let name = CachedQueue.Name(request), page.pins.isEmpty, !page.seeksSilent,
+      let nation = facts.disclosure.list?.nation, sharesQueues(of: nation)
+    {
+      try await facts.disclosure.removeWork(of: self, in: cluster)
+      if let queue = CachedQueue(answer, whole, page, facts) { queues.insert(queue, as: name) }
+    }
+    return unlessKnown(withheld.isEmpty ? whole : tagged(Reader.Answer(json: answer.json.masking(withheld))))
+  }
+
+  /// The guard shows open tasks to all who work on them. For an auditor it checks each task, which the cache cannot.
+  private func sharesQueues(of nation: Nation) -> Bool {
+    !isGuarded || pass?.works(on: R4.Task.type, in: nation) != false
+  }
+
+  /// The tag leaves out addresses, so that all servers agree. It is keyed, because proxies log it.
+  private func tagged(_ answer: Reader.Answer) -> HTTPResponse {
+    let resources: [JSONValue] = answer.json.elements("entry").compactMap { $0["resource"] }
+    let content: JSONValue = [.array(resources), answer.json["total"] ?? false, .bool(answer.json.hasNextPage)]
+    let digest: Digest = cluster.secrets.digest(of: content.serialized())
+    var response: HTTPResponse = answer.response
+    response.headers.set("etag", "W/\"\(Identifier(high: digest.word0, low: digest.word1).hex)\"")
+    return response
+  }
+}
+
+extension JSONValue {
+  var hasNextPage: Bool { elements("link").contains { $0["relation"] == "next" } }
+}

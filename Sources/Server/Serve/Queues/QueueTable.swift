@@ -1,0 +1,64 @@
+import QuartetBase
+import QuartetClient
+import QuartetModel
+import QuartetWire
+
+/// The cached queues of one nation, and how far the keyspace's changes have been applied to them.
+struct QueueTable {
+  private static let queuesMax: Int = 2_048
+  private static let bytesMax: Int = 16 << 20
+
+  private(set) var queues: [CachedQueue.Name: CachedQueue] = [:]
+  private var dependents: [Key: Set<CachedQueue.Name>] = [:]
+  private var bytes: Int = 0
+  /// Revisions can be compared only within one history, and a term belongs to one.
+  private var term: UInt64 = 0
+  /// Every queue holds at least at this revision, or was read after it.
+  private var checked: Revision = .zero
+  /// The oldest revision of a queue that was added since the last check began, and that this check may not cover.
+  private var added: Revision = Revision(.max)
+
+  mutating func insert(_ queue: CachedQueue, as name: CachedQueue.Name) {
+    let size: Int = queue.size + name.size
+    guard size <= Self.bytesMax / 8 else { return }
+    if queue.term != term { self = QueueTable() }
+    remove(name)
+    while queues.count >= Self.queuesMax || bytes + size > Self.bytesMax, let evicted = queues.keys.randomElement() {
+      remove(evicted)
+    }
+    checked = queues.isEmpty ? queue.revision : min(checked, queue.revision)
+    added = min(added, queue.revision)
+    term = queue.term
+    queues[name] = queue
+    bytes += size
+    for key in queue.dependencies { dependents[key, default: []].insert(name) }
+  }
+
+  /// Returns the revision after which the changes are needed.
+  mutating func beginCheck() -> Revision {
+    added = Revision(.max)
+    return checked
+  }
+
+  /// Drops the queues that have changed. Those that stay, and were there when the check began, hold at its revision.
+  mutating func endCheck(_ reply: ChangeReply) {
+    guard reply.origin.term == term, !reply.page.more, reply.page.through <= reply.origin.revision else {
+      return self = QueueTable()
+    }
+    for row in reply.page.rows {
+      for name in dependents[CachedQueue.dependency(of: row.key)] ?? [] {
+        if let queue = queues[name], queue.revision < row.revision { remove(name) }
+      }
+    }
+    checked = min(reply.page.through, added)
+  }
+
+  private mutating func remove(_ name: CachedQueue.Name) {
+    guard let queue = queues.removeValue(forKey: name) else { return }
+    bytes -= queue.size + name.size
+    for key in queue.dependencies {
+      dependents[key]?.remove(name)
+      if dependents[key]?.isEmpty == true { dependents[key] = nil }
+    }
+  }
+}
