@@ -96,7 +96,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       // The import's own advice names its flags.
       let (code, reason): (EncounterError.Code, String) =
         switch issue.code {
-        case "unknownRecord": (.notFound, "its patient or encounter, or the target of a condition, is not stored")
+        case "unknownRecord": (.notFound, "the patient, the encounter or the target of a condition is unknown")
         case "ambiguous": (.invalid, "a reference matches several resources: name one by its fullUrl or id")
         case "anothersRecord", "anotherPerson": (.anothersRecord, issue.reason)
         default: (.invalid, issue.reason)

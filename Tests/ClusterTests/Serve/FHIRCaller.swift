@@ -21,12 +21,19 @@ struct FHIRCaller: Sendable {
   var handler: (@Sendable (HTTPRequest) async -> HTTPResponse)?
 
   /// Returns a caller that has one role alone, and calls a server's routes in this process.
-  static func with(role: String, on store: GuardedStore, oversight: Oversight? = nil) throws -> FHIRCaller {
-    let caller = Caller(try #require(Principal("a/service/desk")))
-    let pass = Pass(caller: caller, rules: AccessRules(grants: ["a/service/desk": [role]]))
+  static func with(
+    role: String, named name: String = "desk", on store: GuardedStore, oversight: Oversight? = nil,
+    queues: QueueCache? = nil
+  ) throws -> FHIRCaller {
+    let caller = Caller(try #require(Principal("a/service/\(name)")))
+    let pass = Pass(caller: caller, rules: AccessRules(grants: ["a/service/\(name)": [role]]))
     return FHIRCaller(address: "") { request in
       let call = Call(
-        request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600), oversight: oversight)
+        request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600), oversight: oversight, queues: queues)
+      if let queues, let poll = CachedQueue.Name(request) {
+        let hit = await withCheckedContinuation { waiter in queues.confirm(poll) { waiter.resume(returning: $0) } }
+        if let hit, let cached = await call.answer(from: hit) { return cached }
+      }
       do { return try await call.answer(Array((request.pathSegments ?? []).dropFirst(2).filter { !$0.isEmpty })) } catch
       {
         return Problem(error).response(to: request)

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetIdentifiers
 import QuartetJSON
 
 /// What ``ReceiveResources`` requires of each resource.
@@ -54,6 +55,7 @@ extension DecisionView {
       return old.number == nil || old.number == new.number || old.json["identifier"] == new.json["identifier"]
     }
     guard new.record != nil else { return false }
+    if new.record == old.record { return true }
     do {
       _ = try patient(stated: new.json, in: resource, is: old.json, at: "subject")
       return true
@@ -84,7 +86,15 @@ extension DecisionView {
     if let encounter = body.encounterReferred, !body.isEnteredInError {
       own = try self.subject(of: encounter, gaining: type) ?? own
     }
-    if let own, let subject { _ = try patient(stated: subject.json, in: body, is: own, at: "\(type).subject") }
+    if let own, var stated = subject?.json {
+      // An invalid national number is nobody's, so it contradicts no record. The caller is warned of it.
+      if subject?.record != nil, let identifier = stated["identifier"], PatientNumber(identifier: identifier) == nil,
+        PatientNumber.Scheme(system: identifier["system"]?.string ?? "") != nil
+      {
+        stated.setMember("identifier", to: nil)
+      }
+      _ = try patient(stated: stated, in: body, is: own, at: "\(type).subject")
+    }
     if let encounter = R4.Encounter(json: body) { try check(received: encounter, staged) }
   }
 

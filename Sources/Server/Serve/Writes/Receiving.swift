@@ -87,6 +87,12 @@ extension Writer {
     entry.fullURL = write.fullURL
     entry.replaces = write.isPut
     entry.isConditionalCreate = !write.isPut && !write.condition.isEmpty
+    if case .identifier(let system?, let value) = SaveResources.Condition(write.condition),
+      let scheme = PatientNumber.Scheme(system: system), (try? PatientNumber(value, as: scheme)) == nil,
+      entry.isConditionalCreate, R4.Patient(json: json)?.numbers.isEmpty == false
+    {
+      return (entry, doubts + ["the condition's number is invalid, so the patient's own number was looked up"])
+    }
     entry.name = try name(of: write)
     return (entry, doubts)
   }

@@ -1,0 +1,75 @@
+import QuartetBase
+import QuartetHTTP
+import QuartetNetwork
+import Testing
+
+@testable import QuartetServe
+
+@Suite("Load shedding")
+struct LoadSheddingTests {
+  private let now = Clock.now()
+
+  private func request(_ line: String) -> HTTPRequest {
+    let words = line.split { $0 == " " || $0 == "?" }.map(String.init)
+    return HTTPRequest(method: HTTPMethod(words[0]), path: "/fhir/R4/" + words[1], query: words.dropFirst(2).first)
+  }
+
+  private func lane(_ caller: String, _ path: String) -> ReadLane {
+    let request = request("GET \(path)")
+    return ReadLane(of: request, Urgency(request, at: .fhir), by: Principal("a/service/\(caller)"))
+  }
+
+  /// Returns the reads that were shed.
+  @discardableResult
+  private func add(_ count: Int, _ lane: ReadLane, to queue: inout FairQueue<ReadLane>) -> [ReadLane] {
+    (0..<count).flatMap { _ in queue.add(lane, to: lane, bytes: 0, at: now).shed }
+  }
+
+  @Test("Queues, open calls and allergies are urgent, and a read that is POSTed is still a read")
+  func urgency() {
+    let expected: [Urgency: [String]] = [
+      .operation: ["POST Task/1/$claimTask", "POST Encounter/$takeCall"],
+      .write: ["POST Observation", "PUT Patient/1", "POST /"],
+      .urgentRead: [
+        "GET Task?dispatch-queue=x", "GET Encounter?open-at=x", "GET Encounter/1/$everything",
+        "GET Patient/1/AllergyIntolerance", "POST AllergyIntolerance/_search",
+      ],
+      .read: ["GET Encounter?patient=1", "POST Patient/1/$everything", "POST Patient/$match", "GET Task/1/_history"],
+    ]
+    for (urgency, lines) in expected {
+      for line in lines { #expect(Urgency(request(line), at: .fhir) == urgency, "\(line)") }
+    }
+  }
+
+  @Test("A flood leaves places to other callers, to urgent reads and to other nations")
+  func places() {
+    var queue = FairQueue<ReadLane>()
+    for path in ["Patient/1", "Task?dispatch-queue=england/RX6"] { add(1_000, lane("heavy", path), to: &queue) }
+    for other in [lane("light", "Patient/1"), lane("heavy", "Task/1"), lane("heavy", "Task?dispatch-queue=wales/RT4")] {
+      #expect(queue.add(other, to: other, bytes: 0, at: now).started == [other])
+    }
+    #expect(queue.readCount == 16 + 32 + 256 + 3)
+  }
+
+  @Test("The heaviest caller's reads are shed first and urgent ones last, and a free place goes to the lightest")
+  func order() {
+    var queue = FairQueue<ReadLane>()
+    let (heavy, busy, light) = (lane("heavy", "Patient/1"), lane("busy", "Patient/1"), lane("light", "Patient/1"))
+    #expect((add(200, heavy, to: &queue) + add(30, busy, to: &queue) + add(2, light, to: &queue)).isEmpty)
+    #expect(queue.finish(in: heavy, at: now).started == [light])
+    let polls = lane("heavy", "Task/1")
+    let shed = add(300, polls, to: &queue)
+    #expect(Set(shed.prefix(150)) == [heavy])
+    #expect(Array(shed.suffix(13)) == [light] + Array(repeating: polls, count: 12))
+  }
+
+  @Test("Waiting is bounded in time and in bytes")
+  func bounds() {
+    var queue = FairQueue<ReadLane>()
+    let reads = lane("desk", "Patient/1")
+    add(20, reads, to: &queue)
+    let late = queue.finish(in: reads, at: now + .seconds(2))
+    #expect(late.shed.count == 4 && late.started.isEmpty)
+    #expect((0..<6).flatMap { _ in queue.add(reads, to: reads, bytes: 1 << 20, at: now).shed }.count == 1)
+  }
+}

@@ -1,0 +1,141 @@
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+import QuartetTestSupport
+import QuartetTesting
+import QuartetWire
+import Testing
+
+@testable import QuartetEncounters
+@testable import QuartetServe
+
+@Suite("Polled queues")
+struct QueueCacheTests {
+  private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
+  private let store: GuardedStore
+  private let oversight: Oversight
+  private let cache: QueueCache
+  private let queue = "Task?dispatch-queue=england/RX6"
+
+  init() {
+    store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
+    oversight = Oversight(store, guardsRestricted: true)
+    cache = QueueCache { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }
+  }
+
+  private func caller(_ role: String = "records", isCached: Bool = true) throws -> FHIRCaller {
+    try .with(role: role, named: role, on: store, oversight: oversight, queues: isCached ? cache : nil)
+  }
+
+  private func task(for patient: String) async throws -> String {
+    let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
+    let call = try await caller().does("Encounter/$openEncounter", opening).reference("encounter")
+    return try await caller().does("\(call)/$requestAmbulance", Sample.ambulance("C2")).reference("task")
+  }
+
+  @Test("An unchanged queue costs one call, and each change of a task or of what it includes shows at once")
+  func changes() async throws {
+    let (desk, path) = (try caller(), queue + "&_include=Task:location")
+    var tag = "none"
+    func expectChange(at place: SourceLocation = #_sourceLocation) async throws {
+      let answer = try await desk.send("GET", path, nil, "if-none-match: \(tag)")
+      let uncached = try await caller(isCached: false).send("GET", path)
+      #expect(answer.status == 200 && answer.body == uncached.body, sourceLocation: place)
+      tag = try #require(uncached.headers["etag"])
+      _ = try await desk.open()
+      let (calls, hits) = (keyspaces[0].callCount, cache.hitCount)
+      let again = try await desk.send("GET", path, nil, "if-none-match: W/\"other\", \(tag)")
+      #expect(again.status == 304 && again.body.isEmpty && again.headers["etag"] == tag, sourceLocation: place)
+      #expect(keyspaces[0].callCount - calls <= 1 && cache.hitCount == hits + 1, sourceLocation: place)
+    }
+    try await expectChange()
+    let task = try await desk.requestAmbulance()
+    try await expectChange()
+    try await desk.does("\(task)/$claimTask", ["holder": "desk 1"])
+    try await expectChange()
+    // This leaves the task and its row in the queue as they are.
+    let place = try #require(try await desk.find(path).first { $0.hasPrefix("Location") })
+    let moved = try await desk.get(place).with("description", "by the gate")
+    _ = try await store.store(of: .england).put(Key("r/\(place)"), moved.serialized())
+    try await expectChange()
+    try await desk.does("\(task)/$standDown", ["reason": "not needed"])
+    try await expectChange()
+  }
+
+  @Test("Roles, the guard and the access log apply to each caller of a cached queue")
+  func callers() async throws {
+    let person = try Sample.patient("9434765919")
+    let patient = try await caller().create(person.with("identifier", nil))
+    _ = try await task(for: patient)
+    let path = queue + "&_include=Task:patient"
+    let open = try await caller().send("GET", path)
+    let known = "if-none-match: \(open.headers["etag"] ?? "")"
+    #expect(try await caller("dispatch").send("GET", path, nil, known).status == 304)
+    #expect(try await caller("booking").send("GET", path, nil, known).status == 403)
+    try await oversight.log.flush(timeout: .seconds(60))
+    for name in [String(patient.dropFirst(8)), "everybody"] {
+      let reads = try await store.accesses(to: #require(ResourceID(name))).filter(\.isRead)
+      #expect(Set(reads.map(\.agent.software)) == ["a/service/records", "a/service/dispatch"])
+    }
+    // Another record of the person restricts this one, although no resource of the answer changes.
+    _ = try await caller().create(person.with("meta", ["security": [["code": "R"]]]))
+    let masked = try await caller("dispatch").send("GET", path, nil, known)
+    #expect(masked.status == 200 && !masked.text.contains("Okafor") && cache.hitCount == 3)
+    let tag = "if-none-match: \(masked.headers["etag"] ?? "")"
+    #expect(try await caller("dispatch").send("GET", path, nil, tag).status == 304)
+    #expect(try await caller("dispatch").send("GET", path, nil, tag, "x-break-glass: care").text.contains("Okafor"))
+    #expect(try await caller().send("GET", queue).text.contains("RX6\""))
+    #expect(try await caller("auditor").send("GET", queue).text.contains("\"suppressed\""))
+  }
+
+  @Test("The next page of a cached one is as of the poll")
+  func pages() async throws {
+    let (desk, path) = (try caller(), queue + "&_count=1")
+    for _ in 0..<2 { _ = try await desk.requestAmbulance() }
+    let first = try await desk.get(path)
+    _ = try await desk.open()
+    let cached = try await desk.get(path)
+    #expect(cache.hitCount == 1 && cached.nextLink != first.nextLink)
+    #expect(try await cached == caller(isCached: false).get(path))
+  }
+
+  @Test("A queue that cannot be confirmed is not served", arguments: ["silent", "busy", "term"])
+  func unconfirmed(cause: String) async throws {
+    let source = AlteredChanges(keyspace: keyspaces[0], cause: cause)
+    let cache = QueueCache { _ in source }
+    let desk = try FHIRCaller.with(role: "records", on: store, queues: cache)
+    #expect(try await desk.find(queue).isEmpty)
+    let task = try await desk.requestAmbulance()
+    #expect(try await desk.find(queue) == [task])
+  }
+}
+
+/// Reports no changes, in an answer that must not be trusted.
+private struct AlteredChanges: ChangeSource {
+  let keyspace: MemoryKeyspace
+  let cause: String
+  var name: String { keyspace.name }
+
+  func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
+    guard cause != "silent" else { throw QuartetError(code: .unavailable, outcome: .notApplied, message: "no quorum") }
+    var reply = try await keyspace.changes(query, options: options)
+    reply.page.rows = []
+    if cause == "busy" { reply.page.more = true } else { reply.origin.term += 1 }
+    return reply
+  }
+
+  func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
+    try await keyspace.read(query, options: options)
+  }
+
+  func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
+    async throws(QuartetError) -> StaleReply<ReadResult.Value>
+  {
+    try await keyspace.readStale(query, within: bound, options: options)
+  }
+
+  func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    try await keyspace.write(command, options: options)
+  }
+}
