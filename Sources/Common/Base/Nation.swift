@@ -11,6 +11,14 @@ public enum Nation: UInt8, Hashable, Sendable, CaseIterable, CustomStringConvert
     self = nation
   }
 
+  /// Reads a name as people type it, such as `England` or `Northern Ireland`. Keyspace names and stored data are
+  /// case-sensitive, so they need ``init(_:)``.
+  package init?(typed text: String) {
+    func folded(_ name: String) -> String { name.lowercased().filter { !$0.isWhitespace && $0 != "-" && $0 != "_" } }
+    guard let nation = Self.allCases.first(where: { folded($0.description) == folded(text) }) else { return nil }
+    self = nation
+  }
+
   public var description: String {
     switch self {
     case .england: "england"

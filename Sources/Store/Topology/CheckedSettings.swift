@@ -76,7 +76,7 @@ public struct CheckedSettings: Hashable, Sendable {
     }
 
     public func nation(_ key: String) -> Nation {
-      guard let nation = Nation(text(key)) else { preconditionFailure("'\(key)' is no nation") }
+      guard let nation = Nation(typed: text(key)) else { preconditionFailure("'\(key)' is no nation") }
       return nation
     }
 

@@ -16,7 +16,8 @@ public struct HomeRule: Hashable, Sendable {
     let parts = word.lowercased().split(separator: "+", omittingEmptySubsequences: false).map {
       $0.split(whereSeparator: \.isWhitespace).joined(separator: "-")
     }
-    guard let nation = Nation(parts[0]), parts.count == 1 || parts.count == 2 && parts[1] == "node" else { return nil }
+    guard let nation = Nation(typed: parts[0]) else { return nil }
+    guard parts.count == 1 || parts.count == 2 && parts[1] == "node" else { return nil }
     self.init(nation, sparesNode: parts.count == 2)
   }
 

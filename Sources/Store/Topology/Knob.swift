@@ -97,7 +97,7 @@ public struct Knob: Hashable, Sendable {
     case (.text, .text(let text)): return range(!text.isEmpty)
     case (.path, .text(let text)): return range(!text.isEmpty) ?? refusal(ofPath: text)
     case (.nodeName, .text(let text)): return range(NodeID(text) != nil)
-    case (.nation, .text(let text)): return range(Nation(text) != nil)
+    case (.nation, .text(let text)): return range(Nation(typed: text) != nil)
     case (.supplier, .text(let text)): return range(Supplier(text) != nil)
     case (.labels, .text(let text)): return range(Self.labels(text) != nil)
     case (.address(let listening), .text(let text)): return range(Self.isAddress(text, portFrom: listening ? 0 : 1))

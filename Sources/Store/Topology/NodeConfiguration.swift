@@ -141,7 +141,7 @@ public struct NodeConfiguration: Hashable, Sendable {
       maxDrift: raft.optionalDuration("max-drift") ?? raft.duration("election-min") / 6,
       trustsClock: raft.text("reads-confirmed-by") == "lease",
       leadersByNation: raft.text("leader-preference") == "nation",
-      systemLeader: raft.optionalText("system-leader").flatMap { Nation($0) },
+      systemLeader: raft.optionalText("system-leader").flatMap { Nation(typed: $0) },
       leaderPatience: raft.duration("leader-patience"))
     let log = settings["log"]
     self.log = Log(retentionBytes: log.size("retention-bytes"), retentionEntries: log.integer("retention-entries"))
@@ -157,7 +157,7 @@ public struct NodeConfiguration: Hashable, Sendable {
       maxConnections: service.integer("max-connections"), httpHeaderBytesMax: service.size("http-header-max"),
       httpBodyBytesMax: service.size("http-body-max"), httpIdle: service.duration("http-idle"),
       httpRequestMax: service.duration("http-request-max"),
-      etcdKeyspace: service.optionalText("etcd-keyspace").flatMap { Nation($0) })
+      etcdKeyspace: service.optionalText("etcd-keyspace").flatMap { Nation(typed: $0) })
     logLevel = LogLevel(rawValue: settings["diagnostics"].text("log-level")) ?? .info
     let backup = settings["backup"]
     if let directory = backup.optionalText("directory"), let certificate = backup.optionalText("certificate") {

@@ -89,7 +89,7 @@ public struct TopologyFile: Hashable, Sendable {
     }
     cluster = ClusterDescription(nodes: nodes)
     dataDirectory = settings[""].text("data")
-    etcdKeyspace = settings[""].optionalText("etcd-keyspace").flatMap { Nation($0) }
+    etcdKeyspace = settings[""].optionalText("etcd-keyspace").flatMap { Nation(typed: $0) }
     goals = settings[""].optionalText("survives")?.split(separator: ",").compactMap { word in
       let goal = SurvivalGoal(word: String(word))
       switch goal?.dimension {

@@ -17,6 +17,20 @@ import Testing
 
   private func problems(_ text: String) -> String { problems(Array(text.utf8)) }
 
+  @Test("Every setting takes a nation as people type it", arguments: ["Northern Ireland", "NORTHERN_IRELAND"])
+  func nations(name: String) throws {
+    let node = Self.table("a", host: "127.0.0.1").replacing("wales", with: name)
+    let topology = try TopologyFile(parsing: "etcd-keyspace = '\(name)'\nruled-at-home = '\(name)'\n\(node)")
+    #expect(topology.etcdKeyspace == .northernIreland && topology.homeRules == [HomeRule(.northernIreland)])
+    func configuration(_ nation: String) throws -> NodeConfiguration {
+      try NodeConfiguration(
+        parsing: "name = 'a'\nnation = '\(nation)'\nsupplier = 'A'\ndata = '/srv'\n"
+          + "[raft]\nsystem-leader = '\(nation)'\n[service]\netcd-keyspace = '\(nation)'\n")
+    }
+    #expect(try configuration(name) == configuration("northern-ireland"))
+    #expect(throws: SettingsError.self) { try configuration("Ireland") }
+  }
+
   @Test("Every Unicode encoding is read, with and without a byte order mark", arguments: ["", "\u{FEFF}"])
   func encodings(mark: String) throws {
     func both<Unit: FixedWidthInteger>(_ units: [Unit]) -> [[UInt8]] {
