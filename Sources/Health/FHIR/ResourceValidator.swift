@@ -3,8 +3,8 @@ import QuartetIdentifiers
 public import QuartetJSON
 
 /// Judges whether a value is a resource of FHIR R4 by structure: names, kinds and forms of values, how often they stand,
-/// codes of required bindings that can be listed, and identifiers of systems whose rules are known. Profiles, invariants,
-/// terminologies and what references point to are not looked at.
+/// codes of required bindings that can be listed, and identifiers of systems whose rules are known. Profiles, most
+/// invariants, terminologies and what references point to are not looked at.
 public struct ResourceValidator: Sendable {
   /// What is to be judged.
   public enum Form: Hashable, Sendable {
@@ -275,11 +275,19 @@ struct Walk {
     case "Identifier": checkIdentifier(members)
     case "Coding": checkCoding(members)
     case "Patient": checkNumbers(members)
+    case "Period": checkPeriod(members)
     default: break
     }
   }
 
   private func text(_ name: String, _ members: [JSONMember]) -> String? { members.first { $0.name == name }?.value.string }
+
+  /// This is only a warning, because clusters hold such periods and their exports must import whole.
+  private mutating func checkPeriod(_ members: [JSONMember]) {
+    guard let start = text("start", members), let end = text("end", members) else { return }
+    guard PeriodOrder.isReversed(start: start, end: end) else { return }
+    say(.formTold("a valid period: it ends before it starts"), .warning)
+  }
 
   private mutating func checkIdentifier(_ members: [JSONMember]) {
     guard let system = text("system", members), let value = text("value", members) else { return }

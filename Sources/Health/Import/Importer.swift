@@ -68,6 +68,7 @@ public struct Importer<Store: KeyValueStore> {
       try survey.take(input, from: options.source(of: place))
       onProgress(survey.report)
     }
+    survey.reportEmptyInputs()
     report = survey.report
     var catalogue = survey.end()
     catalogue.settleNames()

@@ -96,12 +96,27 @@ struct LinkWriter {
         members.map { member in
           guard let text = member.value.string else { return JSONMember(member.name, written(member.value, context)) }
           if member.name == "reference" {
-            return JSONMember(member.name, .string(self.text(for: value, text, context)))
+            let stored = self.text(for: value, text, context)
+            noteLosses(from: text, to: stored)
+            return JSONMember(member.name, .string(stored))
           }
           guard References.uriMembers.contains(member.name), let entry = entry(text, context) else { return member }
           return JSONMember(member.name, .string(entry))
         })
     case .null, .bool, .number, .string: return value
+    }
+  }
+
+  /// Warns, once for each resource, if a stored reference says less than the sender meant.
+  private mutating func noteLosses(from given: String, to stored: String) {
+    func noteOnce(_ code: String, _ reason: String) {
+      if !notes.contains(where: { $0.code == code }) { note(code, reason) }
+    }
+    if stored.hasPrefix("urn:") {
+      noteOnce("danglingReference", "a 'urn:' reference names no single imported entry: it is kept, but leads nowhere")
+    } else if stored != given, ReferenceText.withoutVersion(given) != given {
+      // The store numbers versions itself, so the source's number would name the wrong one.
+      noteOnce("versionDropped", "a reference names a version at its source: it is stored without the version")
     }
   }
 

@@ -51,6 +51,7 @@ struct Survey {
   /// Says where the reading of the current input was given up.
   private var stop: ImportRefusal?
   private var isUTF16 = false
+  private var emptyInputs: [ImportRefusal] = []
   private let onRefusal: (ImportRefusal) -> Void
 
   init(_ options: ImportOptions, at now: Instant, report: ImportReport, onRefusal: @escaping (ImportRefusal) -> Void) {
@@ -106,6 +107,7 @@ struct Survey {
       stop = ImportRefusal(place, map.texts.count + 1, "json", fault.reason)
     }
     if form == .bundle { endBundle(map.nodes[...], start, 1) }
+    if form != .bundle, map.texts.isEmpty { emptyInputs.append(ImportRefusal(start, 1, "emptyFile", "it is empty")) }
     endInput()
     if let stop {
       report.refuse(stop, isAlwaysListed: true)
@@ -114,6 +116,14 @@ struct Survey {
     map.texts.append(map.nodes.count)
     maps.append(map)
     places.append(map.number)
+  }
+
+  /// A bulk export may have an empty file for an unused type. If all inputs are empty, the export has probably failed.
+  mutating func reportEmptyInputs() {
+    let areAllEmpty = emptyInputs.count == catalogue.inputs.count
+    for input in emptyInputs {
+      if areAllEmpty { refuse(input) } else { report.warn(input) }
+    }
   }
 
   /// Whether so much of the input was of no use that it is not read from `place` on.
