@@ -79,7 +79,8 @@ class Proxy(DeskTest):
             if line:
                 event.update([line.decode().split(": ", 1)])
             elif "data" in event:
-                yield event
+                if event["event"] != "heartbeat":
+                    yield event
                 event = {}
 
     def test_a_feed_is_followed_and_resumed(self):

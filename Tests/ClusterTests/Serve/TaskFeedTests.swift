@@ -71,7 +71,8 @@ struct TaskFeedTests {
     #expect(whole.name == "queue" && whole.changes == [kept: "entered", ended: "entered"])
     #expect(whole.bundle.text().contains("by the bandstand"))
     let quiet = try await next(&first)
-    #expect(quiet.name == nil && quiet.id == whole.id)
+    #expect(quiet.name == "heartbeat" && quiet.id == whole.id)
+    #expect(quiet.bundle == ["resourceType": "Bundle", "type": "searchset"])
     let new = try await caller.requestAmbulance("C1")
     try await caller.does("\(kept)/$upgradePriority", ["priority": "C2", "reason": "worse"])
     try await caller.does("\(ended)/$standDown", ["reason": "a hoax"])
@@ -85,6 +86,18 @@ struct TaskFeedTests {
       let event = try await next(&lost)
       #expect(event.name == "queue" && event.changes == [new: "entered", kept: "entered"])
     }
+  }
+
+  @Test("A server that lags behind its caller sends heartbeats that keep the caller's position")
+  func lagging() async throws {
+    _ = try await caller.requestAmbulance()
+    var earlier = BoardView()
+    await earlier.refresh(service, from: store)
+    _ = try await caller.requestAmbulance()
+    var feed = try await feed()
+    let id = try #require(try await next(&feed).id)
+    let text = String(decoding: try await feed.event(for: earlier, as: nil), as: UTF8.self)
+    #expect(text.hasPrefix("event: heartbeat\nid: \(id)\ndata: {"))
   }
 
   @Test("A feed tells of a call whose place is in a silent nation, says when it is behind, and ends with its rights")

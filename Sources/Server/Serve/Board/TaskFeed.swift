@@ -67,18 +67,24 @@ struct TaskFeed: Sendable {
     call.pass = pass
     guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind(view.problem) }
     // The caller may come from a server that had read the queue a moment later than this one.
-    if let known, queues.revision < known.revision { return Array(": waiting\n\n".utf8) }
+    if let known, queues.revision < known.revision { return heartbeat(at: known.revision) }
     let items = Array(all.prefix(BoardView.rowsMax))
-    let id = "\(name)@\(queues.revision.rawValue)"
     let changes = Self.changes(from: known?.items ?? [], to: items)
-    var event = Array("id: \(id)\n\n".utf8)
+    var event = heartbeat(at: queues.revision)
     if known == nil || isBehind || !changes.isEmpty {
       guard let bundle = try await bundle(of: changes, waiting: all.count, at: queues.revision) else { return behind() }
-      event = Self.event(known == nil ? "queue" : "change", bundle, id: id)
+      event = Self.event(known == nil ? "queue" : "change", bundle, id: id(at: queues.revision))
     }
     known = (items, queues.revision)
     isBehind = false
     return event
+  }
+
+  private func id(at revision: Revision) -> String { "\(name)@\(revision.rawValue)" }
+
+  /// `EventSource` reports only events with data. An empty Bundle is harmless to a client that takes it for a change.
+  private func heartbeat(at revision: Revision) -> [UInt8] {
+    Self.event("heartbeat", Array(#"{"resourceType":"Bundle","type":"searchset"}"#.utf8), id: id(at: revision))
   }
 
   private mutating func behind(_ cause: String? = nil) -> [UInt8] {
