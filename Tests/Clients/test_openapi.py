@@ -52,6 +52,10 @@ class OpenAPI(ClusterTest):
         openapi_spec_validator.validate(copy.deepcopy(self.document))
         self.assertIn("amber", self.document["components"]["schemas"]["priority-scotland"]["enum"])
 
+    def test_an_error_fits_its_schema(self):
+        answer = requests.get(self.document["servers"][0]["url"] + "/Patient/none")
+        self.check(answer.json(), self.document["components"]["responses"]["Failure"]["content"])
+
     def test_every_example_runs(self):
         run = self.run_example
         patient = run("registerPatient")["Patient"]

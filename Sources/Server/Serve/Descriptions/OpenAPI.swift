@@ -5,24 +5,22 @@ import QuartetJSON
 /// Describes the routes in OpenAPI 3.0, from the tables that the server runs on.
 enum OpenAPI {
   private static let mediaType: String = "application/fhir+json"
-  private static let text: JSONValue = ["type": "string"]
+  static let text: JSONValue = ["type": "string"]
 
   static func document(base: String) -> JSONValue {
     let types = Capabilities.types.sorted().filter { Search.all(of: $0).count > 1 }
     let paths = Operation.all.map(path) + types.flatMap(paths) + generalPaths
     return [
       "openapi": "3.0.3",
-      "info": [
-        "title": "Quartet", "version": .string(Versions.program),
-        "description":
-          "Urgent-care encounters of four nations, in FHIR R4. In the examples, replace each ID with a real one.",
-      ],
+      "info": ["title": "Quartet", "version": .string(Versions.program), "description": .string(guide)],
       "servers": [["url": .string(base)]],
       "security": [["token": []], [:]],
       "paths": .object(paths),
       "components": [
         "securitySchemes": ["token": ["type": "http", "scheme": "bearer"]],
-        "schemas": .object(prioritySchemas),
+        "schemas": .object(prioritySchemas + failureSchemas),
+        "parameters": sharedParameters, "headers": sharedResponseHeaders,
+        "responses": .object(failures.map { JSONMember($0.name, $0.response) }),
       ],
     ]
   }
@@ -30,10 +28,10 @@ enum OpenAPI {
   // MARK: Paths
 
   private static func path(of operation: Operation) -> JSONMember {
-    let requestID = parameter(
-      "X-Request-ID", in: "header", "A new UUID. Send the same one to repeat the request.", true)
+    let requestID = parameter(Header.requestID.name, in: "header", Header.requestID.description, true)
     let item = route(
       operation.name, operation.type, operation.summary, (operation.takesID ? [id, ifMatch] : []) + [requestID],
+      access: .operation,
       takes: content(parameters(operation.inputs), example: OperationExamples.example(of: operation)),
       gives: content(parameters(operation.outputs)))
     return JSONMember("/" + operation.route.replacing("/ID/", with: "/{id}/"), ["post": item])
@@ -55,26 +53,33 @@ enum OpenAPI {
     let includes = Includes.values(of: type)
     if !includes.isEmpty { criteria.append(parameter("_include", in: "query", "", schema: list(of: choice(includes)))) }
     let summary = "Searches in one of these ways: " + searches.map(\.text).joined(separator: "; ")
-    var onType: JSONValue = ["get": route("search\(type)", type, summary, criteria + paging, gives: bundle)]
-    var onInstance: JSONValue = ["get": route("read\(type)", type, "Reads it.", [id], gives: content(resource(type)))]
+    let search: JSONValue =
+      type == R4.Task.type
+      ? route(
+        "search\(type)", type, summary, criteria + paging + [ifQueueChanged], gives: bundle, headers: [.entityTag],
+        or: notModified)
+      : route("search\(type)", type, summary, criteria + paging, gives: bundle)
     let whole = content(resource(type))
+    var onType: JSONValue = ["get": search]
+    var onInstance: JSONValue = ["get": read("read\(type)", type, [id], whole)]
     if let example = OperationExamples.resources[type], SaveResources.types.contains(type) {
-      let condition = parameter("If-None-Exist", in: "header", "identifier=SYSTEM|VALUE")
       let body = content(resource(type), example: example)
-      onType.setMember(
-        "post", to: route("create\(type)", type, "Creates it.", [condition], takes: body, gives: whole, as: "2XX"))
+      onType.setMember("post", to: create("create\(type)", type, [], takes: body, gives: whole))
+      onType.setMember("put", to: update("update\(type)ByIdentifier", type, [identifier], whole))
     }
     if Writer.updatedTypes.contains(type) {
-      onInstance.setMember(
-        "put", to: route("update\(type)", type, "Stores a new version.", [id, ifMatch], takes: whole, gives: whole))
+      onInstance.setMember("put", to: update("update\(type)", type, [id], whole))
     }
     if type == R4.Encounter.type {
       onInstance.setMember(
-        "delete", to: route("delete\(type)", type, "Marks it as entered in error.", [id], gives: outcome))
+        "delete",
+        to: route("delete\(type)", type, "Marks it as entered in error.", [id], access: .write, gives: outcome))
     }
     var paths = [JSONMember("/\(type)", onType), JSONMember("/\(type)/{id}", onInstance)]
     if [R4.Patient.type, R4.Encounter.type].contains(type) {
-      let everything = route("everythingOf\(type)", type, "Reads all that belongs to it.", [id] + paging, gives: bundle)
+      let everything = route(
+        "everythingOf\(type)", type, "Reads all that belongs to it.", [id] + paging, gives: bundle, headers: [.withheld]
+      )
       paths.append(JSONMember("/\(type)/{id}/$everything", ["get": everything]))
     }
     return paths
@@ -82,7 +87,10 @@ enum OpenAPI {
 
   private static var generalPaths: [JSONMember] {
     let instance = [parameter("type", in: "path", "Any type of R4.", true), id]
-    let any = content(["type": "object"])
+    let writtenType = parameter(
+      "type", in: "path",
+      "Nearly any type of R4: `metadata` lists them. If a resource needs an operation, the refusal names it.", true)
+    let any = content(["type": "object", "additionalProperties": true])
     let question = OperationExamples.parameters(["resource": OperationExamples.patient], for: MatchQuestion.inputs)
     let queues = ["dispatch-queue", "callback-queue"].map {
       parameter($0, in: "query", "NATION/ODS. Give one of the two.")
@@ -102,28 +110,67 @@ enum OpenAPI {
       ),
       (
         "/Task/$feed", "get",
-        route("feed", "Task", "Follows a queue.", feed, gives: ["text/event-stream": ["schema": text]])
+        route("feed", "Task", feedSummary, feed, access: .feed, gives: ["text/event-stream": ["schema": text]])
       ),
       (
         "/", "post",
         route(
-          "transaction", "General", "Runs a transaction for one patient, or a batch.", [], takes: bundle, gives: bundle)
+          "transaction", "General", "Runs a transaction for one patient, or a batch.", [], access: .batch,
+          takes: bundle, gives: bundle)
       ),
-      ("/metadata", "get", route("metadata", "General", "Says what is served.", [], gives: any)),
-      ("/{type}/{id}", "get", route("read", "General", "Reads a resource of any type.", instance, gives: any)),
+      ("/metadata", "get", route("metadata", "General", "Says what is served.", [], access: .metadata, gives: any)),
+      ("/{type}", "post", create("create", "General", [writtenType], takes: any, gives: any)),
+      ("/{type}", "put", update("updateByIdentifier", "General", [writtenType, identifier], any)),
+      ("/{type}/{id}", "get", read("read", "General", instance, any)),
+      ("/{type}/{id}", "put", update("update", "General", [writtenType, id], any)),
       ("/{type}/{id}/_history", "get", route("history", "General", "Lists its versions.", instance, gives: bundle)),
       (
         "/{type}/{id}/_history/{version}", "get",
         route("version", "General", "Reads a version.", instance + [version], gives: any)
       ),
     ]
-    return all.map { JSONMember($0.path, .object([JSONMember($0.method, $0.route)])) }
+    var paths: JSONValue = [:]
+    for (path, method, route) in all {
+      paths.setMember(path, to: .object((paths[path]?.members ?? []) + [JSONMember(method, route)]))
+    }
+    return paths.members ?? []
+  }
+
+  private static let feedSummary: String = """
+    Follows a queue, with the events queue, change, heartbeat, behind and end. After five seconds without an event, \
+    or on behind, reconnect to the next server with Last-Event-ID.
+    """
+
+  private static func read(_ name: String, _ tag: String, _ parameters: [JSONValue], _ body: JSONValue) -> JSONValue {
+    let condition = parameter("If-None-Match", in: "header", "The ETag of your copy.")
+    return route(name, tag, "Reads it.", parameters + [condition], gives: body, headers: [.entityTag], or: notModified)
+  }
+
+  private static func create(
+    _ name: String, _ tag: String, _ parameters: [JSONValue], takes body: JSONValue, gives answer: JSONValue
+  ) -> JSONValue {
+    let condition = parameter("If-None-Exist", in: "header", "identifier=SYSTEM|VALUE")
+    return route(
+      name, tag, "Creates it.", parameters + [condition], access: .write, takes: body, gives: answer, as: "2XX",
+      headers: [.entityTag, .location])
+  }
+
+  private static func update(_ name: String, _ tag: String, _ parameters: [JSONValue], _ body: JSONValue) -> JSONValue {
+    let headers: [Header] = [.entityTag, .location]
+    let created = response("It is created.", body, headers: Access.write.responseHeaders + headers)
+    return route(
+      name, tag, "Stores a new version, or creates it.", parameters + [ifMatch], access: .write, takes: body,
+      gives: body, headers: headers, or: JSONMember("201", created))
   }
 
   // MARK: Parts of a route
 
   private static let id = parameter("id", in: "path", "", true)
   private static let ifMatch = parameter("If-Match", in: "header", "The version that is expected, as W/\"3\".")
+  private static let identifier = parameter("identifier", in: "query", "SYSTEM|VALUE", true)
+  private static let ifQueueChanged = parameter(
+    "If-None-Match", in: "header", "With dispatch-queue or callback-queue: the last response's ETag, from any server.")
+  private static let notModified = JSONMember("304", response("Your copy is current.", .none, headers: [.entityTag]))
   private static let paging: [JSONValue] = [
     parameter("_count", in: "query", "", schema: ["type": "integer", "minimum": 0]),
     parameter("_partial", in: "query", "Answers without the nations that are silent.", schema: ["type": "boolean"]),
@@ -132,21 +179,32 @@ enum OpenAPI {
   private static let outcome = content(resource("OperationOutcome"))
 
   private static func route(
-    _ name: String, _ tag: String, _ summary: String, _ parameters: [JSONValue], takes body: JSONValue? = nil,
-    gives answer: JSONValue, as status: String = "200"
+    _ name: String, _ tag: String, _ summary: String, _ parameters: [JSONValue], access: Access = .read,
+    takes body: JSONValue? = nil, gives answer: JSONValue, as status: String = "200", headers: [Header] = [],
+    or otherSuccess: JSONMember? = nil
   ) -> JSONValue {
-    .object(present: [
+    var responses = [JSONMember(status, response("It is done.", answer, headers: access.responseHeaders + headers))]
+    if let otherSuccess { responses.append(otherSuccess) }
+    responses += failures.map { JSONMember($0.status, component("responses", $0.name)) }
+    let shared: [JSONValue] = access.requestHeaders.map { component("parameters", $0.name) }
+    return .object(present: [
       "operationId": .string(name), "tags": [.string(tag)], "summary": .string(summary),
-      "parameters": .list(parameters),
+      "parameters": .list(parameters + shared),
       "requestBody": body.map { ["required": true, "content": $0] },
-      "responses": .object([
-        JSONMember(status, ["description": "It is done.", "content": answer]),
-        JSONMember("default", ["description": "It is refused, or its outcome is unknown.", "content": outcome]),
-      ]),
+      "responses": .object(responses),
     ])
   }
 
-  private static func parameter(
+  static func response(_ description: String, _ content: JSONValue?, headers: [Header]) -> JSONValue {
+    let named: [JSONMember] = headers.map { JSONMember($0.name, component("headers", $0.name)) }
+    return .object(present: ["description": .string(description), "headers": .object(named), "content": content])
+  }
+
+  static func component(_ section: String, _ name: String) -> JSONValue {
+    ["$ref": .string("#/components/\(section)/\(name)")]
+  }
+
+  static func parameter(
     _ name: String, in place: String, _ description: String, _ isRequired: Bool = false, schema: JSONValue = text
   ) -> JSONValue {
     .object(present: [
@@ -155,14 +213,14 @@ enum OpenAPI {
     ])
   }
 
-  private static func content(_ schema: JSONValue, example: JSONValue? = nil) -> JSONValue {
+  static func content(_ schema: JSONValue, example: JSONValue? = nil) -> JSONValue {
     .object([JSONMember(mediaType, .object(present: ["schema": schema, "example": example]))])
   }
 
   // MARK: Schemas
 
-  private static func list(of element: JSONValue) -> JSONValue { ["type": "array", "items": element] }
-  private static func choice(_ codes: [String]) -> JSONValue {
+  static func list(of element: JSONValue) -> JSONValue { ["type": "array", "items": element] }
+  static func choice(_ codes: [String]) -> JSONValue {
     ["type": "string", "enum": .array(codes.map { .string($0) })]
   }
 
@@ -195,7 +253,7 @@ enum OpenAPI {
 
   private static func value(of parameter: Parameter) -> JSONValue {
     if parameter.name == "priority" {
-      return ["anyOf": .array(prioritySchemas.map { ["$ref": .string("#/components/schemas/\($0.name)")] })]
+      return ["anyOf": .array(prioritySchemas.map { component("schemas", $0.name) })]
     }
     switch parameter.type {
     case "integer", "boolean": return ["type": .string(parameter.type)]

@@ -1,0 +1,101 @@
+import QuartetJSON
+
+extension OpenAPI {
+  /// A header that many routes share. The document describes it once, in `components`.
+  struct Header: Sendable {
+    let name: String
+    let description: String
+    let schema: JSONValue
+
+    init(_ name: String, type: String = "string", _ description: String) {
+      self.name = name
+      self.description = description
+      schema = ["type": .string(type)]
+    }
+  }
+
+  /// Decides which shared headers a route has.
+  enum Access: CaseIterable {
+    case metadata, read, feed, write
+    /// A write that requires `X-Request-ID`, and so lists it itself.
+    case operation
+    /// It may hold both reads and writes.
+    case batch
+
+    var requestHeaders: [Header] {
+      switch self {
+      case .metadata: []
+      case .read: Header.audit + [.maxAge]
+      case .feed, .operation: Header.audit
+      case .write: [.requestID] + Header.audit
+      case .batch: [.requestID] + Header.audit + [.maxAge]
+      }
+    }
+
+    var responseHeaders: [Header] {
+      switch self {
+      case .metadata, .feed: []
+      case .read: Header.staleness
+      case .write, .operation, .batch: Header.ofWrite
+      }
+    }
+  }
+
+  static var sharedParameters: JSONValue {
+    var all: JSONValue = [:]
+    for header in Access.allCases.flatMap(\.requestHeaders) {
+      all.setMember(header.name, to: parameter(header.name, in: "header", header.description, schema: header.schema))
+    }
+    return all
+  }
+
+  static var sharedResponseHeaders: JSONValue {
+    let ofSomeRoutes: [Header] = [.retryAfter, .entityTag, .location, .withheld]
+    var all: JSONValue = [:]
+    for header in Access.allCases.flatMap(\.responseHeaders) + ofSomeRoutes {
+      all.setMember(header.name, to: ["description": .string(header.description), "schema": header.schema])
+    }
+    return all
+  }
+}
+
+extension OpenAPI.Header {
+  // MARK: Requests
+
+  static let requestID: Self = Self(
+    "X-Request-ID",
+    """
+    The idempotency key, which never expires. A retry with the same one is applied once, at any server. Use a UUID \
+    for each write: a random one, or a UUIDv5 of your case and step. Never use a counter that can restart.
+    """)
+  static let maxAge: Self = Self(
+    "X-Max-Age-Ms", type: "integer", "Accepts a stale read up to this age, if no quorum answers within a second.")
+  static let audit: [Self] = [
+    Self("X-Actor", "Your user, for the audit trail. At most 255 bytes."),
+    Self("X-Actor-Role", "The user's role. At most 255 bytes."),
+    Self("X-Organisation", "The user's organisation. At most 255 bytes."),
+    Self("X-Purpose", "Why the data is read, for the access log. It may be percent-encoded."),
+    Self("X-Break-Glass", "The user's reason to access a restricted record, after 403 `restricted`. It is logged."),
+    Self("X-Correlation-ID", "A UUID that links related requests. It is echoed."),
+  ]
+
+  // MARK: Responses
+
+  static let retryAfter: Self = Self("Retry-After", type: "integer", "Seconds to wait before asking this server again.")
+  static let entityTag: Self = Self(
+    "ETag", "A resource's version, as W/\"3\". That of a queue search is weak and opaque. Both hold at any server.")
+  static let location: Self = Self("Location", "The URL of the stored version.")
+  static let withheld: Self = Self("X-Withheld", "The types that are omitted because you may not read them.")
+  static let staleness: [Self] = [
+    Self("X-Stale-Age-Ms", type: "integer", "The age of a stale read. Tell the user that the data may be out of date."),
+    Self("X-Stale-Age-Is-Least", type: "boolean", "True if that age is a lower bound."),
+  ]
+  static let ofWrite: [Self] = [
+    Self("X-Request-ID", "The request's id."),
+    Self("X-Repeat", type: "boolean", "True if it was applied before. The results are the same; warnings may differ."),
+    Self("X-Warning", "A warning's code. The header is repeated for each code."),
+    Self("X-Warning-Text", "`CODE: TEXT`, repeated for the first eight warnings. Show them to the user."),
+    Self("X-Cluster-Time", "The cluster's time."),
+    Self("X-Stated-Time", "The request's time, if that is over a minute off."),
+  ]
+}
