@@ -161,7 +161,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
         "Encounters", "Import", "CQuartetBoard",
-      ], beside, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page"]),
+      ], beside, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
     tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],

@@ -1,0 +1,182 @@
+#!/usr/bin/env python3
+"""Takes a call, dispatches an ambulance and prescribes, through any server that answers.
+
+    python3 service.py case.json http://localhost:7403 http://localhost:7413
+
+It keeps no state. After a crash, run the same case again: no step is applied twice.
+"""
+
+import argparse
+import http.client
+import json
+import ssl
+import sys
+import time
+import urllib.error
+import urllib.request
+import uuid
+from collections import deque
+from pathlib import Path
+from typing import Any
+
+JSON = dict[str, Any]
+
+# Generate your own once, with uuid.uuid4(), and never change it. It separates your request ids from other services'.
+NAMESPACE = uuid.UUID("6f0c1f0e-58d4-4a0b-9d52-0b7f6f3c2a91")
+ERROR_SYSTEM = "https://quartet.example/CodeSystem/error"
+CLAIMS_MAX = 10
+
+
+class Refused(Exception):
+    """The server rejected the request, and a retry would not help."""
+
+    def __init__(self, status: int, body: bytes) -> None:
+        try:
+            details = json.loads(body)["issue"][0]["details"]
+        except (ValueError, LookupError):  # A proxy's error page is no OperationOutcome.
+            details = {"coding": [], "text": ""}
+        self.code: str = next((one["code"] for one in details["coding"] if one["system"] == ERROR_SYSTEM), "")
+        super().__init__(f"{status} {self.code}: {details['text']}")
+
+
+class Client:
+    """Stays with a server until it fails, and then moves to the next."""
+
+    def __init__(
+        self, servers: list[str], headers: dict[str, str], tls: ssl.SSLContext, timeout: float, deadline: float
+    ) -> None:
+        self.servers = deque(server.rstrip("/") for server in servers)
+        self.retry_at = dict.fromkeys(self.servers, 0.0)
+        self.headers = {"Content-Type": "application/fhir+json", **headers}
+        self.tls = tls
+        self.timeout = timeout
+        self.deadline = deadline
+
+    def post(self, path: str, body: JSON, request_id: uuid.UUID) -> Any:
+        headers = {**self.headers, "X-Request-ID": str(request_id)}
+        end = time.monotonic() + self.deadline
+        while time.monotonic() < end:
+            server = self.servers[0]
+            time.sleep(max(0.0, min(self.retry_at[server], end) - time.monotonic()))
+            request = urllib.request.Request(f"{server}/fhir/R4/{path}", json.dumps(body).encode(), headers)
+            pause = 1
+            try:
+                status, retry_after, answer = self.send(request)
+            except (OSError, http.client.HTTPException) as error:
+                # The write may have been applied. The request id makes it safe to send again.
+                failure = str(error)
+            else:
+                if status < 300:
+                    return json.loads(answer)
+                if status < 500 and status not in (408, 429):
+                    raise Refused(status, answer)
+                failure = f"status {status}"
+                if retry_after.isdecimal():
+                    pause = int(retry_after)
+            print(f"{server} failed: {failure}", file=sys.stderr)
+            self.retry_at[server] = time.monotonic() + pause
+            self.servers.rotate(-1)
+        raise TimeoutError("no server completed the request, so its outcome is unknown: run the same case again")
+
+    def send(self, request: urllib.request.Request) -> tuple[int, str, bytes]:
+        try:
+            response = urllib.request.urlopen(request, timeout=self.timeout, context=self.tls)
+        except urllib.error.HTTPError as error:
+            response = error
+        with response:
+            return response.status, response.headers.get("Retry-After", ""), response.read()
+
+    def run(self, case: JSON, step: str, path: str, **inputs: JSON) -> JSON:
+        """Runs an operation once for this case and step, shows its warnings, and returns its results by name."""
+        body = {"resourceType": "Parameters", "parameter": [{"name": name, **value} for name, value in inputs.items()]}
+        results = self.post(path, body, uuid.uuid5(NAMESPACE, f"{case['id']}/{step}"))["parameter"]
+        for result in results:
+            if result["name"] == "warning":
+                print("warning {code}: {display}".format_map(result["valueCoding"]))
+        return {result["name"]: result for result in results}
+
+
+def reference(result: JSON) -> str:
+    return str(result["valueReference"]["reference"])
+
+
+def take_call(client: Client, case: JSON) -> str:
+    encounter = {"resourceType": "Encounter", "class": {"code": "EMER"}, "reasonCode": [{"text": case["complaint"]}]}
+    results = client.run(
+        case, "call", "Encounter/$takeCall",
+        service={"valueString": case["service"]},
+        details={"resource": case["patient"]},
+        encounter={"resource": encounter},
+    )
+    return reference(results["encounter"])
+
+
+def dispatch(client: Client, case: JSON, encounter: str) -> str:
+    results = client.run(
+        case, "ambulance", f"{encounter}/$requestAmbulance",
+        service={"valueString": case["service"]},
+        priority={"valueCode": case["priority"]},
+        location={"resource": {"resourceType": "Location", "description": case["location"]}},
+    )
+    task = reference(results["task"])
+    # A claim can expire during an outage. Repeating it would return the expired one, so each claim is its own step.
+    for attempt in range(1, CLAIMS_MAX + 1):
+        claim = client.run(case, f"claim-{attempt}", f"{task}/$claimTask", holder={"valueString": case["user"]})
+        try:
+            client.run(
+                case, "allocate", f"{task}/$allocateUnit",
+                unit={"valueString": f"{case['service']}/{case['unit']}"},
+                lease={"valueInteger": claim["lease"]["valueInteger"]},
+            )
+            break
+        except Refused as refusal:
+            # The claim expired, or was released, or an earlier run allocated the unit under a later one.
+            has_claim_ended = refusal.code in ("lease-lost", "invalid-transition", "request-reused")
+            if not has_claim_ended or attempt == CLAIMS_MAX:
+                raise
+    return task
+
+
+def prescribe(client: Client, case: JSON, encounter: str) -> str:
+    prescription = case["prescription"]
+    results = client.run(
+        case, "prescribe", f"{encounter}/$issuePrescription",
+        number={"valueString": prescription["number"]},
+        form={"valueCode": prescription["form"]},
+        items={"resource": prescription["item"]},
+    )
+    return reference(results["resource"])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("case", type=Path, help="a file like case.json, with an id that no other case will ever have")
+    parser.add_argument("servers", nargs="+", help="the servers' URLs, without /fhir/R4")
+    parser.add_argument("--token-file", type=Path, help="a token with call-handling, dispatch and prescribing roles")
+    parser.add_argument("--certificate", help="a PEM file with a client certificate and its key, instead of a token")
+    parser.add_argument("--ca", help="the CA of the servers' certificates (default: the system's)")
+    parser.add_argument("--timeout", type=float, default=15, help="seconds to wait for one server (default: 15)")
+    parser.add_argument("--deadline", type=float, default=120, help="seconds to keep retrying a step (default: 120)")
+    options = parser.parse_args()
+
+    case = json.loads(options.case.read_bytes())
+    # urllib sends headers as Latin-1, and the server reads them as UTF-8.
+    headers = {"X-Actor": case["user"].encode().decode("latin-1")}
+    if options.token_file:
+        headers["Authorization"] = f"Bearer {options.token_file.read_text().strip()}"
+    tls = ssl.create_default_context(cafile=options.ca)
+    if options.certificate:
+        tls.load_cert_chain(options.certificate)
+    client = Client(options.servers, headers, tls, options.timeout, options.deadline)
+
+    try:
+        encounter = take_call(client, case)
+        print("opened", encounter)
+        print("dispatched", dispatch(client, case, encounter))
+        print("prescribed", prescribe(client, case, encounter))
+    except (Refused, TimeoutError) as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main()
