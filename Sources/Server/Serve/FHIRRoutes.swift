@@ -14,8 +14,6 @@ extension Call {
     "Flag": [AmendEncounter.name], "Location": [AmendEncounter.name],
   ]
 
-  private static let entriesMax: Int = 64
-
   private var isGet: Bool { request.method == .get || request.method == .head }
 
   /// Answers a path below `/fhir/R4`.
@@ -55,12 +53,7 @@ extension Call {
   }
 
   private func answer(bundle: JSONValue) async throws -> HTTPResponse {
-    guard let entries = (bundle["entry"] ?? []).array else {
-      throw Problem.invalid("Bundle.entry", "it must be a list")
-    }
-    guard entries.count <= Self.entriesMax else {
-      throw Problem.tooMuch("a bundle has \(Self.entriesMax) entries at most: divide it, or use 'quartet import'")
-    }
+    let entries = try Self.entries(of: bundle)
     switch bundle["type"]?.string {
     case "transaction": return try await writing(needsID: false) { try await $0.transaction(entries) }
     case "batch": return try await Batch(call: self).answer(entries)
@@ -120,7 +113,7 @@ extension Call {
     let text = request.body.isEmpty ? [] : try text(ofTypes: ["application/x-www-form-urlencoded"])
     var form = request
     form.query = String(decoding: text, as: UTF8.self)
-    guard text.count <= 8 << 10, let items = form.queryItems else {
+    guard text.count <= Self.urlBytesMax, let items = form.queryItems else {
       throw Problem.badRequest("the form must be percent-encoded UTF-8 of 8 KiB at most")
     }
     return try await search(type, try request.decodedQuery() + items)

@@ -32,7 +32,7 @@ struct Presentation: Sendable {
       case ("_elements", _):
         let names = value.split(whereSeparator: { $0 == "," || $0 == " " }).map { $0.split(separator: ".") }
         // A path may begin with the type. Of a longer path, the whole element is kept.
-        elements = (elements ?? []).union(
+        elements = (elements.take() ?? []).union(
           names.compactMap { $0.first { $0.first?.isLowercase == true } }.map(String.init))
       case ("_summary", "text"): elements = ["text"]
       case ("_summary", "data"): dropsNarrative = true
@@ -100,6 +100,9 @@ struct Presentation: Sendable {
 
 extension HTTPRequest {
   func decodedQuery() throws(Problem) -> [QueryItem] {
+    guard (query ?? "").utf8.count <= Call.urlBytesMax else {
+      throw .tooMuch("a query or condition takes \(Call.urlBytesMax) bytes at most")
+    }
     guard let items = queryItems else { throw .badRequest("the query is not percent-encoded UTF-8") }
     return items
   }

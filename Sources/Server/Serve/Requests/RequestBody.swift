@@ -68,9 +68,13 @@ extension Call {
     -> (resource: JSONValue, doubts: [String])
   {
     let resource = json.unserved
+    let references: [String] = resource.references
     // Each reference and number costs a read.
-    guard resource.references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
+    guard references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
       throw .tooMuch("a resource has \(referencesMax) references and \(identifiersMax) identifiers at most")
+    }
+    guard references.allSatisfy({ $0.utf8.count <= urlBytesMax }) else {
+      throw .tooMuch("a reference takes \(urlBytesMax) bytes at most")
     }
     let report = validator.validate(resource)
     if let issue = report.errors.first { throw .invalid(issue.path, "\(issue)") }
