@@ -108,7 +108,12 @@ struct WrittenRequestTests {
     #expect(date.from?.description == from && date.before?.description == before)
   }
 
-  @Test("What is no date is refused", arguments: ["2026-02-30", "ne2026", "01/07/2026", "2026-07-01T25:00", "ge"])
+  @Test(
+    "What is no date is refused",
+    arguments: [
+      "2026-02-30", "ne2026", "01/07/2026", "2026-07-01T25:00", "ge", "", "2026-7", "2026-07T10:00", "2026-07-01T",
+      "2026-07-01T10", "2026-07-01T10:00+1", "2026-07-01T10:00Z0100", "2026-07-01T10:00:00.", "+026",
+    ])
   func wrongDates(text: String) { #expect(SearchDate(text) == nil) }
 
   @Test("A server behind a proxy knows its own address, and no other")

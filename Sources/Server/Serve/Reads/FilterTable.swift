@@ -27,7 +27,8 @@ extension Refinement.Filter {
 
   private static let table: [String: [Self]] = [
     "Observation": ofFindings + [
-      Self("code"), status, Self("date", .date, members: "effectiveDateTime", "effectiveInstant", "effectivePeriod"),
+      Self("code"), status,
+      Self("date", .date, members: "effectiveDateTime", "effectiveInstant", "effectivePeriod", "effectiveTiming"),
     ],
     "Condition": ofFindings + [
       Self("code"), Self("clinical-status", members: "clinicalStatus"), verification,

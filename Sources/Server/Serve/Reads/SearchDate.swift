@@ -32,27 +32,60 @@ struct SearchDate: Hashable, Sendable {
 
   var upperBoundAlone: Instant? { from == nil ? before : nil }
 
+  // A scan parses the date of every resource, for which a Regex is too slow.
   init?(_ text: String) {
-    // A `+` that was not percent-encoded arrives as a blank.
-    let form = /([a-z]{2})?(\d{4})(?:-(\d\d)(?:-(\d\d)(?:T(\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[ +-]\d\d:?\d\d)?)?)?)?/
-    guard let (_, word, year, month, day, minute, second, zone) = text.wholeMatch(of: form)?.output,
-      let prefix = Prefix(rawValue: String(word ?? "eq")),
-      let first = CivilDate(year: Int(year) ?? 0, month: Int(month ?? "1") ?? 0, day: Int(day ?? "1") ?? 0),
-      let start = Self.moment(first, "\(minute ?? "00:00")\(second ?? ":00")", zone)
-    else { return nil }
-    self.prefix = prefix
-    if minute != nil {
-      span = start..<start + (second == nil ? 60_000 : second?.contains(".") == true ? 1 : 1_000)
+    let stated: Prefix? = Prefix(rawValue: String(text.prefix(2)))
+    let halves: [Substring] = text.dropFirst(stated == nil ? 0 : 2)
+      .split(separator: "T", maxSplits: 1, omittingEmptySubsequences: false)
+    guard let (first, days) = Self.days(halves[0]) else { return nil }
+    prefix = stated ?? .eq
+    if halves.count == 2 {
+      guard days == 1, let time = Self.span(ofTime: halves[1], on: first) else { return nil }
+      span = time
     } else {
-      let months = day != nil ? [] : month != nil ? [first.month] : Array(1...12)
-      let days = max(months.map { CivilDate.days(inMonth: $0, of: first.year) }.reduce(0, +), 1)
+      guard let start = Self.moment(first, "00:00:00", nil) else { return nil }
       span = start..<(Self.moment(CivilDate(daysSince1970: first.daysSince1970 + days), "00:00:00", nil) ?? .max)
     }
   }
 
-  /// Returns the time that a resource's date or Period covers. A Period without a start or an end is open there.
+  /// Reads `2026`, `2026-07` or `2026-07-01`.
+  private static func days(_ text: Substring) -> (first: CivilDate, count: Int)? {
+    guard ["0000-00-00", "0000-00", "0000"].contains(shape(of: text)) else { return nil }
+    let numbers: [Int] = text.split(separator: "-").compactMap { Int($0) }
+    let padded: [Int] = numbers + [1, 1]
+    guard let first = CivilDate(year: padded[0], month: padded[1], day: padded[2]) else { return nil }
+    if numbers.count == 3 { return (first, 1) }
+    let months: [Int] = numbers.count == 2 ? [first.month] : Array(1...12)
+    return (first, months.map { CivilDate.days(inMonth: $0, of: first.year) }.reduce(0, +))
+  }
+
+  /// Reads `10:00`, `10:00:00` or `10:00:00.250`, with an optional zone.
+  private static func span(ofTime text: Substring, on day: CivilDate) -> Range<Int64>? {
+    // A `+` that was not percent-encoded arrives as a blank.
+    let clock: Substring = text.prefix { $0 != "Z" && $0 != "+" && $0 != "-" && $0 != " " }
+    let zone: Substring = text[clock.endIndex...]
+    guard zone.isEmpty || zone == "Z" || ["00:00", "0000"].contains(shape(of: zone.dropFirst())) else { return nil }
+    let isMinute: Bool = clock.utf8.count == 5
+    guard let start = moment(day, isMinute ? "\(clock):00" : String(clock), zone.isEmpty ? nil : zone) else {
+      return nil
+    }
+    let length: Int64 = isMinute ? 60_000 : clock.contains(".") ? 1 : 1_000
+    return start..<start + length
+  }
+
+  /// Replaces each digit with a zero.
+  private static func shape(of text: Substring) -> String {
+    let zero: UInt8 = UInt8(ascii: "0")
+    return String(decoding: text.utf8.map { $0 &- zero < 10 ? zero : $0 }, as: UTF8.self)
+  }
+
+  /// Returns the time that a date, Period or Timing covers. A Period without a start or an end is open there.
   static func span(of member: JSONValue) -> Range<Int64>? {
     if let text = member.string { return SearchDate(text)?.span }
+    // R4 compares only the outer limits of a Timing.
+    var times: [Range<Int64>] = member.elements("event").compactMap(span)
+    if let bounds = member["repeat"]?["boundsPeriod"].flatMap(span) { times.append(bounds) }
+    if let first = times.map(\.lowerBound).min(), let last = times.map(\.upperBound).max() { return first..<last }
     let start = member["start"].flatMap(span)?.lowerBound
     let end = member["end"].flatMap(span)?.upperBound
     guard start != nil || end != nil else { return nil }
@@ -78,7 +111,10 @@ struct SearchDate: Hashable, Sendable {
 
   private static func moment(_ day: CivilDate, _ clock: String, _ zone: Substring?) -> Int64? {
     // An instant cannot lie before 1970, so the clock is read on a later day.
-    let zoneText = zone.map { $0 == "Z" ? "Z" : "\($0.prefix(3).replacing(" ", with: "+")):\($0.suffix(2))" }
+    let zoneText = zone.map { zone -> String in
+      let sign: Substring = zone.first == " " ? "+" : zone.prefix(1)
+      return zone == "Z" ? "Z" : "\(sign)\(zone.dropFirst().prefix(2)):\(zone.suffix(2))"
+    }
     guard let time = Instant("1970-01-02T\(clock)\(zoneText ?? "Z")") else { return nil }
     let shown = Int64(day.daysSince1970 - 1) * 86_400_000 + time.milliseconds
     guard zone == nil, let inSummer = Instant(milliseconds: shown - 3_600_000) else { return shown }
