@@ -60,6 +60,43 @@ struct RefinedSearchTests {
     }
   }
 
+  @Test("A date filter looks at every choice of its element that holds a time")
+  func dateChoices() {
+    for type in Capabilities.types {
+      let elements = ResourceValidator.elements(of: type)
+      let resource = JSONValue.object(elements.keys.map { JSONMember($0, .string($0)) })
+      for filter in Refinement.Filter.all(of: type) where filter.kind == .date {
+        let seen: [String] = filter.values(resource).compactMap(\.string)
+        let choices: [String] = ["Date", "DateTime", "Instant", "Period", "Timing"].map {
+          (elements[seen[0]]?.name ?? "") + $0
+        }
+        #expect(choices.filter { elements[$0] != nil && !seen.contains($0) } == [])
+      }
+    }
+  }
+
+  @Test("A Timing is found by its outer limits, and an identifier with escapes")
+  func timingsAndEscapes() async throws {
+    let patient = try await caller.create(Sample.patient(number))
+    let pulse: JSONValue = Sample.observation(of: patient)
+    let events = try await caller.create(
+      pulse.with("effectiveTiming", ["event": ["2021-05-09", "2021-03-01"]])
+        .with("identifier", [["system": "urn:x", "value": #"a,b|c$\"#]]))
+    let bounded = try await caller.create(
+      pulse.with("effectiveTiming", ["repeat": ["boundsPeriod": ["start": "2022-01-01"]]])
+        .with("identifier", [["value": "a"]]))
+    let expected: [(String, Set<String>)] = [
+      ("date=2021", [events]), ("date=2021-03", []), ("date=lt2021-04", [events]), ("date=gt2030", [bounded]),
+      (#"identifier=a\,b\|c\$\\"#, [events]), (#"identifier=urn:x|a\,b\|c$\\,|a"#, [events, bounded]),
+      ("identifier=a,b", [bounded]), ("identifier=urn:x|", [events]),
+    ]
+    for (query, names) in expected {
+      #expect(try await Set(caller.find("Observation?patient=\(patient)&\(query)")) == names, "\(query)")
+    }
+    #expect(SearchToken.list(#"a\b"#) == nil && SearchToken.list(#"a\"#) == nil)
+    #expect([#"Lee\, A"#, "Lee, A", #"NHS\lee"#].map(SearchToken.single) == ["Lee, A", nil, #"NHS\lee"#])
+  }
+
   @Test("Every parameter that narrows a search looks at a member that its type has in R4")
   func members() {
     for type in Capabilities.types {

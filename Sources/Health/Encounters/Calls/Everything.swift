@@ -35,6 +35,21 @@ extension EncounterStore {
   package func everything(
     of encounter: ResourceID, without types: [String], timeout: Interval
   ) async throws(EncounterError) -> [StoredJSON] {
+    try await contents(of: encounter, without: types, timeout: timeout) { _ in true }.resources
+  }
+
+  /// Lists the same resources, but reads only the parts that may name a place.
+  package func namesOfEverything(
+    of encounter: ResourceID, without types: [String], timeout: Interval
+  ) async throws(EncounterError) -> [(type: String, id: ResourceID)] {
+    try await contents(of: encounter, without: types, timeout: timeout) {
+      $0 == R4.Encounter.type || $0 == R4.ServiceRequest.type
+    }.names
+  }
+
+  private func contents(
+    of encounter: ResourceID, without types: [String], timeout: Interval, reading isRead: (_ type: String) -> Bool
+  ) async throws(EncounterError) -> (names: [(type: String, id: ResourceID)], resources: [StoredJSON]) {
     let clock = Deadline(timeout)
     let encounter = try await locate(R4.Encounter.type, encounter, timeout: clock.rest)
     let head = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
@@ -49,12 +64,15 @@ extension EncounterStore {
         // An imported encounter may name a patient who is not on record, or an id that several nations have.
       }
     }
+    var names: [(type: String, id: ResourceID)] = found.map { ($0.type, $0.id) }
     let others = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
     for nation in Nation.allCases where !others.contains(nation) {
       var parts: [(String, ResourceID)] = []
       try await scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
         guard let name = row.key.resource(at: nation) else { return reportDamage(row.key, of: nation) }
-        if !types.contains(name.type) { parts.append((name.type, name.id)) }
+        guard !types.contains(name.type) else { return }
+        names.append((name.type, name.id))
+        if isRead(name.type) { parts.append((name.type, name.id)) }
       }
       guard !parts.isEmpty else { continue }
       let bodies = try await reading { () async throws(QuartetError) in
@@ -66,7 +84,8 @@ extension EncounterStore {
         found.append(StoredJSON(type: type, id: id, nation: nation, json: json))
       }
     }
-    return found + (try await places(namedBy: found, clock))
+    let places: [StoredJSON] = try await places(namedBy: found, clock)
+    return (names + places.map { ($0.type, $0.id) }, found + places)
   }
 
   /// The resources of one type in one nation that name the encounter, by id. Damaged ones are reported and left out.

@@ -114,22 +114,6 @@ extension EncounterStore {
     return found
   }
 
-  /// Returns the resources of one type that name the encounter, by nation and id.
-  package func parts(_ type: String, of encounter: ResourceID, timeout: Interval) async throws(EncounterError)
-    -> [ResourceID]
-  {
-    let clock = Deadline(timeout)
-    let others = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
-    var ids: [ResourceID] = []
-    for nation in Nation.allCases where !others.contains(nation) {
-      try await scan(KeyRange(prefix: Keys.ofEncounter(encounter, type)), of: nation, clock.rest) { row in
-        guard let name = row.key.resource(at: nation) else { return reportDamage(row.key, of: nation) }
-        ids.append(name.id)
-      }
-    }
-    return ids
-  }
-
   /// Returns the appointment that holds a slot. The slot's id must tell its home.
   package func holder(ofSlot slot: ResourceID, timeout: Interval) async throws(EncounterError) -> ResourceID? {
     guard let nation = slot.home else { return nil }

@@ -19,8 +19,6 @@ final class Ledger: Sendable {
     /// The keyspaces that were found to have no leader in reach.
     var away: Set<String> = []
     var clusterTime: WallTime?
-    /// The resources that a search by patient has left out, although they may be the patient's.
-    var doubtful: [String] = []
     /// They become an outcome entry.
     var warnings: [EncounterWarning] = []
     /// Whether a search by patient has named nobody. Its empty answer must not read as "no allergies".

@@ -6,8 +6,18 @@ import Synchronization
 /// Says which part of a list is asked for. The link to the next page holds an offset and each nation's revision, so any
 /// server can go on and no entry moves.
 struct Page: Sendable {
+  /// What is known about the length of a list.
+  struct Extent {
+    /// The entries that were found, including those of earlier pages.
+    var count: Int
+    var isWhole: Bool = true
+    var nextCursor: Int?
+  }
+
   static let countMax: Int = 200
   static let rowsMax: Int = 10_000
+  /// Each criterion may be tested against every resource of a record.
+  private static let criteriaMax: Int = 32
 
   /// The parameters that are not about paging.
   var criteria: [QueryItem] = []
@@ -19,6 +29,8 @@ struct Page: Sendable {
   private(set) var ignored: [String] = []
   private(set) var count: Int = 50
   private(set) var offset: Int = 0
+  /// How many candidates the earlier pages of a ``Scan`` have passed. Without it, a scan skips `offset` matches.
+  private(set) var cursor: Int?
   private var needsTotal: Bool = false
   private let path: String
   private var query: [QueryItem]
@@ -26,24 +38,18 @@ struct Page: Sendable {
   init(_ query: [QueryItem], at path: String) throws(Problem) {
     self.query = query
     self.path = path
+    let isFirst: Bool = !query.contains { $0.name == "_page" }
     // R4 has a server ignore a parameter without a value.
     for (name, value) in query where !value.isEmpty {
       switch name {
       case "_count":
         guard let wanted = Int(value), wanted >= 0 else { throw .badRequest("'_count' takes a whole number") }
         count = min(wanted, Self.countMax)
-      case "_page":
-        let numbers = value.split(separator: ".").map { UInt64($0) }
-        guard numbers.count == 1 + Nation.allCases.count, !numbers.contains(nil), let first = numbers[0],
-          first <= Int32.max
-        else { throw .badRequest("'_page' is not as the link 'next' gave it") }
-        offset = Int(first)
-        for (nation, number) in zip(Nation.allCases, numbers.dropFirst()) where number != 0 {
-          pins["\(nation)"] = number.map { Revision($0) }
-        }
+      case "_page": try resume(at: value)
       case "_partial":
-        seeksSilent = value == "true" && !query.contains { $0.name == "_page" }
-        silent = value.split(separator: ",").compactMap { Nation(String($0)) }
+        seeksSilent = value == "true" && isFirst
+        let named: [Nation] = value.split(separator: ",").compactMap { Nation(String($0)) }
+        silent = Nation.allCases.filter(named.contains)
         guard !silent.isEmpty || ["true", "false"].contains(value) else {
           throw .badRequest("'_partial' takes true or false")
         }
@@ -54,6 +60,25 @@ struct Page: Sendable {
       }
     }
     if query.contains(where: { $0 == ("_summary", "count") }) { count = 0 }
+    guard criteria.count <= Self.criteriaMax else {
+      throw .tooMuch("a search takes \(Self.criteriaMax) parameters at most")
+    }
+  }
+
+  /// Reads the offset, each nation's revision and the optional cursor.
+  private mutating func resume(at text: String) throws(Problem) {
+    let parts: [Substring] = text.split(separator: ".")
+    let numbers: [UInt64] = parts.compactMap { UInt64($0) }
+    let required: Int = 1 + Nation.allCases.count
+    let position: UInt64? = numbers.dropFirst(required).first
+    guard numbers.count == parts.count, (required...required + 1).contains(numbers.count),
+      max(numbers[0], position ?? 0) <= Int32.max
+    else { throw .badRequest("'_page' is not as the link 'next' gave it") }
+    offset = Int(numbers[0])
+    cursor = position.map { Int($0) }
+    for (nation, number) in zip(Nation.allCases, numbers.dropFirst()) where number != 0 {
+      pins["\(nation)"] = Revision(number)
+    }
   }
 
   var isCounted: Bool { needsTotal || count == 0 }
@@ -70,11 +95,12 @@ struct Page: Sendable {
     ignored = names.sorted()
   }
 
-  func bundle(_ type: String, _ entries: [JSONValue], found: Int, isWhole: Bool, by reader: Reader) -> Reader.Answer {
+  func bundle(_ type: String, _ entries: [JSONValue], of extent: Extent, by reader: Reader) -> Reader.Answer {
     let pins = reader.ledger.facts.withLock { $0.pins }
-    let place = ["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }
-    let next: QueryItem? = offset + count < found ? ("_page", place.joined(separator: ".")) : nil
-    return bundle(type, entries, total: isWhole ? found : nil, next: next, by: reader)
+    var place = ["\(offset + count)"] + Nation.allCases.map { "\(pins["\($0)"]?.rawValue ?? 0)" }
+    if let cursor = extent.nextCursor { place.append("\(cursor)") }
+    let next: QueryItem? = offset + count < extent.count ? ("_page", place.joined(separator: ".")) : nil
+    return bundle(type, entries, total: extent.isWhole ? extent.count : nil, next: next, by: reader)
   }
 
   func bundle(_ type: String, _ entries: [JSONValue], total: Int?, next: QueryItem?, by reader: Reader) -> Reader.Answer
@@ -97,4 +123,8 @@ struct Page: Sendable {
         "entry": .list(entries),
       ]))
   }
+}
+
+extension Problem {
+  static var listTooLong: Problem { .tooMuch("the list has more than \(Page.rowsMax) entries") }
 }

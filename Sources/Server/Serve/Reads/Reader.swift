@@ -70,7 +70,7 @@ struct Reader: Sendable {
         "response": ["status": isFirst ? "201" : "200", "etag": .string(version.name.entityTag)],
       ]
     }
-    var answer = page.bundle("history", entries, found: Int(current.name.version), isWhole: true, by: self)
+    var answer = page.bundle("history", entries, of: Page.Extent(count: Int(current.name.version)), by: self)
     // Only a search may have an entry with warnings.
     if let row = ledger.damage.rows.first {
       answer.json.tag("damaged", "Versions are left out, because \(row.warning)")
@@ -84,7 +84,7 @@ struct Reader: Sendable {
     // The refusals up to here were asked for. The answer names their types.
     if !withheld.isEmpty { ledger.facts.withLock { $0.refusal = nil } }
     var answer = try await bundle(
-      of: names(try await store.everything(of: id, without: withheld, timeout: timeout)), page)
+      of: try await store.namesOfEverything(of: id, without: withheld, timeout: timeout), page)
     if !withheld.isEmpty {
       let types = withheld.joined(separator: ", ")
       answer.json.tag("withheld", "The caller's roles may not read these types: \(types)")
@@ -95,20 +95,23 @@ struct Reader: Sendable {
 
   func everything(ofPatient id: ResourceID, _ page: Page) async throws -> Answer {
     try await require(R4.Patient.type, id)
-    let record = try await store.record(of: id, timeout: timeout)
-    await warn(of: record)
-    var answer = try await bundle(of: names(record.resources), page)
-    answer.tag(doubtful: record.doubtful)
-    return answer
+    let candidates: Candidates = try await store.candidates(inRecordOf: id, timeout: timeout)
+    return try await Scan(page: page, refinement: Refinement(), reader: self) { _ in candidates }.answer()
   }
 
   /// Makes one page of a list. `names` is the whole list, or its first ``Page/rowsNeeded``.
   func bundle(of names: [Name], _ page: Page, isWhole: Bool = true, including includes: Includes? = nil) async throws
     -> Answer
   {
-    guard names.count <= Page.rowsMax else { throw Problem.tooMuch("the list has more than \(Page.rowsMax) entries") }
-    let (found, relinked) = await correctingOrders(
-      in: try await store.current(Array(page.cut(names)), timeout: timeout))
+    guard names.count <= Page.rowsMax else { throw Problem.listTooLong }
+    let found: [StoredVersion] = try await store.current(Array(page.cut(names)), timeout: timeout)
+    return try await bundle(found, page, of: Page.Extent(count: names.count, isWhole: isWhole), including: includes)
+  }
+
+  func bundle(_ matches: [StoredVersion], _ page: Page, of extent: Page.Extent, including includes: Includes?)
+    async throws -> Answer
+  {
+    let (found, relinked) = await correctingOrders(in: matches)
     let included = try await includes?.entries(for: found, by: self) ?? []
     let ignored = page.ignored.map {
       JSONValue.warning(
@@ -116,15 +119,15 @@ struct Reader: Sendable {
     }
     ledger.facts.withLock { $0.warnings += relinked }
     let entries = found.map { entry($0) } + included + outcomeEntries(with: ignored)
-    return page.bundle("searchset", entries, found: names.count, isWhole: isWhole, by: self)
+    return page.bundle("searchset", entries, of: extent, by: self)
   }
 
   private func correctingOrders(in versions: [StoredVersion]) async -> ([StoredVersion], [EncounterWarning]) {
     await Ledger(call.pass, pins: nil).guarding(unpinned).correctingOrders(in: versions, timeout: timeout / 2)
   }
 
-  func warn(of record: PatientRecord) async {
-    let warnings = await call.disclosing(record.warnings, isForCare: false)
+  func warn(of found: [EncounterWarning]) async {
+    let warnings = await call.disclosing(found, isForCare: false)
     ledger.facts.withLock { facts in
       facts.warnings += warnings
       // The warning says that the caller may not search for other records.
@@ -152,21 +155,6 @@ struct Reader: Sendable {
     return [
       ["fullUrl": .string("urn:uuid:\(Identifier.random())"), "resource": outcome, "search": ["mode": "outcome"]]
     ]
-  }
-
-  /// Leaves out what is damaged and what was entered in error.
-  func visible(_ type: String, _ ids: [ResourceID]) async throws -> [ResourceID] {
-    guard ids.count <= Page.rowsMax else { return ids }
-    var visible: [ResourceID] = []
-    for start in stride(from: 0, to: ids.count, by: Page.countMax) {
-      let found = try await store.current(ids[start...].prefix(Page.countMax).map { (type, $0) }, timeout: timeout)
-      visible += found.filter { !$0.isHidden }.map(\.name.id)
-    }
-    return visible
-  }
-
-  private func names(_ resources: [StoredJSON]) -> [Name] {
-    resources.map { ($0.type, ResourceID($0.id.text, at: $0.nation) ?? $0.id) }
   }
 
   /// Every resource of an answer passes through this, so that the read is recorded.

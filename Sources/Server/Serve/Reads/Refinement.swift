@@ -2,7 +2,6 @@ import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
-import Synchronization
 
 /// Narrows and sorts what an index has found, by the resources' own members.
 struct Refinement: Sendable {
@@ -30,11 +29,14 @@ struct Refinement: Sendable {
   private var order: (filter: Filter, isDescending: Bool)?
 
   var isEmpty: Bool { tests.isEmpty && order == nil }
+  var isSorted: Bool { order != nil }
 
   static func names(of type: String) -> [String] {
     let filters = Filter.all(of: type)
     return filters.map(\.name) + (filters.isEmpty ? [] : ["_sort"])
   }
+
+  init() {}
 
   /// - Parameter criteria: each has one of the ``names(of:)`` the type.
   init(_ criteria: [QueryItem], of type: String, base: String) throws(Problem) {
@@ -57,20 +59,8 @@ struct Refinement: Sendable {
 
   func admits(_ resource: JSONValue) -> Bool { tests.allSatisfy { $0(resource) } }
 
-  func apply(to ids: [ResourceID], of type: String, by reader: Reader) async throws -> [ResourceID] {
-    guard !isEmpty, ids.count <= Page.rowsMax else { return ids }
-    var kept: [(id: ResourceID, place: Int64)] = []
-    for start in stride(from: 0, to: ids.count, by: Page.countMax) {
-      let names = ids[start...].prefix(Page.countMax).map { (type, $0) }
-      let found = try await reader.store.current(names, timeout: reader.timeout)
-      reader.ledger.facts.withLock { $0.disclosure.narrowed.formUnion(found.flatMap(Access.Subject.all)) }
-      kept += found.filter { admits($0.json) }.map { ($0.name.id, place(of: $0.json)) }
-    }
-    return kept.sorted { $0.place < $1.place }.map(\.id)
-  }
-
   /// A resource without the date comes last in both directions.
-  private func place(of resource: JSONValue) -> Int64 {
+  func place(of resource: JSONValue) -> Int64 {
     guard let order, let span = order.filter.values(resource).lazy.compactMap(SearchDate.span).first else {
       return .max
     }
@@ -81,10 +71,14 @@ struct Refinement: Sendable {
   private static func test(of kind: Filter.Kind, _ text: String, base: String) -> (@Sendable (JSONValue) -> Bool)? {
     switch kind {
     case .token:
-      // A backslash would escape a comma or a bar, and to pass over it would change the answer.
-      guard !text.contains("\\") else { return nil }
-      let tokens = text.split(separator: ",").map(String.init)
-      return { member in tokens.contains { member.has(token: $0) } }
+      guard let list = SearchToken.list(text) else { return nil }
+      let tokens: Set<SearchToken> = Set(list)
+      let codes: Set<String> = Set(list.map(\.code))
+      return { member in
+        // A bare code, such as a status, has its system by definition.
+        if let code = member.string { return codes.contains(code) }
+        return member.matchingTokens.contains(where: tokens.contains)
+      }
     case .date:
       guard let date = SearchDate(text) else { return nil }
       return { SearchDate.span(of: $0).map(date.admits) == true }
@@ -96,15 +90,15 @@ struct Refinement: Sendable {
 }
 
 extension JSONValue {
-  /// Whether a code, Coding, CodeableConcept or Identifier matches `CODE`, `SYSTEM|CODE`, `SYSTEM|` or `|CODE`.
-  fileprivate func has(token: String) -> Bool {
-    let parts = token.split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-    // A bare code, such as a status, has its system by definition.
-    if let string { return string == parts.last }
-    return (self["coding"]?.array ?? [self]).contains { coding in
-      guard let code = (coding["code"] ?? coding["value"])?.string else { return false }
-      guard parts.count == 2 else { return code == token }
-      return coding["system"]?.string ?? "" == parts[0] && (parts[1].isEmpty || code == parts[1])
+  /// Every token that finds this Coding, CodeableConcept or Identifier.
+  fileprivate var matchingTokens: [SearchToken] {
+    (self["coding"]?.array ?? [self]).flatMap { coding -> [SearchToken] in
+      guard let code = (coding["code"] ?? coding["value"])?.string else { return [] }
+      let system: String = coding["system"]?.string ?? ""
+      return [
+        SearchToken(system: nil, code: code), SearchToken(system: system, code: code),
+        SearchToken(system: system, code: ""),
+      ]
     }
   }
 }

@@ -30,7 +30,8 @@ struct Search: Sendable {
     func optional<Value>(_ name: String, _ read: (String) -> Value?) throws(Problem) -> Value? {
       let texts = criteria.filter { $0.name == name }.map(\.value)
       guard !texts.isEmpty else { return nil }
-      if !texts.contains(where: { $0.contains(",") }), let value = texts.compactMap(read).first { return value }
+      let singles: [String] = texts.compactMap(SearchToken.single)
+      if singles.count == texts.count, let value = singles.compactMap(read).first { return value }
       throw .badRequest(
         "'\(name)' takes \(search.parameters.first { $0.name == name }?.form ?? ""), and no list of values")
     }
@@ -41,8 +42,9 @@ struct Search: Sendable {
     func all<Value>(_ name: String, isList: Bool = false, _ read: (String) -> Value?) throws(Problem) -> [Value] {
       var texts = criteria.filter { $0.name == name }.map(\.value)
       if isList { texts = texts.flatMap { $0.split(separator: ",").map(String.init) } }
+      guard texts.count <= Page.countMax else { throw .badRequest("'\(name)' takes \(Page.countMax) values at most") }
       let values = texts.compactMap(read)
-      guard values.count == texts.count, values.count <= Page.countMax else {
+      guard values.count == texts.count else {
         throw .badRequest("'\(name)' takes \(search.parameters.first { $0.name == name }?.form ?? "")")
       }
       return values
@@ -58,18 +60,15 @@ struct Search: Sendable {
       return value
     }
 
-    /// Returns the resources of one type on the whole record of the patient whom the first parameter names.
-    func ofPatient(_ type: String) async throws -> [StoredJSON] {
+    /// Returns the candidates of one type in the whole record of the patient whom the first parameter names.
+    func ofPatient(_ type: String) async throws -> Candidates {
       do {
         let patient = try await reference(to: R4.Patient.type)
         _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
-        let record = try await store.record(of: patient, only: type, timeout: timeout)
-        await reader.warn(of: record)
-        reader.ledger.facts.withLock { $0.doubtful = record.doubtful }
-        return record.resources.filter { !$0.json.isEnteredInError }
+        return try await store.candidates(inRecordOf: patient, only: type, limit: limit, timeout: timeout)
       } catch let error as EncounterError where error.code == .notFound {
         reader.ledger.facts.withLock { $0.isPatientUnknown = true }
-        return []
+        return Candidates(type, [])
       }
     }
 
@@ -87,8 +86,10 @@ struct Search: Sendable {
 
   let type: String
   let parameters: [Parameter]
-  /// Returns the ids in their order: all, or at least `limit`.
-  let find: @Sendable (Question) async throws -> [ResourceID]
+  /// Returns the candidates in their order: all, or at least `limit`.
+  private let find: @Sendable (Question) async throws -> Candidates
+  /// Whether every candidate is a match, so that the index alone tells where a page begins.
+  private let isExact: Bool
   /// Takes the place of `find` for resources that are made for the answer.
   var make: (@Sendable (Question, Page) async throws -> Reader.Answer)?
 
@@ -100,7 +101,15 @@ struct Search: Sendable {
   init(_ type: String, _ parameters: Parameter..., find: @escaping @Sendable (Question) async throws -> [ResourceID]) {
     self.type = type
     self.parameters = parameters
+    self.find = { Candidates(type, try await find($0)) }
+    isExact = true
+  }
+
+  init(scanning type: String, _ parameter: Parameter, find: @escaping @Sendable (Question) async throws -> Candidates) {
+    self.type = type
+    parameters = [parameter]
     self.find = find
+    isExact = false
   }
 
   var text: String {
@@ -151,9 +160,10 @@ struct Search: Sendable {
 
   func run(_ page: Page, including includes: Includes, by reader: Reader) async throws -> Reader.Answer {
     let refinement = try Refinement(others(among: page.criteria), of: type, base: reader.base)
-    let limit = refinement.isEmpty ? page.rowsNeeded : Page.rowsMax + 1
-    let question = Question(search: self, criteria: page.criteria, reader: reader, limit: limit)
-    if let make { return try await make(question, page) }
+    func question(limit: Int) -> Question {
+      Question(search: self, criteria: page.criteria, reader: reader, limit: limit)
+    }
+    if let make { return try await make(question(limit: page.rowsNeeded), page) }
     if type != R4.Slot.type, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
       let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england
       reader.ledger.facts.withLock {
@@ -162,16 +172,19 @@ struct Search: Sendable {
           isFilteredByContent: others(among: page.criteria).contains { !["status", "_sort"].contains($0.name) })
       }
     }
-    var ids: [ResourceID] = []
-    do {
-      ids = try await find(question)
-    } catch let error as EncounterError where error.code == .notFound {
-      // Nothing refers to a resource that is not there.
+    func candidates(limit: Int) async throws -> Candidates {
+      do {
+        return try await find(question(limit: limit))
+      } catch let error as EncounterError where error.code == .notFound {
+        // Nothing refers to a resource that is not there.
+        return Candidates(type, [])
+      }
     }
-    let isWhole = ids.count < limit
-    ids = try await refinement.apply(to: ids, of: type, by: reader)
-    var answer = try await reader.bundle(of: ids.map { (type, $0) }, page, isWhole: isWhole, including: includes)
-    answer.tag(doubtful: reader.ledger.facts.withLock { $0.doubtful })
-    return answer
+    guard isExact, refinement.isEmpty else {
+      let scan = Scan(page: page, refinement: refinement, reader: reader, find: candidates)
+      return try await scan.answer(including: includes)
+    }
+    let names: [Reader.Name] = try await candidates(limit: page.rowsNeeded).names
+    return try await reader.bundle(of: names, page, isWhole: names.count < page.rowsNeeded, including: includes)
   }
 }

@@ -81,9 +81,9 @@ extension Search {
     (partsNamingEncounter.map { ($0, "encounter") }
     + [("MedicationDispense", "context"), ("Appointment", "for-encounter"), ("Encounter", "part-of")]).map {
       type, name in
-      Search(type, reference(name, to: "Encounter")) {
-        let ids = try await $0.store.parts(type, of: try await $0.reference(to: "Encounter"), timeout: $0.timeout)
-        return try await $0.reader.visible(type, ids)
+      Search(scanning: type, reference(name, to: "Encounter")) {
+        try await $0.store.parts(
+          type, of: try await $0.reference(to: "Encounter"), limit: $0.limit, timeout: $0.timeout)
       }
     }
 
@@ -92,7 +92,7 @@ extension Search {
   private static let ofPatients: [Search] =
     ((typesWithSubject + ["AllergyIntolerance", "Appointment"]).map { ($0, "patient") }
     + typesWithSubject.map { ($0, "subject") }).map { type, name in
-      Search(type, reference(name, to: "Patient")) { try await $0.ofPatient(type).map(\.id) }
+      Search(scanning: type, reference(name, to: "Patient")) { try await $0.ofPatient(type) }
     }
 
   private static let tasks: [Search] = [

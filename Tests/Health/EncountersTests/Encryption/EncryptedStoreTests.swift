@@ -106,7 +106,8 @@ struct EncryptedStoreTests {
     }
     #expect(error?.code == .damaged && error?.message.contains("node \(node)") == true)
     #expect(try await Set(fresh.dispatchQueue(of: Ward.ambulance).map(\.task)) == [first.task, second.task])
-    #expect(try await fresh.parts(R4.Task.type, of: first.opened.encounter.id, timeout: .seconds(60)) == [first.task])
+    let tasks = try await fresh.parts(R4.Task.type, of: first.opened.encounter.id, limit: 10, timeout: .seconds(60))
+    #expect(tasks.names.map(\.id) == [first.task])
     #expect(log.rows.count == 3 && log.rows.allSatisfy { $0.node == node })
     #expect(try await fresh.check().faults.count { $0.message.hasPrefix("the row") } == 3)
     _ = try await fresh.rebuildIndexes()

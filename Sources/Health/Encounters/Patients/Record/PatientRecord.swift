@@ -23,6 +23,7 @@ struct RecordEntry: Hashable, Sendable {
   var resource: StoredJSON
   var owner: ResourceID
   var isCertain: Bool = true
+  var isOfUnmergedRecord: Bool = false
 
   var reference: String { "\(resource.type)/\(resource.id)" }
 }
@@ -75,16 +76,25 @@ extension EncounterStore {
   ) async throws(EncounterError) -> PatientRecord {
     var search = try await RecordSearch(self, patient, scanning: scanning) { timeout }
     var found = try await search.record()
-    // A whole record is what leaves in an export, so it has merged records only.
-    var wider = try await RecordSearch(
+    let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
+    found.doubtful += unmerged.names
+    found.warnings = unmerged.warnings
+    return found
+  }
+
+  /// A whole record is what leaves in an export, so it has merged records only. This names the other related records,
+  /// and warns of their allergies.
+  func unmergedRecords(of patient: ResourceID, scanning: [Nation], timeout: Interval) async throws(EncounterError)
+    -> (names: [String], warnings: [EncounterWarning])
+  {
+    var search = try await RecordSearch(
       self, patient, only: R4.AllergyIntolerance.type, withRelated: true, scanning: scanning
     ) { timeout }
-    let others = try await wider.record()
-    found.doubtful += wider.related.map { "\(R4.Patient.type)/\($0.record.id)" }.sorted()
-    let own = Set(found.resources)
-    found.warnings =
-      others.warnings + others.entries.filter { !own.contains($0.resource) }.compactMap(\.possibleAllergyWarning)
-    return found
+    let allergies: PatientRecord = try await search.record()
+    return (
+      search.related.map { "\(R4.Patient.type)/\($0.record.id)" }.sorted(),
+      allergies.warnings + allergies.entries.filter(\.isOfUnmergedRecord).compactMap(\.possibleAllergyWarning)
+    )
   }
 
   /// The encounters of a person, latest first, wherever they took place. Those without a start come last.

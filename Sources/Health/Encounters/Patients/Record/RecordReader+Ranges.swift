@@ -18,9 +18,10 @@ extension RecordReader {
       })
     for start in stride(from: 0, to: missing.values.map(\.count).max() ?? 0, by: rangesAtOnce) {
       let (store, options) = (store, ReadOptions(timeout: timeout()))
+      let listLimit = listLimit
       let answers = try await store.inEachNation { (nation) async throws(QuartetError) in
         let some = (missing[nation] ?? []).dropFirst(start).prefix(rangesAtOnce)
-        return try await Self.read(some, from: store.store(of: nation), options)
+        return try await Self.read(some, from: store.store(of: nation), listLimit, options)
       }
       for (nation, rows) in try answers.all() { rowsRead[nation, default: [:]].merge(rows) { first, _ in first } }
     }
@@ -29,13 +30,26 @@ extension RecordReader {
     }
   }
 
+  /// Reads index ranges whose keys end with a type and an id.
+  mutating func names(in ranges: [Nation: [KeyRange]]) async throws(EncounterError) -> [ResourceName] {
+    let rows = try await rows(ranges)
+    return rows.compactMap { nation, row in
+      let name = row.key.resource(at: nation)
+      if name == nil { store.reportDamage(row.key, of: nation) }
+      return name
+    }
+  }
+
   private static func read(
-    _ ranges: ArraySlice<KeyRange>, from keyspace: EncryptedKeyspace<Store>, _ options: ReadOptions
-  )
-    async throws(QuartetError) -> [KeyRange: [KeyValue]]
-  {
+    _ ranges: ArraySlice<KeyRange>, from keyspace: EncryptedKeyspace<Store>, _ listLimit: (type: String, count: Int)?,
+    _ options: ReadOptions
+  ) async throws(QuartetError) -> [KeyRange: [KeyValue]] {
     let results = await withTaskGroup(of: RangeRows.self) { group in
-      for range in ranges { group.addTask { await RangeRows(range, of: keyspace, options) } }
+      for range in ranges {
+        // Such a range is `quartet/of/PATIENT/TYPE/` or `ix/enc/ENCOUNTER/TYPE/`.
+        let limit: Int? = listLimit.flatMap { range.start.parts.dropFirst(3) == [$0.type, ""] ? $0.count : nil }
+        group.addTask { await RangeRows(range, of: keyspace, limit: limit, options) }
+      }
       return await group.reduce(into: []) { $0.append($1) }
     }
     if let error = results.lazy.compactMap(\.error).first { throw error }
@@ -43,17 +57,27 @@ extension RecordReader {
   }
 }
 
-/// All rows of one range, or why they could not be read.
+/// The rows of one range, or why they could not be read.
 private struct RangeRows: Sendable {
   let range: KeyRange
   private(set) var rows: [KeyValue] = []
   private(set) var error: QuartetError?
 
-  init(_ range: KeyRange, of keyspace: some KeyValueStore, _ options: ReadOptions) async {
+  /// - Parameter limit: how many rows are enough, if the range is a prefix that ids follow.
+  init(_ range: KeyRange, of keyspace: some KeyValueStore, limit: Int?, _ options: ReadOptions) async {
     self.range = range
-    var pages = keyspace.pages(RangeQuery(range: range), options: options).makeAsyncIterator()
+    var missing: Int = limit ?? .max
+    var pages = keyspace.pages(RangeQuery(range: range), size: min(missing, 1_000), options: options)
+      .makeAsyncIterator()
     do throws(QuartetError) {
-      while let page = try await pages.next() { rows += page.value.items }
+      while missing > 0, let page = try await pages.next() {
+        rows += page.value.items
+        guard limit != nil else { continue }
+        // A corrupt key must not count, or a list that was cut short would look complete.
+        missing -= page.value.items.count { row in
+          ResourceID(String(decoding: row.key.bytes.dropFirst(range.start.bytes.count), as: UTF8.self)) != nil
+        }
+      }
     } catch {
       self.error = error
     }

@@ -27,6 +27,8 @@ struct RecordReader<Store: KeyValueStore> {
   let timeout: () -> Interval
   /// Whether single resources of a nation that is away may come from an old state.
   var takesLastKnown: Bool = false
+  /// An index range that lists resources of this type is read only until it has given this many.
+  var listLimit: (type: String, count: Int)?
   private var bodies: [RowAddress: JSONValue?] = [:]
   private var ends: [Person: Record] = [:]
   private var holders: [PatientNumber: [Record]] = [:]

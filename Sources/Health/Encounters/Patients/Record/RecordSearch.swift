@@ -20,6 +20,8 @@ struct RecordSearch<Store: KeyValueStore> {
   /// Candidates for ``related`` that were too many to be looked at.
   private var overlooked: [ResourceID] = []
   private var warnings: [EncounterWarning] = []
+  /// A place names nobody. It belongs to the patient whose request for help names it.
+  private var places: Set<RowAddress> = []
   /// The records that were merged into each record, as a scan has found them.
   private var scannedMerges: [ResourceID: [ResourceID]] = [:]
 
@@ -27,12 +29,13 @@ struct RecordSearch<Store: KeyValueStore> {
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
   /// - Parameters:
+  ///   - limit: how many candidates of `type` are enough.
   ///   - withRelated: whether the search also covers ``related``.
   ///   - suspected: further records that those cover.
   ///   - alert: narrows those to the records that have it.
   init(
-    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, withRelated: Bool = false,
-    suspected: [ResourceID] = [], having alert: PatientAlert? = nil,
+    _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, limit: Int? = nil,
+    withRelated: Bool = false, suspected: [ResourceID] = [], having alert: PatientAlert? = nil,
     scanning: [Nation], timeout: @escaping () -> Interval
   ) async throws(EncounterError) {
     var located = patient
@@ -42,6 +45,7 @@ struct RecordSearch<Store: KeyValueStore> {
       // An imported resource may name somebody who is not on record.
     }
     reader = RecordReader(store, timeout: timeout)
+    if let type, let limit { reader.listLimit = (type, limit) }
     self.scanning = scanning
     self.alert = alert
     self.suspected = suspected
@@ -174,20 +178,53 @@ struct RecordSearch<Store: KeyValueStore> {
   }
 
   mutating func record() async throws(EncounterError) -> PatientRecord {
-    var found = PatientRecord(patient: person.id, resources: [], doubtful: [], warnings: warnings)
-    var seen: Set<RowAddress> = []
-    try await judge(candidates(), &found, &seen)
-    if type == nil {
-      let calls = found.resources.filter { $0.type == R4.Encounter.type }.map { Keys.ofEncounter($0.id) }
-      try await judge(
-        self.names(in: try await reader.rows(calls)).filter { $0.type != R4.Encounter.type }, &found, &seen)
-      try await addPlaces(to: &found)
-    }
-    found.resources.sort { ($0.nation.rawValue, $0.type, $0.id) < ($1.nation.rawValue, $1.type, $1.id) }
-    found.entries.sort { ($0.resource.nation.rawValue, $0.reference) < ($1.resource.nation.rawValue, $1.reference) }
+    var found: PatientRecord = try await judge(load(orderedCandidates()))
+    found.warnings = warnings
     found.doubtful += overlooked.map { "\(R4.Patient.type)/\($0)" }
     found.doubtful.sort()
     return found
+  }
+
+  /// The same for a caller that reads the resources itself, a few at a time.
+  mutating func listing(where isWanted: @escaping (JSONValue) -> Bool) async throws(EncounterError) -> Candidates {
+    var listing = Candidates(names: try await orderedCandidates().map { ($0.type, $0.id) }, warnings: warnings)
+    listing.doubtful = overlooked.map { "\(R4.Patient.type)/\($0)" }
+    listing.possibleRecords = related.filter { !$0.isCertain }.map { "\(R4.Patient.type)/\($0.record.id)" }
+    listing.select = { [self] versions in try await select(from: versions.filter { isWanted($0.json) }) }
+    return listing
+  }
+
+  private func select(from versions: [StoredVersion]) async throws(EncounterError) -> Candidates.Selection {
+    let resources: [StoredJSON] = versions.map {
+      StoredJSON(type: $0.name.type, id: $0.name.id, nation: $0.name.id.home ?? .england, json: $0.json)
+    }
+    // What the copy reads is freed with it.
+    var search: RecordSearch = self
+    let found: PatientRecord = try await search.judge(resources)
+    let own: Set<RowAddress> = Set(found.resources.map(\.address))
+    return Candidates.Selection(
+      members: zip(versions, resources).filter { own.contains($1.address) }.map(\.0),
+      doubtful: found.doubtful + found.entries.filter { !$0.isCertain }.map(\.reference))
+  }
+
+  /// Returns each candidate once, by nation, type and id.
+  private mutating func orderedCandidates() async throws(EncounterError) -> [ResourceName] {
+    var names: [ResourceName] = try await candidates()
+    if type == nil {
+      let calls = try await survey(names.filter { $0.type == R4.Encounter.type })
+      names += try await self.names(in: calls.own.map { Keys.ofEncounter($0) }).filter { $0.type != R4.Encounter.type }
+      let requests = try await survey(names.filter { $0.type == R4.ServiceRequest.type })
+      names += calls.places + requests.places
+    }
+    return Array(Self.ordered(names).prefix(reader.listLimit?.count ?? .max))
+  }
+
+  private static func ordered(_ names: [ResourceName]) -> [ResourceName] {
+    Nation.allCases.flatMap { nation -> [ResourceName] in
+      // Each range is in order already, which makes the sort cheap.
+      var seen: Set<ResourceName> = []
+      return names.filter { $0.id.home == nation && seen.insert($0).inserted }.sorted()
+    }
   }
 
   private mutating func parts(_ type: String, of encounters: [ResourceID]) async throws(EncounterError)
@@ -199,52 +236,66 @@ struct RecordSearch<Store: KeyValueStore> {
         ranges[nation, default: []].append(KeyRange(prefix: Keys.ofEncounter(encounter, type)))
       }
     }
-    return names(in: try await reader.rows(ranges))
+    return try await reader.names(in: ranges)
   }
 
-  /// A place names nobody. It belongs to the patient whose request for help names it.
-  private mutating func addPlaces(to found: inout PatientRecord) async throws(EncounterError) {
-    let named = found.resources.flatMap { resource in
-      resource.json.patientPlaces.map { (id: $0, near: resource.nation) }
+  /// Returns those of the resources that are the person's, and the ``places`` that they name. It keeps no bodies.
+  private mutating func survey(_ names: [ResourceName]) async throws(EncounterError)
+    -> (own: [ResourceID], places: [ResourceName])
+  {
+    let sliceLength: Int = 64
+    let names: [ResourceName] = Self.ordered(names)
+    var found: (own: [ResourceID], places: [ResourceName]) = ([], [])
+    for start in stride(from: 0, to: names.count, by: sliceLength) {
+      var search: RecordSearch = self
+      let own: [StoredJSON] = try await search.judge(search.load(Array(names[start...].prefix(sliceLength)))).resources
+      found.own += own.map(\.id)
+      let named = own.flatMap { resource in resource.json.patientPlaces.map { (id: $0, near: resource.nation) } }
+      try await search.reader.preload(named.map { ResourceName(type: R4.Location.type, id: $0.id) })
+      for (id, nation) in named {
+        guard let place = try await search.reader.find(R4.Location.type, id, near: nation) else { continue }
+        places.insert(place.address)
+        found.places.append(ResourceName(type: place.type, id: place.id))
+      }
     }
-    try await reader.preload(named.map { ResourceName(type: R4.Location.type, id: $0.id) })
-    var known = Set(found.resources.filter { $0.type == R4.Location.type })
-    for (id, nation) in named {
-      guard let place = try await reader.find(R4.Location.type, id, near: nation) else { continue }
-      if known.insert(place).inserted { found.resources.append(place) }
-    }
+    return found
   }
 
-  private mutating func judge(
-    _ names: [ResourceName], _ found: inout PatientRecord, _ seen: inout Set<RowAddress>
-  ) async throws(EncounterError) {
+  /// Reports the resources that are missing.
+  private mutating func load(_ names: [ResourceName]) async throws(EncounterError) -> [StoredJSON] {
     try await reader.preload(names)
     var resources: [StoredJSON] = []
     for nation in Nation.allCases {
-      let fresh = names.filter {
-        $0.id.home == nation && seen.insert(RowAddress(nation, Keys.body($0.type, $0.id))).inserted
-      }
-      let loaded = try await reader.load(fresh, of: nation)
+      let wanted = names.filter { $0.id.home == nation }
+      let loaded = try await reader.load(wanted, of: nation)
       let there = Set(loaded.map { ResourceName(type: $0.type, id: $0.id) })
-      for name in fresh where !there.contains(name) { store.reportDamage(Keys.body(name.type, name.id), of: nation) }
+      for name in wanted where !there.contains(name) { store.reportDamage(Keys.body(name.type, name.id), of: nation) }
       resources += loaded
     }
+    return resources
+  }
+
+  /// Returns the part of the record that is among these resources, in their order.
+  private mutating func judge(_ resources: [StoredJSON]) async throws(EncounterError) -> PatientRecord {
+    var found = PatientRecord(patient: person.id, resources: [], doubtful: [])
     let encounters = resources.compactMap { resource in
       resource.json.encounterReferred.flatMap { ResourceID($0.text, at: resource.nation) }
     }
     try await reader.preload(encounters.map { ResourceName(type: R4.Encounter.type, id: $0) })
     for resource in resources {
-      let owner = try await reader.owner(of: resource)
+      let isOwnPlace: Bool = resource.type == R4.Location.type && places.contains(resource.address)
+      let owner = isOwnPlace ? person : try await reader.owner(of: resource)
       if let owner, isCovered(owner) {
         let other = related.first { $0.record.key == owner }
         let isCertain = other?.isCertain ?? true
         found.entries.append(
-          RecordEntry(resource: resource, owner: owner.id, isCertain: isCertain))
+          RecordEntry(resource: resource, owner: owner.id, isCertain: isCertain, isOfUnmergedRecord: other != nil))
         if isCertain { found.resources.append(resource) }
       } else if owner?.home == nil {
         found.doubtful.append("\(resource.type)/\(resource.id)")
       }
     }
+    return found
   }
 
   mutating func encounters(limit: Int) async throws(EncounterError) -> [EncounterFound] {
@@ -261,10 +312,8 @@ struct RecordSearch<Store: KeyValueStore> {
         found += listed.map(\.item)
       }
     }
-    var others = PatientRecord(patient: person.id, resources: [], doubtful: [])
-    var seen: Set<RowAddress> = []
     let byNumber = prefixes.dropFirst(ids.count).map { $0 + "\(R4.Encounter.type)/" }
-    try await judge(try await filed(under: byNumber), &others, &seen)
+    let others: PatientRecord = try await judge(load(Self.ordered(filed(under: byNumber))))
     found += others.resources.compactMap { EncounterFound($0.id, resource: $0.json) }.filter {
       $0.status != .enteredInError
     }
@@ -277,16 +326,11 @@ struct RecordSearch<Store: KeyValueStore> {
   // MARK: Rows
 
   private mutating func filed(under prefixes: [String]) async throws(EncounterError) -> [ResourceName] {
-    names(in: try await reader.rows(prefixes.map { KeyRange(prefix: Key($0)) }))
+    try await names(in: prefixes.map { KeyRange(prefix: Key($0)) })
   }
 
-  /// The keys end with a type and an id.
-  private func names(in rows: [(nation: Nation, row: KeyValue)]) -> [ResourceName] {
-    rows.compactMap { nation, row in
-      let name = row.key.resource(at: nation)
-      if name == nil { store.reportDamage(row.key, of: nation) }
-      return name
-    }
+  private mutating func names(in ranges: [KeyRange]) async throws(EncounterError) -> [ResourceName] {
+    try await reader.names(in: Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, ranges) }))
   }
 
   private func scan(
@@ -301,4 +345,8 @@ struct RecordSearch<Store: KeyValueStore> {
       }
     }
   }
+}
+
+extension StoredJSON {
+  fileprivate var address: RowAddress { RowAddress(nation, Keys.body(type, id)) }
 }

@@ -1,0 +1,92 @@
+import QuartetEncounters
+import Synchronization
+
+/// Makes a page from candidates that must be read to tell whether they match.
+///
+/// It reads them in small slices, so that other requests run in between, and keeps only the resources of the page.
+struct Scan {
+  private static let sliceLength: Int = 64
+  /// A list up to this length is read whole, so that each of its pages has `total` and names all doubtful resources.
+  private static let shortListMax: Int = Page.countMax
+
+  let page: Page
+  let refinement: Refinement
+  let reader: Reader
+  /// Returns the candidates in their order: all, or at least `limit`.
+  let find: (_ limit: Int) async throws -> Candidates
+
+  private var needsAll: Bool { page.isCounted || refinement.isSorted }
+
+  func answer(including includes: Includes? = nil) async throws -> Reader.Answer {
+    let cursor: Int? = refinement.isSorted ? nil : page.cursor
+    var position: Int = cursor ?? 0
+    let likelyEnd: Int = (cursor ?? page.offset) + page.count + Self.shortListMax
+    var limit: Int = (needsAll ? Page.rowsMax : min(likelyEnd, Page.rowsMax)) + 1
+    var candidates: Candidates = try await find(limit)
+    if needsAll, candidates.names.count > Page.rowsMax { throw Problem.listTooLong }
+    let readsAll: Bool = needsAll || candidates.names.count <= Self.shortListMax
+    var matches = Matches(page: page, refinement: refinement, count: cursor == nil ? 0 : page.offset)
+    var doubtful: [String] = candidates.doubtful
+
+    while readsAll || matches.nextPosition == nil {
+      if position >= min(limit, candidates.names.count) {
+        if candidates.names.count < limit { break }
+        guard limit <= Page.rowsMax else { throw Problem.listTooLong }
+        limit = Page.rowsMax + 1
+        candidates = try await find(limit)
+        continue
+      }
+      let slice: ArraySlice<Reader.Name> = candidates.names.prefix(limit)[position...].prefix(Self.sliceLength)
+      let selection = try await candidates.select(try await reader.store.current(Array(slice), timeout: reader.timeout))
+      if !refinement.isEmpty {
+        let subjects: [Access.Subject] = selection.members.flatMap(Access.Subject.all)
+        reader.ledger.facts.withLock { $0.disclosure.narrowed.formUnion(subjects) }
+      }
+      matches.add(selection.members, from: slice)
+      doubtful += selection.doubtful
+      position = slice.endIndex
+    }
+
+    let isAtEnd: Bool = position >= candidates.names.count && candidates.names.count < limit
+    if cursor != nil || !isAtEnd { doubtful += candidates.possibleRecords }
+    await reader.warn(of: candidates.warnings)
+    let extent = Page.Extent(count: matches.count, isWhole: isAtEnd, nextCursor: readsAll ? nil : matches.nextPosition)
+    var answer = try await reader.bundle(try await matches.onPage(by: reader), page, of: extent, including: includes)
+    answer.tag(doubtful: doubtful)
+    return answer
+  }
+}
+
+/// Counts the matches of a scan, and keeps what its page needs.
+private struct Matches {
+  let page: Page
+  let refinement: Refinement
+  var count: Int
+  /// Where the first match after the page stands among the candidates.
+  var nextPosition: Int?
+  var kept: [StoredVersion] = []
+  /// Any match of a sorted list may end up on the page, so only its name is kept.
+  var unsorted: [(name: Reader.Name, place: Int64)] = []
+
+  mutating func add(_ versions: [StoredVersion], from slice: ArraySlice<Reader.Name>) {
+    let end: Int = page.offset + page.count
+    for version in versions where refinement.admits(version.json) {
+      let name: Reader.Name = (version.name.type, version.name.id)
+      if refinement.isSorted {
+        unsorted.append((name, refinement.place(of: version.json)))
+      } else if (page.offset..<end).contains(count) {
+        kept.append(version)
+      } else if count == end {
+        // Two nations may have imported the same id.
+        nextPosition = slice.firstIndex { $0 == name && $0.id.home == name.id.home }
+      }
+      count += 1
+    }
+  }
+
+  func onPage(by reader: Reader) async throws -> [StoredVersion] {
+    guard refinement.isSorted else { return kept }
+    let names: [Reader.Name] = page.cut(unsorted.sorted { $0.place < $1.place }).map(\.name)
+    return try await reader.store.current(names, timeout: reader.timeout)
+  }
+}

@@ -1,0 +1,41 @@
+/// One value of a search parameter: `CODE`, `SYSTEM|CODE`, `SYSTEM|` or `|CODE`.
+struct SearchToken: Hashable, Sendable {
+  /// Nil without a bar, and empty for `|CODE`.
+  let system: String?
+  let code: String
+
+  /// Splits a comma-separated list, and resolves R4's escapes `\,`, `\|`, `\$` and `\\`. It skips empty values.
+  ///
+  /// - Returns: nil for any other use of a backslash, which R4 forbids.
+  static func list(_ text: String) -> [SearchToken]? {
+    var tokens: [SearchToken] = []
+    var system: String?
+    var code: String = ""
+    var scalars = text.unicodeScalars.makeIterator()
+    while let scalar = scalars.next() {
+      switch scalar {
+      case "\\":
+        guard let escaped = scalars.next(), #",|$\"#.unicodeScalars.contains(escaped) else { return nil }
+        code.unicodeScalars.append(escaped)
+      case "|" where system == nil:
+        system = code
+        code = ""
+      case ",":
+        tokens.append(SearchToken(system: system, code: code))
+        system = nil
+        code = ""
+      default: code.unicodeScalars.append(scalar)
+      }
+    }
+    tokens.append(SearchToken(system: system, code: code))
+    return tokens.filter { $0.system != nil || !$0.code.isEmpty }
+  }
+
+  /// Resolves the escapes of a parameter that takes no list. Returns nil for a list.
+  static func single(_ text: String) -> String? {
+    // A user's name such as `DOMAIN\user` is accepted unescaped.
+    guard let tokens = list(text) else { return text.contains(",") ? nil : text }
+    guard tokens.count == 1 else { return nil }
+    return [tokens[0].system, tokens[0].code].compactMap(\.self).joined(separator: "|")
+  }
+}
