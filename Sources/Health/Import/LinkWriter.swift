@@ -15,6 +15,9 @@ struct LinkWriter {
   /// A patient's link to a merged record means that record, and not the one that stayed.
   private var isOfPatient = false
 
+  /// Whether the version behind a stored id is one of this store. In an export it is not, as versions begin anew.
+  var keepsVersions = false
+
   init(_ catalogue: Catalogue) { self.catalogue = catalogue }
 
   mutating func stored(_ resource: JSONValue, as record: ResourceID, _ context: ReferenceContext) -> JSONValue {
@@ -96,12 +99,27 @@ struct LinkWriter {
         members.map { member in
           guard let text = member.value.string else { return JSONMember(member.name, written(member.value, context)) }
           if member.name == "reference" {
-            return JSONMember(member.name, .string(self.text(for: value, text, context)))
+            let stored = self.text(for: value, text, context)
+            noteLosses(from: text, to: stored)
+            return JSONMember(member.name, .string(stored))
           }
           guard References.uriMembers.contains(member.name), let entry = entry(text, context) else { return member }
           return JSONMember(member.name, .string(entry))
         })
     case .null, .bool, .number, .string: return value
+    }
+  }
+
+  /// Warns, once for each resource, if a stored reference says less than the sender meant.
+  private mutating func noteLosses(from given: String, to stored: String) {
+    func noteOnce(_ code: String, _ reason: String) {
+      if !notes.contains(where: { $0.code == code }) { note(code, reason) }
+    }
+    if stored.hasPrefix("urn:") {
+      noteOnce("danglingReference", "a 'urn:' reference names no single imported entry: it is kept, but leads nowhere")
+    } else if stored != given, ReferenceText.withoutVersion(given) != given {
+      // The store numbers versions itself, so the source's number would name the wrong one.
+      noteOnce("versionDropped", "a reference names a version at its source: it is stored without the version")
     }
   }
 
@@ -128,7 +146,9 @@ struct LinkWriter {
   private mutating func text(for value: JSONValue, _ text: String, _ context: ReferenceContext) -> String {
     guard let reference = catalogue.reference(value, .other, context) else { return text }
     let target = catalogue.target(of: reference, from: context.input)
-    if let found = self.reference(to: target) { return found }
+    if let found = self.reference(to: target) {
+      return keepsVersions && ReferenceText.withoutVersion(text) == found ? text : found
+    }
     // As a relative reference it could later match a record of another source.
     guard case .relative(let type, let id) = ReferenceText(text), context.source != 0 else { return text }
     return "\(catalogue.base(of: context.source))/\(type)/\(id)"

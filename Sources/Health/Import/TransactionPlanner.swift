@@ -44,6 +44,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       throw cause
     }
     links.catalogue = finder.end()
+    links.keepsVersions = true
     try requireNoRefusal()
   }
 
@@ -116,7 +117,9 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       let name: SourceID = sender.name(entries[node].type, id: "\(request.id) \(node)")
       renamed[reference(to: node)] = secrets.recordID(for: name, home: nation)
     }
-    for node in entries.indices { links.catalogue.nodes[node].record = renamed[reference(to: node)] ?? record(of: node) }
+    for node in entries.indices {
+      links.catalogue.nodes[node].record = renamed[reference(to: node)] ?? record(of: node)
+    }
 
     var operation: ReceiveResources = ReceiveResources(sent, from: sender, at: nation)
     for (node, given) in entries.enumerated() {
@@ -128,7 +131,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
         guard !operation.entries.contains(where: { $0.action != .keep && $0.reference == entry.reference }) else {
           throw EncounterError(.invalid, "entry \(node) writes the same resource as an earlier one: send one of them")
         }
-        operation.warnings += Set(links.notes.map(\.reason)).sorted().map {
+        // Every operation warns of dangling references itself.
+        operation.warnings += Set(links.notes.filter { $0.code != "danglingReference" }.map(\.reason)).sorted().map {
           EncounterWarning(.unresolved, $0, about: [entry.reference])
         }
       }

@@ -74,7 +74,9 @@ struct Call: Sendable {
       let answer = try await ledger.whole { try await read(reader) }
       var disclosure = ledger.facts.withLock { $0.disclosure }
       if !pins.isEmpty { disclosure.isOfPast = true }
-      return (answer, try await disclosure.withheld(from: self, in: store, isSearch: answer.json.isSearchResult), ledger)
+      return (
+        answer, try await disclosure.withheld(from: self, in: store, isSearch: answer.json.isSearchResult), ledger
+      )
     }
     func fresh(within timeout: Interval) async throws -> HTTPResponse {
       let (answer, withheld, ledger) = try await unmasked(cluster, within: timeout)

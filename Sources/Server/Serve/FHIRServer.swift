@@ -179,7 +179,8 @@ package final class FHIRServer: Sendable {
     start(request, at: route, urgency, responder) { ticket.leave() }
   }
 
-  private func schedule(read request: HTTPRequest, at route: ServeRoute, _ urgency: Urgency, _ responder: HTTPResponder) {
+  private func schedule(read request: HTTPRequest, at route: ServeRoute, _ urgency: Urgency, _ responder: HTTPResponder)
+  {
     let caller = callers?.name(of: request)
     let lane = ReadLane(of: request, urgency, by: caller)
     scheduler.schedule(in: lane, bytes: request.body.count) { [self] mayRun in
@@ -217,7 +218,9 @@ package final class FHIRServer: Sendable {
     responder.respond(response)
   }
 
-  private func answer(_ request: HTTPRequest, at route: ServeRoute, from hit: QueueCache.Hit?) async throws -> HTTPResponse {
+  private func answer(_ request: HTTPRequest, at route: ServeRoute, from hit: QueueCache.Hit?) async throws
+    -> HTTPResponse
+  {
     guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
     if path.last == "" { path.removeLast() }
     // Probes come by whatever address the machine has, and their answers hold nothing of patients.
@@ -251,7 +254,9 @@ package final class FHIRServer: Sendable {
     throw Problem.notFound("FHIR is at /fhir/R4, and the board at /board")
   }
 
-  private func answer(fhir path: [String], _ request: HTTPRequest, base: String, from hit: QueueCache.Hit?, _ call: () throws -> Call) async throws
+  private func answer(
+    fhir path: [String], _ request: HTTPRequest, base: String, from hit: QueueCache.Hit?, _ call: () throws -> Call
+  ) async throws
     -> HTTPResponse
   {
     let isGet = request.method == .get || request.method == .head

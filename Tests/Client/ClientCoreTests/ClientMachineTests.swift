@@ -300,7 +300,7 @@ struct ClientMachineTests {
     #expect(cluster.servers[1].term < 50 && cluster.reply(2)?.header.node == "node-1")
   }
 
-  @Test("It takes no write or read from an earlier era, even at the same node", arguments: [0, 1])
+  @Test("It takes no write, read or changes from an earlier era, even at the same node", arguments: [0, 1])
   func earlierEra(rival: Int) {
     let cluster = FakeCluster(seed: 1)
     for server in cluster.servers.indices { cluster.servers[server].term = Term(era: 2).rawValue }
@@ -311,8 +311,9 @@ struct ClientMachineTests {
     for server in cluster.servers.indices { cluster.servers[server].term = 50 }
     cluster.put(2, timeout: .seconds(8))
     cluster.get(3, of: 1)
+    cluster.call(4, .ask(.changes(keyspace: "england", ChangeQuery(after: .zero), .linearizable), of: .leader("england")))
     cluster.run(for: .seconds(20))
-    #expect(cluster.reply(1) != nil && cluster.failure(2) != nil && cluster.failure(3) != nil)
+    #expect(cluster.reply(1) != nil && [2, 3, 4].allSatisfy { cluster.failure($0) != nil })
   }
 
   @Test("Nothing is sent to a silent leader that the other nodes have lost too, and the error says why")

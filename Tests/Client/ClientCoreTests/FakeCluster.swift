@@ -421,6 +421,7 @@ final class FakeCluster {
       servers[server].pending.append(
         Entry(link: link, number: request.number, keyspace: keyspace, command: command))
       after(delay(), .commit(server: server, link: link, number: request.number))
+    case .changes: answer(server, link, request.number, .changes(ChangePage(through: .zero, compacted: .zero), nil))
     case .read where busyReader == server: answer(server, link, request.number, failure(.overloaded, ""))
     case .read(_, let read):
       guard case .range(let query) = read.query else { return }

@@ -29,7 +29,8 @@ struct FHIRCaller: Sendable {
     let pass = Pass(caller: caller, rules: AccessRules(grants: ["a/service/\(name)": [role]]))
     return FHIRCaller(address: "") { request in
       let call = Call(
-        request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600), oversight: oversight, queues: queues)
+        request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600), oversight: oversight,
+        queues: queues)
       if let queues, let poll = CachedQueue.Name(request) {
         let hit = await withCheckedContinuation { waiter in queues.confirm(poll) { waiter.resume(returning: $0) } }
         if let hit, let cached = await call.answer(from: hit) { return cached }

@@ -90,7 +90,8 @@ private final class QueueChecker: Sendable {
 
   func poll() async throws {
     let before = state.withLock { $0 }
-    let answer = try await reader.send("GET", "Task?dispatch-queue=england/RX6", nil, "if-none-match: \(before.last.tag)")
+    let answer = try await reader.send(
+      "GET", "Task?dispatch-queue=england/RX6", nil, "if-none-match: \(before.last.tag)")
     guard answer.status != 503 else { return }
     var versions = answer.status == 304 ? before.last.versions : [:]
     for task in (answer.json?.elements("entry") ?? []).compactMap({ $0["resource"] }) {
@@ -101,7 +102,8 @@ private final class QueueChecker: Sendable {
       state.last = (tag, versions)
       return state.leaving
     }
-    let stale = before.acknowledged.filter { task, least in versions[task].map { $0 < least } ?? !leaving.contains(task) }
+    let stale = before.acknowledged.filter { task, least in versions[task].map { $0 < least } ?? !leaving.contains(task)
+    }
     #expect(stale.isEmpty, "a poll with status \(answer.status) shows \(versions)")
   }
 }

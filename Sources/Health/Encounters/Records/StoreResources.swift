@@ -178,7 +178,8 @@ public struct StoreResources: EncounterOperation {
   {
     var head = current
     // An encounter that a sender has opened as a call has a life cycle here.
-    while head.isImported || sender != nil && type != R4.Encounter.type, let bytes = try view.row(Keys.request(head.request)),
+    while head.isImported || sender != nil && type != R4.Encounter.type,
+      let bytes = try view.row(Keys.request(head.request)),
       let record = RequestRecord(bytes, request: head.request, home: view.home)
     {
       if sender?.hasSent(record) == true { return true }

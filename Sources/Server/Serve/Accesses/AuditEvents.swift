@@ -86,7 +86,7 @@ struct AuditEvents {
     }
     var answer = page.bundle(
       "searchset", entries + reader.outcomeEntries(), total: whole?.next == nil ? whole?.accesses.count : nil,
-      next: found.next.map { ("_cursor", $0) }, by: reader)
+      next: found.next.map { [("_cursor", $0)] } ?? [], by: reader)
     answer.tag(doubtful: found.possible.map { "\(R4.Patient.type)/\($0)" })
     return answer
   }

@@ -8,7 +8,9 @@ enum EntityTags: Hashable, Sendable {
   /// Some clients leave out the quotes, and Apache appends `-gzip` to a tag.
   fileprivate static func bare(_ header: String, in headers: HTTPHeaders) -> [String] {
     headers.tokens(of: header).map { token in
-      let tag = String(decoding: token.utf8.dropFirst(token.hasPrefix("w/") ? 2 : 0).filter { $0 != UInt8(ascii: "\"") }, as: UTF8.self)
+      let tag = String(
+        decoding: token.utf8.dropFirst(token.hasPrefix("w/") ? 2 : 0).filter { $0 != UInt8(ascii: "\"") }, as: UTF8.self
+      )
       return tag.hasSuffix("-gzip") ? String(tag.dropLast(5)) : tag
     }
   }

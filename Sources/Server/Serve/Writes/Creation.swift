@@ -52,10 +52,14 @@ extension SaveResources.Condition {
   }
 
   init?(_ query: [QueryItem]) {
-    guard query.count == 1, query[0].name == "identifier", !query[0].value.contains(",") else { return nil }
-    let parts = query[0].value.split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-    guard let value = parts.last, !value.isEmpty else { return nil }
-    self = .identifier(system: parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil, value: value)
+    guard query.count == 1, query[0].name == "identifier", let text = SearchToken.single(query[0].value) else {
+      return nil
+    }
+    // A backslash that escapes nothing stands for itself.
+    guard let token = (SearchToken.list(query[0].value) ?? SearchToken.list(text.replacing("\\", with: "\\\\")))?.first,
+      !token.code.isEmpty
+    else { return nil }
+    self = .identifier(system: token.system == "" ? nil : token.system, value: token.code)
   }
 }
 

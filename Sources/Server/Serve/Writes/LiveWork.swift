@@ -39,7 +39,9 @@ enum LiveWork {
     return EncounterWarning(.notListed, text, about: [entry.reference])
   }
 
-  private static func isOpen(_ resource: JSONValue) -> Bool { !endedStatuses.contains(resource["status"]?.string ?? "") }
+  private static func isOpen(_ resource: JSONValue) -> Bool {
+    !endedStatuses.contains(resource["status"]?.string ?? "")
+  }
 
   private static func isForAmbulance(_ request: JSONValue) -> Bool {
     let concepts: [JSONValue] =

@@ -172,7 +172,9 @@ struct Resolver: Sendable {
 
   private mutating func lookUpOwnNames() async throws {
     let references: [JSONValue] = submissions.flatMap { submission in
-      submission.json.references.map { ["reference": .string($0)] } + [submission.json[submission.json.patientMember] ?? [:]]
+      submission.json.references.map { ["reference": .string($0)] } + [
+        submission.json[submission.json.patientMember] ?? [:]
+      ]
     }
     let names = Array(Set(references.compactMap(ownName)))
     guard names.count <= SenderLookup.namesMax else { throw SenderLookup.tooMany }
@@ -183,7 +185,8 @@ struct Resolver: Sendable {
   private func ownName(in reference: JSONValue) -> SourceID? {
     let sender = writer.call.sender
     guard let text = reference["reference"]?.string else {
-      return sender.names(ofIdentifiersIn: ["resourceType": "Patient", "identifier": reference["identifier"] ?? []]).first
+      return sender.names(ofIdentifiersIn: ["resourceType": "Patient", "identifier": reference["identifier"] ?? []])
+        .first
     }
     switch ReferenceText(String(text.trimmingPrefix(writer.call.base + "/"))) {
     case .relative(let type, let id) where ResourceID(id)?.isMadeHere == false: return sender.name(type, id: id)
