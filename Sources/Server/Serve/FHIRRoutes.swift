@@ -58,7 +58,8 @@ extension Call {
     case "transaction": return try await writing(needsID: false) { try await $0.transaction(entries) }
     case "batch": return try await Batch(call: self).answer(entries)
     default:
-      throw Problem.notServed("only a Bundle of type transaction or batch is served. 'quartet import' takes the others")
+      throw Problem.notServed(
+        "only a Bundle of type transaction or batch is served. 'quartet fhir import' takes the others")
     }
   }
 

@@ -43,6 +43,8 @@ package final class FHIRServer: Sendable {
   private static let requestsMax: Int = 512
   private static let requestsOfUnprovenMax: Int = 64
   private static let bytesMax: Int = 16 << 20
+  /// A read with a longer body counts as a write, because only those are limited by their bytes.
+  private static let readBytesMax: Int = 16 << 10
   private static let unfinishedBytesMax: Int = 128 << 20
 
   private let settings: Settings
@@ -59,6 +61,7 @@ package final class FHIRServer: Sendable {
   private let writes = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let scheduler = ReadScheduler()
   private let queues: QueueCache
+  private let polls: PollBatcher
   private let answersByStatus = Mutex<[Int: Int]>([:])
   private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
   private let running = Mutex<Running?>(nil)
@@ -78,6 +81,7 @@ package final class FHIRServer: Sendable {
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     restores = RestoreWatch(client)
     queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
+    polls = PollBatcher(queues)
     self.lackOfRoom = lackOfRoom
     oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name, report: log)
     troubles = StoreTroubles(cluster: cluster)
@@ -164,11 +168,14 @@ package final class FHIRServer: Sendable {
   }
 
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
+    if request.isPoll { return polls.add { self.schedule(read: request, at: .fhir, .urgentRead, responder) } }
     let route = ServeRoute(request)
     if route == .liveness { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
     if route == .readiness { return answerReadiness(request, responder) }
     let urgency = Urgency(request, at: route)
-    if urgency.isRead { return schedule(read: request, at: route, urgency, responder) }
+    if urgency.isRead, request.body.count <= Self.readBytesMax {
+      return schedule(read: request, at: route, urgency, responder)
+    }
     let name = callers?.nameWithShare(of: request)
     let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
     let admission = urgency == .operation ? operations : writes
@@ -183,7 +190,7 @@ package final class FHIRServer: Sendable {
   {
     let caller = callers?.name(of: request)
     let lane = ReadLane(of: request, urgency, by: caller)
-    scheduler.schedule(in: lane, bytes: request.body.count) { [self] mayRun in
+    scheduler.schedule(in: lane) { [self] mayRun in
       guard mayRun else { return respond(ReadScheduler.refusal.response(to: request), to: request, by: responder) }
       let run: @Sendable (QueueCache.Hit?) -> Void = { [self] hit in
         start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }

@@ -22,7 +22,7 @@ struct LoadSheddingTests {
   /// Returns the reads that were shed.
   @discardableResult
   private func add(_ count: Int, _ lane: ReadLane, to queue: inout FairQueue<ReadLane>) -> [ReadLane] {
-    (0..<count).flatMap { _ in queue.add(lane, to: lane, bytes: 0, at: now).shed }
+    (0..<count).flatMap { _ in queue.add(lane, to: lane, at: now).shed }
   }
 
   @Test("Queues, open calls and allergies are urgent, and a read that is POSTed is still a read")
@@ -46,7 +46,7 @@ struct LoadSheddingTests {
     var queue = FairQueue<ReadLane>()
     for path in ["Patient/1", "Task?dispatch-queue=england/RX6"] { add(1_000, lane("heavy", path), to: &queue) }
     for other in [lane("light", "Patient/1"), lane("heavy", "Task/1"), lane("heavy", "Task?dispatch-queue=wales/RT4")] {
-      #expect(queue.add(other, to: other, bytes: 0, at: now).started == [other])
+      #expect(queue.add(other, to: other, at: now).started == [other])
     }
     #expect(queue.readCount == 16 + 32 + 256 + 3)
   }
@@ -63,13 +63,12 @@ struct LoadSheddingTests {
     #expect(Array(shed.suffix(13)) == [light] + Array(repeating: polls, count: 12))
   }
 
-  @Test("Waiting is bounded in time and in bytes")
+  @Test("Waiting is bounded in time")
   func bounds() {
     var queue = FairQueue<ReadLane>()
     let reads = lane("desk", "Patient/1")
     add(20, reads, to: &queue)
     let late = queue.finish(in: reads, at: now + .seconds(2))
     #expect(late.shed.count == 4 && late.started.isEmpty)
-    #expect((0..<6).flatMap { _ in queue.add(reads, to: reads, bytes: 1 << 20, at: now).shed }.count == 1)
   }
 }

@@ -201,7 +201,7 @@ struct SentResourceTests {
     let foreign = entry(pulse.with("subject", ["reference": .string(other)]), unless: "identifier=o1")
     let own = entry(try Sample.patient(number), unless: "identifier=\(number)")
     for first in [entry(Sample.observation(of: one)), own] {
-      #expect(try await caller.transaction([first, foreign]).verdict == "422 invalid")
+      #expect(try await caller.transaction([first, foreign]).verdict == "400 not-served", "it needs a system")
     }
     for (digits, status) in [(number, 200), ("9434765870", 422), ("9000000009", 422)] {
       let subject: JSONValue = [

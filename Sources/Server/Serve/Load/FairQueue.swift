@@ -10,33 +10,27 @@ struct FairQueue<Job> {
 
   private struct Waiting {
     let job: Job
-    let bytes: Int
     let since: Moment
   }
 
   static var waitingMax: Int { 256 }
-  static var waitingBytesMax: Int { 4 << 20 }
 
   private var running: [ReadLane: Int] = [:]
   private var runningByPool: [ReadLane.Pool: Int] = [:]
   private var waiting: [ReadLane: [Waiting]] = [:]
-  private var waitingBytes: Int = 0
   private var waitingCount: Int = 0
 
   var readCount: Int { runningByPool.values.reduce(waitingCount, +) }
 
-  mutating func add(_ job: Job, to lane: ReadLane, bytes: Int, at now: Moment) -> Decisions {
+  mutating func add(_ job: Job, to lane: ReadLane, at now: Moment) -> Decisions {
     guard !hasPlace(lane) else {
       count(1, in: lane)
       return Decisions(started: [job])
     }
-    waiting[lane, default: []].append(Waiting(job: job, bytes: bytes, since: now))
+    waiting[lane, default: []].append(Waiting(job: job, since: now))
     waitingCount += 1
-    waitingBytes += bytes
     var shed: [Job] = removeOverdue(at: now)
-    while waitingCount > Self.waitingMax || waitingBytes > Self.waitingBytesMax,
-      let heaviest = waiting.keys.max(by: { rank(of: $0) < rank(of: $1) })
-    {
+    if waitingCount > Self.waitingMax, let heaviest = waiting.keys.max(by: { rank(of: $0) < rank(of: $1) }) {
       shed.append(removeFirst(of: heaviest))
     }
     return Decisions(shed: shed)
@@ -84,7 +78,6 @@ struct FairQueue<Job> {
     guard let first = waiting[lane]?.removeFirst() else { preconditionFailure("an empty lane was kept") }
     if waiting[lane]?.isEmpty == true { waiting[lane] = nil }
     waitingCount -= 1
-    waitingBytes -= first.bytes
     return first.job
   }
 }

@@ -15,8 +15,8 @@ final class ReadScheduler: Sendable {
   var readCount: Int { queue.withLock { $0.readCount } }
   var shedCount: Int { shed.load(ordering: .relaxed) }
 
-  func schedule(in lane: ReadLane, bytes: Int, _ job: @escaping Job) {
-    carryOut(queue.withLock { $0.add(job, to: lane, bytes: bytes, at: Clock.now()) })
+  func schedule(in lane: ReadLane, _ job: @escaping Job) {
+    carryOut(queue.withLock { $0.add(job, to: lane, at: Clock.now()) })
   }
 
   func finish(in lane: ReadLane) { carryOut(queue.withLock { $0.finish(in: lane, at: Clock.now()) }) }
@@ -24,7 +24,7 @@ final class ReadScheduler: Sendable {
   /// Runs a read when its turn has come.
   func run<Value>(in lane: ReadLane, _ read: () async throws -> Value) async throws -> Value {
     let mayRun: Bool = await withCheckedContinuation { waiter in
-      schedule(in: lane, bytes: 0) { waiter.resume(returning: $0) }
+      schedule(in: lane) { waiter.resume(returning: $0) }
     }
     guard mayRun else { throw Self.refusal }
     defer { finish(in: lane) }

@@ -13,9 +13,9 @@ final class CachedQueue: Sendable {
     private let host: String?
     private let preferences: [String]
 
-    /// Returns nil unless the request searches tasks.
+    /// Returns nil unless the request is a poll.
     init?(_ request: HTTPRequest) {
-      guard request.method == .get, request.path == "/fhir/R4/Task", let query = request.query else { return nil }
+      guard request.isPoll, let query = request.query else { return nil }
       self.query = query
       host = request.headers["host"]
       preferences = request.headers.values(of: "prefer")

@@ -25,18 +25,15 @@ final class QueueCache: Sendable {
     var isChecking: Bool = false
     /// Polls take the ordinary way, which knows what to do without a quorum, until one of them succeeds.
     var hasFailed: Bool = false
-    var nextCheck: ContinuousClock.Instant = .now
   }
 
-  /// Confirming a read costs the nodes more than answering it, so checks keep this distance unless they are full.
-  private static let interval: Duration = .milliseconds(25)
-  private static let fullCheck: Int = 12
   /// Beyond so many changes it is cheaper to read the queues again.
   private static let changesMax: Int = 1_000
   private static let timeout: Interval = .seconds(1)
 
   private let keyspace: @Sendable (Nation) -> any ChangeSource
-  private let states: Mutex<[Nation: State]> = Mutex([:])
+  private let states: Mutex<[State]> = Mutex(Nation.allCases.map { _ in State() })
+  private let batches: Atomic<Int> = Atomic(0)
   private let hits: Atomic<Int> = Atomic(0)
 
   init(keyspace: @escaping @Sendable (Nation) -> any ChangeSource) { self.keyspace = keyspace }
@@ -50,27 +47,38 @@ final class QueueCache: Sendable {
     }
   }
 
-  /// Calls `resume` once, with nil if the queue must be read. It takes a callback, so that a poll wakes no thread.
+  /// Calls `resume` once, with nil if the queue must be read.
   func confirm(_ name: CachedQueue.Name, then resume: @escaping @Sendable (Hit?) -> Void) {
-    for nation in Nation.allCases {
-      let wasChecking: Bool? = withState(of: nation) { state in
-        guard !state.hasFailed, let queue = state.table.queues[name] else { return nil }
+    let isWaiting: Bool = Nation.allCases.contains { nation in
+      withState(of: nation) { state in
+        guard !state.hasFailed, let queue = state.table.queues[name] else { return false }
         state.waiting.append(Poll(name: name, queue: queue, resume: resume))
-        return exchange(&state.isChecking, with: true)
+        return true
       }
-      if wasChecking == false { Task(priority: Urgency.urgentRead.priority) { while await check(nation) {} } }
-      if wasChecking != nil { return }
     }
-    resume(nil)
+    guard isWaiting else { return resume(nil) }
+    if batches.load(ordering: .sequentiallyConsistent) == 0 { startChecks() }
+  }
+
+  /// Starts no check before `confirmAll` has returned.
+  func sharingChecks(_ confirmAll: () -> Void) {
+    batches.add(1, ordering: .sequentiallyConsistent)
+    confirmAll()
+    batches.subtract(1, ordering: .sequentiallyConsistent)
+    startChecks()
+  }
+
+  private func startChecks() {
+    for nation in Nation.allCases {
+      guard withState(of: nation, { !$0.waiting.isEmpty && !exchange(&$0.isChecking, with: true) }) else { continue }
+      Task(priority: Urgency.urgentRead.priority) { while await check(nation) {} }
+    }
   }
 
   /// Returns whether further polls are waiting.
   private func check(_ nation: Nation) async -> Bool {
-    let due: ContinuousClock.Instant = withState(of: nation) { $0.nextCheck }
-    if due > .now { try? await Task.sleep(until: due) }
     let (polls, after): ([Poll], Revision) = withState(of: nation) { state in
-      if state.waiting.count < Self.fullCheck { state.nextCheck = .now + Self.interval }
-      return (exchange(&state.waiting, with: []), state.table.beginCheck())
+      (exchange(&state.waiting, with: []), state.table.beginCheck())
     }
     var query: ChangeQuery = ChangeQuery(range: CachedQueue.watchedKeys, after: after)
     (query.keysOnly, query.limit) = (true, Self.changesMax)
@@ -101,6 +109,6 @@ final class QueueCache: Sendable {
   }
 
   private func withState<Value: Sendable>(of nation: Nation, _ body: (inout State) -> Value) -> Value {
-    states.withLock { body(&$0[nation, default: State()]) }
+    states.withLock { body(&$0[Int(nation.rawValue) - 1]) }
   }
 }
