@@ -143,7 +143,7 @@ struct LinkWriter {
     }
   }
 
-  private mutating func text(for value: JSONValue, _ text: String, _ context: ReferenceContext) -> String {
+  mutating func text(for value: JSONValue, _ text: String, _ context: ReferenceContext) -> String {
     guard let reference = catalogue.reference(value, .other, context) else { return text }
     let target = catalogue.target(of: reference, from: context.input)
     if let found = self.reference(to: target) {

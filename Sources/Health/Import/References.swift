@@ -17,13 +17,20 @@ enum References {
         if let value = resource[name], value["reference"]?.string != nil { found.append((role, value)) }
       }
     }
-    for member in resource.members ?? [] where !(patientMembers + encounterMembers).contains(member.name) {
+    // An Account has a list of subjects, and a document's context holds its references further down.
+    for member in resource.members ?? []
+    where !(patientMembers + encounterMembers).contains(member.name) || member.value["reference"]?.string == nil {
       gather(member.value, into: &found)
     }
     for link in merges(in: resource) {
       if let place = found.firstIndex(where: { $0.role == .other && $0.value == link.value }) { found[place] = link }
     }
     return found
+  }
+
+  /// The texts of all ``uriMembers``, such as the address of an attachment.
+  static func uris(in value: JSONValue) -> [String] {
+    uriMembers.compactMap { value[$0]?.string } + (value.array ?? value.members?.map(\.value) ?? []).flatMap(uris)
   }
 
   /// The links by which a patient says that records were merged.

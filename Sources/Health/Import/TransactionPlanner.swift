@@ -7,6 +7,7 @@ package import QuartetJSON
 /// Decides by the import's rules what a sender's transaction writes. It writes nothing itself.
 package struct TransactionPlanner<Store: KeyValueStore> {
   private let entries: [SentEntry]
+  private let uris: [Set<String>]
   private let request: Request
   private let sender: Sender
   private var links: LinkWriter = LinkWriter(Catalogue())
@@ -21,6 +22,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     directory: EncounterStore<Store>
   ) async throws(EncounterError) {
     self.entries = entries
+    uris = entries.map { Set(References.uris(in: $0.resource)) }
     self.request = request
     sender = Sender(software: request.agent.software)
     var options: ImportOptions = ImportOptions()
@@ -33,6 +35,9 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     for (node, entry) in entries.enumerated() {
       for name in sender.names(ofIdentifiersIn: entry.resource) {
         catalogue.setCondition(entry.type, String(name.id.dropFirst()), to: node)
+      }
+      for url in attachments(of: node) {
+        _ = catalogue.reference(["reference": .string(url)], .other, inputs[node].context)
       }
     }
     try await findReferenced(in: &catalogue, directory, timeout: options.timeout)
@@ -77,13 +82,16 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     let names: [SourceID] = asked.map { sender.name(catalogue.names[$0].type, id: catalogue.names[$0].id) }
     let found: [SenderLookup] = try await directory.lookUp(names, of: sender, needsAllNations: true, timeout: timeout)
     for (place, lookup) in zip(asked, found) {
-      // Behind the address of the sender's own server, an id cannot be one of this store.
+      // Behind the address of the sender's own server, an id cannot be one of this store. Nor does a bare number name
+      // an imported resource, because every supplier counts from 1.
       let matches: [SenderLookup.Match] = lookup.matches.filter {
-        !$0.isByStoreID || catalogue.names[place].source == given
+        !$0.isByStoreID
+          || catalogue.names[place].source == given
+            && (!catalogue.names[place].id.isBareNumber || lookup.matches.count > 1)
       }
       guard let match = matches.first else { continue }
       guard matches.count == 1 || catalogue.names[place].type != R4.Patient.type else {
-        throw EncounterError(.conflict, "a reference matches several patients: merge them, or name one by its id")
+        throw EncounterError(.conflict, "a reference matches several patients: name one by its stored id")
       }
       if matches.count == 1 { catalogue.setFound(place, .record(match.survivor)) }
     }
@@ -97,13 +105,38 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       // The import's own advice names its flags.
       let (code, reason): (EncounterError.Code, String) =
         switch issue.code {
-        case "unknownRecord": (.notFound, "the patient, the encounter or the target of a condition is unknown")
+        case "unknownRecord": (.notFound, "the \(unknownType(referredToBy: node)) is unknown")
         case "ambiguous": (.invalid, "a reference matches several resources: name one by its fullUrl or id")
-        case "anothersRecord", "anotherPerson": (.anothersRecord, issue.reason)
+        case "anothersRecord":
+          (
+            .anothersRecord,
+            "the stored patient seems to be another person: use $correctNumber for a wrong number, or send this one "
+              + "under a new id and use $mergePatients"
+          )
+        case "anotherPerson": (.anothersRecord, issue.reason)
         default: (.invalid, issue.reason)
         }
       throw EncounterError(code, (entries.count > 1 ? "entry \(node): " : "") + reason, path: issue.path)
     }
+  }
+
+  private func unknownType(referredToBy node: Int) -> String {
+    unknownTypes(referredToBy: node).first ?? R4.Patient.type
+  }
+
+  /// The types of the sender's own resources that an entry refers to, and that it has not sent.
+  private func unknownTypes(referredToBy node: Int) -> [String] {
+    links.catalogue.targets(of: node).compactMap { role, target in
+      guard role != .described, case .name(let place) = target, case let name = links.catalogue.names[place],
+        name.found == .unknown, name.source == inputs[node].context.source
+      else { return nil }
+      return name.type
+    }
+  }
+
+  /// Another caller would read a relative address with its own ids, so it is resolved like a reference.
+  private func attachments(of node: Int) -> [String] {
+    uris[node].filter { if case .relative = ReferenceText($0) { true } else { false } }
   }
 
   // MARK: The operation
@@ -136,6 +169,11 @@ package struct TransactionPlanner<Store: KeyValueStore> {
           EncounterWarning(.unresolved, $0, about: [entry.reference])
         }
       }
+      for type in Set(unknownTypes(referredToBy: node)).sorted() where entry.action != .keep {
+        let text: String = "it refers to an unknown \(type): once that is stored, send this again to connect the two"
+        operation.warnings.append(EncounterWarning(.unresolved, text, about: [entry.reference]))
+      }
+      entry.isPut = given.replaces
       if given.match == nil { entry.newName = given.name.map { ($0, given.seen) } }
       entry.expectedVersion = given.expectedVersion
       operation.entries.append(entry)
@@ -155,7 +193,25 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     for (other, entry) in entries.enumerated() {
       if let url = entry.fullURL { targets[url] = reference(to: other) }
     }
-    return links.stored(inputs[node].resource, as: record(of: node), inputs[node].context).replacingReferences(targets)
+    for url in attachments(of: node) {
+      targets[url] = links.text(for: ["reference": .string(url)], url, inputs[node].context)
+    }
+    let owner: ResourceID? = entries[node].type == "Binary" ? patient(ofBinary: node) : nil
+    var resource: JSONValue = links.stored(inputs[node].resource, as: record(of: node), inputs[node].context)
+      .replacingReferences(targets)
+    if let owner, PatientReference(in: resource) == nil {
+      resource.setMember("securityContext", to: ["reference": .string("\(R4.Patient.type)/\(owner)")])
+    }
+    return resource
+  }
+
+  /// Returns the patient of the first entry that has the Binary as an attachment.
+  private func patient(ofBinary binary: Int) -> ResourceID? {
+    let names: [String?] = [entries[binary].fullURL, entries[binary].resource["id"]?.string.map { "Binary/\($0)" }]
+    guard let node = uris.firstIndex(where: { $0.contains(where: names.contains) }) else { return nil }
+    if entries[node].type == R4.Patient.type { return record(of: node) }
+    let subject = links.catalogue.targets(of: node).first { [.patient, .described].contains($0.role) }
+    return subject.flatMap { links.catalogue.record(of: $0.target) }
   }
 
   private func action(of node: Int) -> ReceiveResources.Entry.Action {

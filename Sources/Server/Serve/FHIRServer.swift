@@ -45,6 +45,7 @@ package final class FHIRServer: Sendable {
   private static let bytesMax: Int = 16 << 20
   /// A read with a longer body counts as a write, because only those are limited by their bytes.
   private static let readBytesMax: Int = 16 << 10
+  private static let shedResponse: HTTPResponse = ReadScheduler.refusal.response
   private static let unfinishedBytesMax: Int = 128 << 20
 
   private let settings: Settings
@@ -191,7 +192,7 @@ package final class FHIRServer: Sendable {
     let caller = callers?.name(of: request)
     let lane = ReadLane(of: request, urgency, by: caller)
     scheduler.schedule(in: lane) { [self] mayRun in
-      guard mayRun else { return respond(ReadScheduler.refusal.response(to: request), to: request, by: responder) }
+      guard mayRun else { return respond(Self.shedResponse, to: request, by: responder) }
       let run: @Sendable (QueueCache.Hit?) -> Void = { [self] hit in
         start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }
       }
@@ -204,12 +205,15 @@ package final class FHIRServer: Sendable {
     _ request: HTTPRequest, at route: ServeRoute, _ urgency: Urgency, _ responder: HTTPResponder,
     from hit: QueueCache.Hit? = nil, leave: @escaping @Sendable () -> Void
   ) {
+    let arrived = Clock.now()
     Task(priority: urgency.priority) {
+      let started = Clock.now()
       let response: HTTPResponse
       do { response = try await answer(request, at: route, from: hit) } catch {
         response = Problem(error).response(to: request)
       }
       leave()
+      if urgency == .operation, response.status == .ok { scheduler.noteOperation(arrived: arrived, started: started) }
       if let callers { oversight.noteRefusal(in: response, to: request, of: callers.statedName(of: request)) }
       respond(response, to: request, by: responder)
     }

@@ -29,8 +29,11 @@ struct Problem: Error, Sendable {
   static func wrongVersion(_ message: String) -> Problem { Problem(.preconditionFailed, "conflict", message) }
   static func overloaded(_ message: String) -> Problem { Problem(.tooManyRequests, "overloaded", message) }
 
-  static let noVersion: Problem = Problem(
-    .preconditionRequired, "no-version", "name the version that you read, in 'If-Match' or meta.versionId")
+  static func noVersion(of id: ResourceID?) -> Problem {
+    let advice = "name the version that you read, in 'If-Match' or meta.versionId"
+    let clash = ". An imported resource has this id: if you mean one of your own, give your ids a prefix"
+    return Problem(.preconditionRequired, "no-version", advice + (id?.isMadeHere == false ? clash : ""))
+  }
 
   static func invalid(_ path: String, _ message: String) -> Problem {
     Problem(.unprocessableContent, "invalid", message, at: path)

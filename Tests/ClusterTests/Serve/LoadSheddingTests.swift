@@ -63,6 +63,17 @@ struct LoadSheddingTests {
     #expect(Array(shed.suffix(13)) == [light] + Array(repeating: polls, count: 12))
   }
 
+  @Test("Reads yield while operations are slow and wait for threads, but not for a slow disk", arguments: [0, 5])
+  func congestion(delay: Int64) {
+    var queue = FairQueue<ReadLane>()
+    let (polls, arrived) = (lane("desk", "Task/1"), now - .seconds(1))
+    for _ in 0..<20 {
+      queue.congestion.noteOperation(arrived: arrived, started: arrived + .milliseconds(delay), ended: now)
+    }
+    #expect((0..<10).flatMap { _ in queue.add(polls, to: polls, at: now).started }.count == (delay == 0 ? 10 : 2))
+    #expect(queue.finish(in: polls, at: now + .seconds(1)).started.count == (delay == 0 ? 0 : 8))
+  }
+
   @Test("Waiting is bounded in time")
   func bounds() {
     var queue = FairQueue<ReadLane>()

@@ -128,7 +128,7 @@ struct SenderTests {
       #expect(try stored(answer).results == ["200 v1", "201 v1"] && answer.text.contains("'deceased' was not stored"))
     }
     #expect(
-      try await clinic.send("PUT", "Patient?identifier=\(Sample.nhs)|\(number)", dead).headers["etag"] == "W/\"1\"")
+      try await clinic.send("PUT", "Patient?identifier=\(Sample.nhs)|\(number)", dead).verdict == "409 not-owner")
     #expect(try await ward.find("Observation?patient=\(name)").count == 2)
     let twin = try Sample.patient(number, family: "Bell", born: "1990-01-01")
     #expect(try await clinic.transaction([put(twin, "8")]).verdict == "409 anothers-record")
@@ -150,13 +150,18 @@ struct SenderTests {
     let phone: JSONValue = [["system": "phone", "value": "01632 960001"]]
     #expect(try await clinic.send("PUT", names[0], clinic.get(names[0]).with("telecom", phone)).status == 200)
     #expect(try await stored(ward.transaction(entries)).results == ["200 v2", "200 v1"])
+    #expect(try await ward.send("PUT", names[0], ward.get(names[0]).with("address", nil)).status == 200)
+    #expect(try await stored(ward.transaction(entries)).results == ["200 v3", "200 v1"])
     let survivor = try await clinic.create(patient)
     try await clinic.does("\(names[0])/$mergePatients", ["survivor": .string(survivor)])
     #expect(try await stored(ward.transaction(entries)).names == [survivor, names[1]])
     _ = try await ward.create(Sample.observation(of: "Patient/1"))
     #expect(try await clinic.find("Observation?patient=\(survivor)").count == 2)
     #expect(try await clinic.send("PUT", names[1], clinic.get(names[1]).with("status", "cancelled")).status == 200)
-    #expect(try await ward.transaction(entries).verdict == "409 not-owner")
+    #expect(try await ward.transaction(entries).text.contains("older-version"))
+    let amended = put(Sample.observation(of: "Patient/1").with("status", "amended"), "1")
+    #expect(try await ward.transaction([amended]).verdict == "409 not-owner")
+    #expect(try await ward.get(names[1])["status"] == "cancelled")
     try await expectSoundStore()
   }
 
@@ -200,6 +205,8 @@ struct SenderTests {
       ([post(["resourceType": "MedicationRequest", "status": "on-hold"])], "$issuePrescription"),
       ([post(["resourceType": "MedicationDispense", "status": "completed"])], "$recordDispense"),
       ([post(["resourceType": "Appointment", "status": "booked"])], "$bookAppointment"),
+      ([post(["resourceType": "Slot", "status": "free"])], "$publishSlots"),
+      ([post(["resourceType": "Binary", "contentType": "text/plain"])], "securityContext"),
       ([post(["resourceType": "AuditEvent"])], "only be read"),
       ([post(Sample.observation(of: "Patient/2", in: "Encounter/1"))], "another patient"),
       ([put(misfiled, "1")], "another patient"), ([post(misfiled, unless: "o")], "another patient"),
@@ -273,6 +280,82 @@ struct SenderTests {
     let answer = try await caller.send("POST", late.path, late.body)
     #expect(answer.status == 200 && answer.json?.name == race.winner.withLock { $0 }, "\(answer.text)")
     try await expectSoundStore()
+  }
+
+  @Test("A resend keeps the national number and the medicine, and a wrong time freezes nothing")
+  func resends() async throws {
+    let medicine: JSONValue = ["resourceType": "Medication", "code": ["text": "paracetamol"]]
+    let early = doctor.with("meta", ["lastUpdated": "2099-01-01T00:00:00Z"])
+    try await stored(ward.transaction([put(patient, "1"), put(medicine, "1"), put(early, "1")]))
+    let dated = doctor.with("meta", ["lastUpdated": "2021-01-01T00:00:00Z"])
+    let entries = try [put(patient.with("identifier", nil), "1"), put(dated, "1")]
+    #expect(try await stored(ward.transaction(entries)).results == ["200 v1", "200 v2"])
+    let late = doctor.with("meta", ["lastUpdated": "2020-01-01T00:00:00Z"])
+    #expect(try await ward.transaction([put(late, "1")]).headers["x-warning"] == "older-version")
+    #expect(try await ward.transaction([put(medicine.with("code", ["text": "morphine"]), "1")]).status == 422)
+  }
+
+  @Test("A corrected identifier stops leading to a shared patient, and must fit the reference beside it")
+  func correctedIdentifier() async throws {
+    let (name, other) = try await (clinic.create(patient), clinic.create(stranger))
+    for value in ["100", "101"] { try await stored(ward.transaction([put(identified(patient, value), "1")])) }
+    #expect(
+      try await ward.send("POST", "Observation", Sample.observation(of: "Patient?identifier=urn:ward|100")).status
+        == 422)
+    for (subject, isRight) in [(name, true), (other, false)] {
+      let pulse = Sample.observation(of: "").with(
+        "subject", ["reference": .string(subject), "identifier": ["system": "urn:ward", "value": "101"]])
+      for entries in [[post(pulse)], [post(pulse), post(doctor)]] {
+        #expect(try await ward.transaction(entries).status == (isRight ? 200 : 422))
+      }
+    }
+    try await expectSoundStore()
+  }
+
+  @Test("A condition also searches the patient's record, and a bare number names no imported patient")
+  func otherSources() async throws {
+    let pulse = Sample.observation(of: try await clinic.create(patient))
+    let name = try await clinic.create(identified(pulse, "o"))
+    #expect(try await stored(ward.transaction([post(pulse, unless: "o"), post(doctor)])).names[0] == name)
+    let agent = Agent(user: "", role: "", organisation: "", software: "import")
+    try await store.perform(StoreResources(at: .england, [stranger.with("id", "55")]), as: Request(by: agent, at: .now))
+    #expect(try await ward.transaction([put(Sample.observation(of: "Patient/55"), "1")]).verdict == "422 not-found")
+    #expect(try await ward.send("PUT", "Patient/55", patient.with("id", "55")).text.contains("prefix"))
+  }
+
+  @Test("A document keeps its attachment and its patient, and a link or a deletion of its encounter names it")
+  func documents() async throws {
+    let letter: JSONValue = [
+      "resourceType": "DocumentReference", "status": "current", "subject": ["reference": "Patient/1"],
+      "content": [["attachment": ["url": "Binary/1"]]], "context": ["encounter": [["reference": "Encounter/1"]]],
+    ]
+    let scan: JSONValue = ["resourceType": "Binary", "contentType": "text/plain", "data": "aGk="]
+    let early = try await ward.transaction([put(letter, "1"), put(scan, "1"), put(patient, "1"), put(stranger, "2")])
+    let names = try stored(early).names
+    #expect(early.text.contains("unknown Encounter"))
+    for entry in [put(visit("in-progress"), "1"), put(letter, "1")] { try await stored(ward.transaction([entry])) }
+    #expect(try await clinic.get(names[0])["content"]?[0]?["attachment"]?["url"]?.string == names[1])
+    #expect(try await clinic.get(names[1])["securityContext"]?["reference"]?.string == names[2])
+    let moved = [letter, visit("finished")].map { put($0.with("subject", ["reference": "Patient/2"]), "1") }
+    #expect(try await ward.transaction([moved[0]]).status == 422)
+    let link = try await ward.does("Encounter/1/$linkPatient", ["patient": "Patient/2", "reason": "wrong person"])
+    #expect(link.text.contains(names[0]))
+    try await stored(ward.transaction(moved))
+    #expect(try await ward.send("DELETE", "Encounter/1").text.contains(names[0]))
+    try await expectSoundStore()
+  }
+
+  @Test("Staff whom two nations' transactions have both created stay usable")
+  func raceAcrossNations() async throws {
+    let (caller, race, entry) = (try ward, Race(), put(doctor, "1"))
+    keyspaces[Int(Nation.wales.rawValue) - 1].intercept { call in
+      if case .write = call, !race.hasBegun.exchange(true, ordering: .relaxed) {
+        _ = try? await caller.transaction([entry])
+      }
+      return .normal
+    }
+    #expect(try await stored(ward.transaction([entry, put(inWales(patient), "1")])).results[0] == "201 v1")
+    #expect(try await stored(ward.transaction([entry])).results == ["200 v1"])
   }
 
   @Test("A number that was corrected is free for the next conditional create")

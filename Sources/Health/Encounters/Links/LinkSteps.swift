@@ -183,6 +183,9 @@ struct LinkSteps<Store: KeyValueStore> {
       warn("another part of the same call is still the earlier patient's: link it too", [other.reference])
     }
     for record in left.map(\.id).sorted() {
+      warn(
+        "these documents or medication records stay with the earlier patient: have their senders correct those of this call",
+        try await store.contextParts(of: encounter, filedUnder: record, clock))
       try await nameWrites(to: record, since: resource.start ?? request.at, in: store)
     }
   }

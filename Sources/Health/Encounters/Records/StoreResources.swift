@@ -16,7 +16,7 @@ public struct StoreResources: EncounterOperation {
   package var additions: [PatientAddition]?
   /// An item of this nation that a stored dispense has given out.
   package var dispensed: DispensedItem?
-  /// Set by ``ReceiveResources``, which compares the patients of two versions itself.
+  /// Set by ``ReceiveResources``, which checks itself who may replace a resource, and that its patient stays.
   var sender: Sender?
 
   typealias Item = (type: String, id: ResourceID, json: JSONValue)
@@ -173,19 +173,15 @@ public struct StoreResources: EncounterOperation {
 
   /// Whether the version as it stands came by import. What an operation has made of an imported resource since, as that
   /// a prescription was dispensed, must not be undone by the same file read again.
-  func isAsImported(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ current: ResourceHead)
+  private func isAsImported(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ current: ResourceHead)
     throws(DecisionStop) -> Bool
   {
     var head = current
-    // An encounter that a sender has opened as a call has a life cycle here.
-    while head.isImported || sender != nil && type != R4.Encounter.type,
-      let bytes = try view.row(Keys.request(head.request)),
+    while head.isImported, let bytes = try view.row(Keys.request(head.request)),
       let record = RequestRecord(bytes, request: head.request, home: view.home)
     {
-      if sender?.hasSent(record) == true { return true }
-      let isImport = sender == nil && record.operation == Self.name
-      if isImport, type != R4.Patient.type { return true }
-      let stored = isImport ? Written(recorded: record.result, home: view.home)?.resources : nil
+      if record.operation == Self.name, type != R4.Patient.type { return true }
+      let stored = record.operation == Self.name ? Written(recorded: record.result, home: view.home)?.resources : nil
       if stored?.contains(where: { $0.type == type && $0.id == id }) == true { return true }
       // A patient's next version keeps what these operations wrote, so they do not stand in its way.
       let kept = [Self.name, MergePatients.name, AnnounceMerge.name, CorrectNumber.name]
@@ -240,7 +236,7 @@ public struct StoreResources: EncounterOperation {
     if before.bytes != sent.serialized() {
       try requireSameRecord(before.body, json, type, id, at: view.at)
       let undoesMerge = R4.Patient(json: before.body)?.replacedBy != nil && R4.Patient(json: json)?.replacedBy == nil
-      guard replaces, !undoesMerge, try isAsImported(&view, type, id, before.head) else {
+      guard replaces, !undoesMerge, sender != nil ? true : try isAsImported(&view, type, id, before.head) else {
         throw .refused(
           EncounterError(
             .duplicate,

@@ -14,33 +14,60 @@ extension DecisionView {
         patient.isActive == earlier.isActive, "Patient.active", "'active' cannot be changed: use $mergePatients")
       // Many systems send `deceasedBoolean: false` by default, and the alert may have come from another source.
       for alert in patient.takeAlerts(from: earlier) {
-        let text: String = "the record still says '\(alert)': if that is wrong, read it and PUT it alone"
+        let text: String = "the record still says '\(alert)': if that is wrong, \(ReceiveResources.amendingAdvice)"
         warnings.append(EncounterWarning(.alertChanged, text, about: [entry.reference]))
       }
+      patient.keepNumbers(of: earlier)
       json = patient.json
     }
-    if var encounter = R4.Encounter(json: json), let answer = R4.Encounter(json: before)?.repeatCaller {
-      encounter.setRepeatCaller(answer)
-      if answer == .yes { encounter.raiseToCallback() }
+    let ownExtensions: [JSONValue] = before.elements("extension").filter(\.isQuartetExtension)
+    if !ownExtensions.isEmpty, !json.elements("extension").contains(where: \.isQuartetExtension) {
+      json.setMember("extension", to: .array(json.elements("extension") + ownExtensions))
+    }
+    if var encounter = R4.Encounter(json: json), encounter.repeatCaller == .yes {
+      encounter.raiseToCallback()
       json = encounter.json
     }
+    try require(
+      entry.type != "Medication"
+        || ["code", "ingredient", "form"].allSatisfy { json[$0]?.withSortedMembers == before[$0]?.withSortedMembers },
+      "Medication.code", "prescriptions may refer to this medicine, so it cannot become another: use a new id")
     return json.withSortedMembers == before.withSortedMembers ? before : json
   }
 
-  /// A stored resource of one patient must not be replaced by, or stand in for, what was sent about another.
-  mutating func requireSamePatient(_ entry: ReceiveResources.Entry) throws(DecisionStop) {
+  mutating func storedBody(of entry: ReceiveResources.Entry) throws(DecisionStop) -> JSONValue {
     let key: Key = Keys.body(entry.type, entry.record)
-    guard case .row(let bytes?) = try elsewhere(entry.record.home ?? home, key, mustAnswer: true) else { return }
+    // Two entries may mean one new patient.
+    guard case .row(let bytes?) = try elsewhere(entry.record.home ?? home, key, mustAnswer: true) else {
+      return staged.first { $0.type == entry.type && $0.id == entry.record }?.body ?? entry.json
+    }
     guard let stored = try? JSONValue(parsing: bytes) else {
       throw .refused(.unreadable(entry.type, entry.record, row: key))
     }
-    if let sent = R4.Patient(json: entry.json), let record = R4.Patient(json: stored),
-      !staged.contains(where: { $0.type == entry.type && $0.id == entry.record })
-    {
-      warnings += sent.warnings(ofAlertsNotIn: record, VersionedID(type: entry.type, id: entry.record, version: 1))
+    return stored
+  }
+
+  /// A stored resource of one patient must not be replaced by, or stand in for, what was sent about another.
+  mutating func requireSamePatient(_ entry: ReceiveResources.Entry, as stored: JSONValue) throws(DecisionStop) {
+    let (old, new): (PatientReference?, PatientReference?) = (
+      PatientReference(in: stored), PatientReference(in: entry.json)
+    )
+    if entry.type == R4.Encounter.type {
+      try require(
+        old?.record != nil || new?.record == nil
+          || old?.json["identifier"] != nil
+            && old?.json["identifier"] == new?.json["identifier"],
+        "Encounter.subject",
+        "an encounter gets its patient with $linkPatient, which also moves its parts")
     }
-    guard let old = PatientReference(in: stored) else { return }
-    if let new = PatientReference(in: entry.json), try isSamePatient(new, in: entry.json, as: old) { return }
+    guard let old else { return }
+    if let new, try isSamePatient(new, in: entry.json, as: old) { return }
+    // It follows its encounter after a link. `check(received:)` compares the patients of the two.
+    if entry.action == .replace, !entry.json.isEnteredInError, let encounter = stored.contextEncounters.first,
+      entry.json.contextEncounters.contains(encounter), try evidence(R4.Encounter.self, encounter).patient != nil
+    {
+      return
+    }
     throw .refused(
       EncounterError(
         .anothersRecord,
@@ -83,7 +110,13 @@ extension DecisionView {
     }
     var own: JSONValue? = subject?.record.map { .reference(R4.Patient.type, $0) }
     if let record = subject?.record { try requireExists(R4.Patient.type, record) }
-    if let encounter = body.encounterReferred, !body.isEnteredInError {
+    // Only a patient's record can be restricted, so content that names none would escape the guard.
+    try require(
+      type != "Binary" || subject?.record != nil, "Binary.securityContext",
+      "name the patient in 'securityContext', or send the Binary in one transaction with its DocumentReference")
+    try require(
+      subject != nil || body.contextEncounters.isEmpty, "\(type).subject", "name the patient of its encounter too")
+    if let encounter = body.encounterReferred ?? body.contextEncounters.first, !body.isEnteredInError {
       own = try self.subject(of: encounter, gaining: type) ?? own
     }
     if let own, var stated = subject?.json {
@@ -93,7 +126,7 @@ extension DecisionView {
       {
         stated.setMember("identifier", to: nil)
       }
-      _ = try patient(stated: stated, in: body, is: own, at: "\(type).subject")
+      _ = try patient(stated: stated, in: body, is: own, at: "\(type).\(body.patientMember)")
     }
     if let encounter = R4.Encounter(json: body) { try check(received: encounter, staged) }
   }
@@ -112,5 +145,37 @@ extension DecisionView {
     var judged: Staged = staged
     judged.body = try counting(encounter, staged.id, of: subject, patient).json
     stage(judged)
+  }
+}
+
+extension R4.Patient {
+  /// Other callers find the patient by these, and a feed may leave a number or its verification out.
+  fileprivate mutating func keepNumbers(of earlier: R4.Patient) {
+    var identifiers: [JSONValue] = json.identifiers
+    for old in earlier.json.identifiers {
+      guard let number = PatientNumber(identifier: old) else { continue }
+      if let place = identifiers.firstIndex(where: { PatientNumber(identifier: $0) == number }) {
+        if identifiers[place]["extension"] == nil { identifiers[place].setMember("extension", to: old["extension"]) }
+      } else if !numbers.contains(where: { $0.number.scheme == number.scheme }) {
+        identifiers.append(old)
+      }
+    }
+    if !identifiers.isEmpty { json.setMember("identifier", to: .array(identifiers)) }
+  }
+}
+
+extension JSONValue {
+  fileprivate var isQuartetExtension: Bool { self["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
+
+  /// Compares two versions without their times, and without what the store has added.
+  func hasSameContent(as other: JSONValue) -> Bool {
+    let contents: [JSONValue] = [self, other].map { resource in
+      var (content, meta): (JSONValue, JSONValue) = (resource, resource["meta"] ?? [:])
+      meta.setMember("lastUpdated", to: nil)
+      content.setMember("meta", to: meta)
+      content.setMember("extension", to: .array(resource.elements("extension").filter { !$0.isQuartetExtension }))
+      return content.withSortedMembers
+    }
+    return contents[0] == contents[1]
   }
 }

@@ -15,6 +15,13 @@ package struct SenderLookup: Sendable {
     package let isByStoreID: Bool
     /// It is nil if the row is damaged.
     package var json: JSONValue?
+
+    package init(_ record: ResourceID, isOwn: Bool = false, isByStoreID: Bool = false) {
+      self.record = record
+      survivor = record
+      self.isOwn = isOwn
+      self.isByStoreID = isByStoreID
+    }
   }
 
   /// The most names in the references of one request. Each costs reads in all nations.
@@ -26,6 +33,8 @@ package struct SenderLookup: Sendable {
   package var matches: [Match] = []
   /// All that the name has led to. A write that finds another has lost a race.
   package var seen: Set<ResourceID> = []
+
+  package init() {}
 }
 
 extension EncounterStore {
@@ -50,12 +59,11 @@ extension EncounterStore {
       let rows: [Key: KeyValue] = Dictionary(uniqueKeysWithValues: zip(keys, list)).compactMapValues(\.self)
       for place in names.indices {
         if let head = heads[place], rows[head] != nil, let record = ResourceID(names[place].id, at: nation) {
-          found[place].matches.append(.init(record: record, survivor: record, isOwn: false, isByStoreID: true))
+          found[place].matches.append(.init(record, isByStoreID: true))
         }
         for target in try SenderRow(rows[links[place]]?.value?.bytes).targets {
           found[place].seen.insert(target.record)
-          found[place].matches.append(
-            .init(record: target.record, survivor: target.record, isOwn: target.isOwn, isByStoreID: false))
+          found[place].matches.append(.init(target.record, isOwn: target.isOwn))
         }
       }
     }
@@ -99,8 +107,13 @@ extension SenderLookup {
         kept.append(match)
       }
     }
-    // Withdrawing a duplicate makes its identifier unambiguous again.
+    // Withdrawing a duplicate makes its name unambiguous again.
     let inUse: [Match] = kept.filter { $0.json?.isEnteredInError != true && $0.json?["active"] != false }
-    matches = !name.isIdentifier ? kept : inUse.isEmpty ? kept.suffix(1) : inUse
+    matches = kept.contains(where: \.isByStoreID) ? kept : inUse.isEmpty ? kept.suffix(1) : inUse
+    // Transactions in two nations may each have created the staff that they brought along. One copy counts.
+    let isImpersonal: Bool = matches.allSatisfy { $0.isOwn && $0.json.map { PatientReference(in: $0) == nil } == true }
+    if name.type != R4.Patient.type, isImpersonal, Set(matches.map(\.record.home)).count == matches.count {
+      matches = Array(matches.prefix(1))
+    }
   }
 }

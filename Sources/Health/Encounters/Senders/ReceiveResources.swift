@@ -6,6 +6,7 @@ package import QuartetJSON
 package struct ReceiveResources: EncounterOperation, Reducible {
   /// Every release treats what was written under this name as records of another system.
   package static let name: String = StoreResources.name
+  static let amendingAdvice: String = "read it, and PUT it alone under its stored id"
 
   package struct Entry: Sendable {
     package enum Action: Sendable { case create, replace, keep }
@@ -17,6 +18,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     /// The id or identifier that the request gave, if it did not lead to the record yet.
     package var newName: (name: SourceID, seen: Set<ResourceID>)?
     package var expectedVersion: UInt64?
+    package var isPut: Bool = false
 
     package init(_ action: Action, _ record: ResourceID, _ json: JSONValue) {
       self.action = action
@@ -57,10 +59,16 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     var names: [VersionedID] = []
     for entry in entries {
       names.append(VersionedID(type: entry.type, id: entry.record, version: try version(of: entry, &view)))
-      if let json = try body(of: entry, storing, &view) { items.append((entry.type, entry.record, json)) }
+      if let json = try body(of: entry, &view) { items.append((entry.type, entry.record, json)) }
     }
     let written: [VersionedID] = try storing.store(items, &view)
-    for entry in entries where entry.action != .create { try view.requireSamePatient(entry) }
+    for entry in entries where entry.action != .create {
+      let stored: JSONValue = try view.storedBody(of: entry)
+      try view.requireSamePatient(entry, as: stored)
+      if entry.type == R4.Patient.type, !items.contains(where: { $0.type == entry.type && $0.id == entry.record }) {
+        try keep(patient: entry, stored, &view)
+      }
+    }
     for staged in view.staged { try view.check(received: staged) }
     try view.linkIdentifiers()
     view.warnings += warnings
@@ -97,12 +105,20 @@ package struct ReceiveResources: EncounterOperation, Reducible {
         }
         names.append((name, target))
       }
-      // The record does not gain the sender's identifiers, but later references will use them.
-      if entry.action == .keep, entry.type == R4.Patient.type {
-        names += sender.names(ofIdentifiersIn: entry.json).map { ($0, target) }
-      }
     }
     try view.link(names)
+  }
+
+  private func keep(patient entry: Entry, _ stored: JSONValue, _ view: inout DecisionView) throws(DecisionStop) {
+    guard let sent = R4.Patient(json: entry.json), let record = R4.Patient(json: stored) else { return }
+    // Stock clients show no warnings, and with a single entry a refusal holds nothing else up.
+    if entries.count == 1, entry.isPut, let alert = sent.alerts(missingIn: record).first {
+      let text: String = "'\(alert)' is not stored, because others have written the record: \(Self.amendingAdvice)"
+      throw .refused(EncounterError(.notOwner, text, about: [entry.reference]))
+    }
+    view.warnings += sent.warnings(ofAlertsNotIn: record, VersionedID(type: entry.type, id: entry.record, version: 1))
+    // The record does not gain the sender's identifiers, but later references will use them.
+    try view.relink(sender.names(ofIdentifiersIn: entry.json), to: entry.record, stored, of: sender)
   }
 
   /// Returns the version before this request, or 0.
@@ -120,41 +136,30 @@ package struct ReceiveResources: EncounterOperation, Reducible {
   }
 
   /// Returns nil if the stored resource stays as it is.
-  private func body(of entry: Entry, _ storing: StoreResources, _ view: inout DecisionView) throws(DecisionStop)
-    -> JSONValue?
-  {
+  private func body(of entry: Entry, _ view: inout DecisionView) throws(DecisionStop) -> JSONValue? {
     guard entry.action == .replace else { return entry.action == .create ? entry.json : Optional.none }
     guard let before = try view.stored(entry.type, entry.record) else {
       throw .refused(.notFound(entry.type, entry.record))
     }
-    let isCreator: Bool = try hasCreated(entry, before.head, &view)
-    if isCreator, try storing.isAsImported(&view, entry.type, entry.record, before.head) {
-      return try view.version(received: entry, after: before.body)
-    }
-    // A desk's correction of a patient must not stop all that the sender has to tell about them.
-    if entry.type == R4.Patient.type, entry.expectedVersion == nil {
+    let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
+    let advice: String = "leave it out, or " + (isAmendable ? Self.amendingAdvice : "use an operation")
+    let cause: String
+    switch try view.ownership(of: entry.type, entry.record, before.head, by: sender) {
+    case .replaceable: return try view.version(received: entry, after: before.body)
+    // Somebody's correction must not stop all else that the sender has to tell.
+    case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil:
       view.warnings.append(.patientKept(entry.record))
       return Optional.none
+    case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
+      let text: String = "it is skipped: it was sent before, and an operation or another caller has changed it since"
+      view.warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
+      return Optional.none
+    case .changed: cause = "an operation or another caller has changed it: \(advice)"
+    case .foreign: cause = "this caller did not send it: \(advice)"
+    case .call: cause = "its POST opened it as a call: end it with $closeEncounter. Create your own visits with PUT"
     }
-    let cause: String = isCreator ? "an operation or another caller has changed it" : "this caller did not send it"
-    let advice: String =
-      ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
-      ? "read it and PUT it alone, with its stored id and version" : "use an operation"
     throw .refused(
-      EncounterError(
-        .notOwner, "the resource is not replaced, because \(cause): leave it out, or \(advice)",
-        about: [entry.reference]))
-  }
-
-  private func hasCreated(_ entry: Entry, _ current: ResourceHead, _ view: inout DecisionView) throws(DecisionStop)
-    -> Bool
-  {
-    var first: ResourceHead? = current
-    if current.version > 1 {
-      first = try view.row(Keys.oldHead(entry.type, entry.record, 1)).flatMap { ResourceHead($0) }
-    }
-    guard let request = first?.request, let bytes = try view.row(Keys.request(request)) else { return false }
-    return RequestRecord(bytes, request: request, home: view.home).map(sender.hasSent) ?? false
+      EncounterError(.notOwner, "the resource is not replaced, because \(cause)", about: [entry.reference]))
   }
 }
 
@@ -171,7 +176,7 @@ extension EncounterWarning {
   package static func patientKept(_ id: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .factsLeftOut,
-      "the patient's stored record was used, and the details that were sent did not change it: to amend it, read it "
-        + "and PUT it alone", about: ["\(R4.Patient.type)/\(id)"])
+      "the patient's stored record was used, and the details that were sent did not change it: to amend it, "
+        + ReceiveResources.amendingAdvice, about: ["\(R4.Patient.type)/\(id)"])
   }
 }

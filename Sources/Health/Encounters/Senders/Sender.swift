@@ -7,10 +7,6 @@ package struct Sender: Hashable, Sendable, Encodable {
   /// The software of all callers in a cluster without TLS.
   package static let unauthenticated: String = "quartet serve"
 
-  private static let plainWrites: Set<String> = [
-    StoreResources.name, SaveResources.name, ReviseFinding.name, AmendPatient.name,
-  ]
-
   private let name: String
 
   /// The server records the authenticated name as the software.
@@ -36,14 +32,23 @@ package struct Sender: Hashable, Sendable, Encodable {
     }
   }
 
-  /// Whether the request was a POST or PUT of this sender. What its operations made is not its own to replace.
+  package func name(ofSubject reference: JSONValue) -> SourceID? {
+    names(ofIdentifiersIn: ["resourceType": .string(R4.Patient.type), "identifier": reference["identifier"] ?? []])
+      .first
+  }
+
+  func hasMade(_ record: RequestRecord) -> Bool { record.agent.software == name }
+
+  /// Whether the request brought this sender's own copy of a resource. What its operations made is no such copy.
   func hasSent(_ record: RequestRecord) -> Bool {
-    record.agent.software == name && Self.plainWrites.contains(record.operation)
+    hasMade(record) && [StoreResources.name, SaveResources.name].contains(record.operation)
   }
 }
 
 extension SourceID {
   package var isIdentifier: Bool { id.hasPrefix("?") }
+  /// Equal for identifiers of one system.
+  var system: Substring { id.prefix { $0 != "|" } }
 }
 
 extension JSONValue {

@@ -3,8 +3,8 @@ import QuartetJSON
 
 /// The resources that a sender has given one id or identifier.
 ///
-/// It is a ``SourceRow`` with a further member, so earlier releases accept it. Nothing removes a resource from it:
-/// the reader checks whether the resource still has the identifier.
+/// It is a ``SourceRow`` with a further member, so earlier releases accept it. Amendments do not update it, so
+/// the reader checks whether a resource still has the identifier.
 struct SenderRow: Hashable {
   struct Target: Hashable {
     var record: ResourceID
@@ -14,19 +14,20 @@ struct SenderRow: Hashable {
 
   /// Two are enough to show that an identifier is ambiguous. The others matter once duplicates are withdrawn.
   fileprivate static let targetsMax: Int = 8
+  fileprivate static let namesMax: Int = 32
 
   var targets: [Target] = []
 
   /// - Parameter bytes: nil if there is no row yet.
   init(_ bytes: [UInt8]?) throws(EncounterError) {
     guard let bytes else { return }
-    let listed: [JSONValue] = (try? JSONValue(parsing: bytes))?.elements("targets") ?? []
-    targets = listed.prefix(Self.targetsMax).compactMap { target in
+    let listed: [JSONValue]? = (try? JSONValue(parsing: bytes))?["targets"]?.array
+    targets = (listed ?? []).prefix(Self.targetsMax).compactMap { target in
       guard let home = Nation(target[0]?.string ?? ""), let record = ResourceID(target[1]?.string ?? "", at: home)
       else { return nil }
       return Target(record: record, isOwn: target[2] == true)
     }
-    guard !targets.isEmpty, targets.count == listed.count else {
+    guard targets.count == listed?.count else {
       throw .damaged("a row of a sender's ids cannot be read")
     }
   }
@@ -44,16 +45,45 @@ extension DecisionView {
     for (name, target) in names {
       let earlier: [SenderRow.Target] = try senderRow(of: name).targets
       guard !earlier.contains(where: { $0.record == target.record }) else { continue }
-      let targets: [JSONValue] = (earlier + [target]).suffix(SenderRow.targetsMax).map {
-        [.string("\($0.record.home ?? home)"), .string($0.record.text), .bool($0.isOwn)]
-      }
-      var json: JSONValue = ClaimRow(
-        owner: "\(name.type)/\(target.record)", home: target.record.home ?? home, request: request.id, at: at
-      ).json
-      json.setMember("source", to: .string(name.source))
-      json.setMember("targets", to: .array(targets))
-      put(secrets.key(of: name), json.serialized())
+      put(targets: earlier + [target], under: name, for: target.record)
     }
+  }
+
+  /// Links a patient whose record stays as it is. A corrected identifier stops leading there, which the record cannot
+  /// show. So one more row lists the identifiers that the sender gave last.
+  mutating func relink(_ names: [SourceID], to record: ResourceID, _ stored: JSONValue, of sender: Sender)
+    throws(DecisionStop)
+  {
+    guard !names.isEmpty else { return }
+    let list: SourceID = sender.name(R4.Patient.type, id: "?of=\(record)")
+    let listed: JSONValue? = try row(secrets.key(of: list)).flatMap { try? JSONValue(parsing: $0) }
+    let earlier: [SourceID] =
+      listed?.elements("names").compactMap(\.string).map { sender.name(R4.Patient.type, id: $0) }
+      ?? sender.names(ofIdentifiersIn: stored)
+    let systems: Set<Substring> = Set(names.map(\.system))
+    for old in earlier where systems.contains(old.system) && !names.contains(old) {
+      put(targets: try senderRow(of: old).targets.filter { $0.record != record }, under: old, for: record)
+    }
+    try link(names.map { ($0, SenderRow.Target(record: record, isOwn: false)) })
+    let current: [SourceID] = names + earlier.filter { !systems.contains($0.system) }
+    guard current != earlier else { return }
+    put("names", current.prefix(SenderRow.namesMax).map { .string($0.id) }, under: list, for: record)
+  }
+
+  private mutating func put(targets: [SenderRow.Target], under name: SourceID, for record: ResourceID) {
+    let listed: [JSONValue] = targets.suffix(SenderRow.targetsMax).map {
+      [.string("\($0.record.home ?? home)"), .string($0.record.text), .bool($0.isOwn)]
+    }
+    put("targets", listed, under: name, for: record)
+  }
+
+  private mutating func put(_ member: String, _ values: [JSONValue], under name: SourceID, for record: ResourceID) {
+    var json: JSONValue = ClaimRow(
+      owner: "\(name.type)/\(record)", home: record.home ?? home, request: request.id, at: at
+    ).json
+    json.setMember("source", to: .string(name.source))
+    json.setMember(member, to: .array(values))
+    put(secrets.key(of: name), json.serialized())
   }
 
   /// Indexes the identifiers that the staged resources gain. A full transaction does without that, and says so.

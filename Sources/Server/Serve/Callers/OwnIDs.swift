@@ -23,9 +23,11 @@ extension SenderLookup {
   func onlyMatch(of type: String) throws(Problem) -> Match? {
     guard matches.count > 1 else { return matches.first }
     let names: String = matches.map { "\(type)/\($0.record)" }.joined(separator: ", ")
-    throw Problem(
-      .preconditionFailed, "duplicate",
-      "several resources have this id or identifier: withdraw or merge the duplicates, or name one of \(names)")
+    let advice: String =
+      matches.contains(where: \.isByStoreID)
+      ? "an imported resource has this id too: name yours by its stored id"
+      : "several resources have this id or identifier: name one by its stored id, or withdraw or merge duplicates"
+    throw Problem(.preconditionFailed, "duplicate", "\(advice) [\(names)]")
   }
 
   func ownMatch(of type: String) throws(Problem) -> Match? {

@@ -15,6 +15,7 @@ struct FairQueue<Job> {
 
   static var waitingMax: Int { 256 }
 
+  var congestion: Congestion = Congestion()
   private var running: [ReadLane: Int] = [:]
   private var runningByPool: [ReadLane.Pool: Int] = [:]
   private var waiting: [ReadLane: [Waiting]] = [:]
@@ -23,7 +24,7 @@ struct FairQueue<Job> {
   var readCount: Int { runningByPool.values.reduce(waitingCount, +) }
 
   mutating func add(_ job: Job, to lane: ReadLane, at now: Moment) -> Decisions {
-    guard !hasPlace(lane) else {
+    guard waiting[lane] != nil || !hasPlace(lane, at: now) else {
       count(1, in: lane)
       return Decisions(started: [job])
     }
@@ -36,21 +37,23 @@ struct FairQueue<Job> {
     return Decisions(shed: shed)
   }
 
-  /// Gives the place of a finished read to the lightest caller that may have it.
+  /// Gives the free places to the lightest callers that may have them.
   mutating func finish(in lane: ReadLane, at now: Moment) -> Decisions {
     count(-1, in: lane)
     let shed: [Job] = removeOverdue(at: now)
     func turn(_ lane: ReadLane) -> (Int, Moment) { (running[lane] ?? 0, waiting[lane]?.first?.since ?? now) }
-    guard let next = waiting.keys.filter(hasPlace).min(by: { turn($0) < turn($1) }) else {
-      return Decisions(shed: shed)
+    var started: [Job] = []
+    while let next = waiting.keys.filter({ hasPlace($0, at: now) }).min(by: { turn($0) < turn($1) }) {
+      count(1, in: next)
+      started.append(removeFirst(of: next))
     }
-    count(1, in: next)
-    return Decisions(started: [removeFirst(of: next)], shed: shed)
+    return Decisions(started: started, shed: shed)
   }
 
   /// One caller gets half of the places at most.
-  private func hasPlace(_ lane: ReadLane) -> Bool {
-    runningByPool[lane.pool] ?? 0 < lane.pool.places && running[lane] ?? 0 < lane.pool.places / 2
+  private func hasPlace(_ lane: ReadLane, at now: Moment) -> Bool {
+    let places: Int = lane.pool.places / (congestion.isPresent(at: now) ? 16 : 1)
+    return runningByPool[lane.pool] ?? 0 < places && running[lane] ?? 0 < places / 2
   }
 
   /// The lane with the highest rank is shed first.

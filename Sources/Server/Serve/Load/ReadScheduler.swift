@@ -21,6 +21,10 @@ final class ReadScheduler: Sendable {
 
   func finish(in lane: ReadLane) { carryOut(queue.withLock { $0.finish(in: lane, at: Clock.now()) }) }
 
+  func noteOperation(arrived: Moment, started: Moment) {
+    queue.withLock { $0.congestion.noteOperation(arrived: arrived, started: started, ended: Clock.now()) }
+  }
+
   /// Runs a read when its turn has come.
   func run<Value>(in lane: ReadLane, _ read: () async throws -> Value) async throws -> Value {
     let mayRun: Bool = await withCheckedContinuation { waiter in

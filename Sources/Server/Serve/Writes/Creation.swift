@@ -240,6 +240,7 @@ extension Writer {
   }
 
   private func perform(_ entries: [SaveResources.Entry]) async throws -> Performed<Written> {
+    try await requireFittingIdentifiers(in: entries.map(\.resolved))
     let saving = SaveResources(at: try await home(of: entries), entries)
     var request = request
     if let start = saving.openingTime(now: request.at) {

@@ -5,7 +5,9 @@ import QuartetJSON
 /// taken slot, so a plain write never stores them.
 enum LiveWork {
   /// A stored AuditEvent would pass for the access log's, and a Bundle would hide its patients from the guard.
-  static let unwritableTypes: Set<String> = [AuditEvents.type, "Bundle", "Subscription", R4.MedicationDispense.type]
+  static let unwritableTypes: Set<String> = [
+    AuditEvents.type, "Bundle", "Subscription", R4.MedicationDispense.type, R4.Slot.type,
+  ]
 
   private static let endedStatuses: Set<String> = [
     "completed", "cancelled", "stopped", "failed", "rejected", "revoked", "fulfilled", "noshow", "not-done",
@@ -19,11 +21,14 @@ enum LiveWork {
     let type: String = resource["resourceType"]?.string ?? ""
     let isOpen: Bool = isOpen(resource)
     switch type {
-    case R4.Task.type where isOpen: return advice("an open task", RequestAmbulance.name, RequestCallback.name)
+    case R4.Task.type where isOpen:
+      return advice("an open task", RequestAmbulance.name, RequestCallback.name)
+        + ", and one of another kind can be stored once it has ended"
     case R4.ServiceRequest.type where isOpen && isForAmbulance(resource):
       return advice("an ambulance request", RequestAmbulance.name)
     case R4.MedicationRequest.type where isOpen: return advice("a live prescription", IssuePrescription.name)
     case R4.MedicationDispense.type: return advice("a dispense", RecordDispense.name)
+    case R4.Slot.type: return advice("a slot", PublishSlots.name)
     case R4.Appointment.type where isOpen || resource["slot"] != nil && resource["status"] != "cancelled":
       return advice("a booking", BookAppointment.name)
     case R4.Communication.type where isOpen && R4.Communication(json: resource)?.channel != nil:
@@ -35,7 +40,7 @@ enum LiveWork {
   /// An ambulance request in a code that is not known here must not be stored without a word.
   static func warning(of entry: ReceiveResources.Entry) -> EncounterWarning? {
     guard entry.type == R4.ServiceRequest.type, entry.action != .keep, isOpen(entry.json) else { return nil }
-    let text: String = "the request is on record, but in no queue: " + advice("an ambulance", RequestAmbulance.name)
+    let text: String = "the request is on record, but in no queue, so nobody here acts on it"
     return EncounterWarning(.notListed, text, about: [entry.reference])
   }
 

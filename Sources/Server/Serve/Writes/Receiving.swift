@@ -26,7 +26,10 @@ extension Writer {
         return try await attempt(writes, checked.map(\.entry), doubts: checked.map(\.doubts))
       } catch let error as EncounterError where error.code == .duplicate {
         guard attempts == Self.attemptsMax else { continue }
-        throw error.rule == nil ? Problem.unavailable("other requests write the same resources: retry") : Problem(error)
+        guard error.rule != nil else { throw Problem.unavailable("other requests write the same resources: retry") }
+        var problem: Problem = Problem(error)
+        if error.rule == 10 { problem.message += ". If both records are one person's, use $mergePatients" }
+        throw problem
       } catch let problem as Problem where problem.status == .preconditionFailed {
         // What stands in the way may be a copy of this request, which another server has just carried out.
         guard let repeated = try await repeated(writes) else { throw problem }
@@ -50,13 +53,13 @@ extension Writer {
   private func attempt(_ writes: [PlainWrite], _ given: [SentEntry], doubts: [[String]]) async throws -> Saved {
     var lookups: ArraySlice<SenderLookup> = try await call.cluster.lookUp(
       given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
-    let entries: [SentEntry] = try Problem.forEach(of: writes) { write, place in
+    var entries: [SentEntry] = try Problem.forEach(of: writes) { write, place in
       try matching(given[place], write, given[place].name == nil ? nil : lookups.popFirst())
     }
     return try await Self.refusingMissingReferences {
-      var planner: TransactionPlanner<GuardedKeyspace> = try await TransactionPlanner(
-        entries, of: request, base: call.base, store: store, directory: call.cluster)
-      var operation: ReceiveResources = try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
+      var operation: ReceiveResources = try await plan(writes, entries)
+      if try await matchInRecords(&entries, operation) { operation = try await plan(writes, entries) }
+      try await requireFittingIdentifiers(in: operation.entries.map(\.json))
       for (place, entry) in operation.entries.enumerated() {
         if entry.action != .create, writes[place].ifNoneMatch != nil {
           throw Problem.wrongVersion("\(entry.reference) exists, which 'If-None-Match' rules out")
@@ -71,6 +74,58 @@ extension Writer {
       guard !performed.isRepeat else { return try await saved(repeated: performed) }
       try await logChange(of: operation.patients.dropFirst(), in: performed.nation)
       return Saved(performed, isNew: operation.entries.map { $0.action == .create })
+    }
+  }
+
+  private func plan(_ writes: [PlainWrite], _ entries: [SentEntry]) async throws -> ReceiveResources {
+    var planner: TransactionPlanner<GuardedKeyspace> = try await TransactionPlanner(
+      entries, of: request, base: call.base, store: store, directory: call.cluster)
+    return try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
+  }
+
+  /// Searches the patient's record for conditions that the sender's index has not met. Returns whether any is met now.
+  private func matchInRecords(_ entries: inout [SentEntry], _ planned: ReceiveResources) async throws -> Bool {
+    let new: Set<ResourceID> = Set(planned.entries.filter { $0.action == .create }.map(\.record))
+    let wanted: [Int] = entries.indices.filter {
+      entries[$0].name?.isIdentifier == true && planned.entries[$0].action == .create
+    }
+    var hasFound: Bool = false
+    for (patient, places) in Dictionary(
+      grouping: wanted, by: { PatientReference(in: planned.entries[$0].json)?.record })
+    {
+      guard let patient, !new.contains(patient) else { continue }
+      for (type, places) in Dictionary(grouping: places, by: { entries[$0].type }) {
+        var lookups: [SourceID?: SenderLookup] = [:]
+        for (id, json) in try await record(of: locate(R4.Patient.type, patient), type) where !json.isEnteredInError {
+          for name in Set(call.sender.names(ofIdentifiersIn: json)) {
+            lookups[name, default: SenderLookup()].matches.append(SenderLookup.Match(id))
+          }
+        }
+        for place in places {
+          entries[place].match = try lookups[entries[place].name]?.onlyMatch(of: type)
+          if entries[place].match != nil { hasFound = true }
+        }
+      }
+    }
+    return hasFound
+  }
+
+  /// Refuses a subject whose reference is to one patient, and whose identifier the caller has given to another.
+  func requireFittingIdentifiers(in resources: [JSONValue]) async throws {
+    let sent: Set<SourceID> = Set(resources.flatMap(call.sender.names))
+    var subjects: [SourceID: Set<ResourceID>] = [:]
+    for subject in resources.compactMap({ PatientReference(in: $0) }) {
+      guard let record = subject.record, let name = call.sender.name(ofSubject: subject.json), !sent.contains(name)
+      else { continue }
+      subjects[name, default: []].insert(record)
+    }
+    let names: [SourceID] = Array(subjects.keys)
+    for (name, lookup) in zip(names, try await call.lookUp(names)) where !lookup.matches.isEmpty {
+      for record in (subjects[name] ?? []).subtracting(lookup.matches.map(\.survivor)) {
+        let survivor: ResourceID? = try await store.active(record, timeout: call.timeout)
+        guard !lookup.matches.contains(where: { $0.survivor == survivor }) else { continue }
+        throw Problem.invalid("subject", "a subject has another patient's identifier: correct the one that is wrong")
+      }
     }
   }
 
@@ -131,8 +186,12 @@ extension Writer {
     let meta: JSONValue? = write.resource["meta"]
     if isOfStored {
       entry.expectedVersion = entry.expectedVersion ?? meta?["versionId"]?.string.flatMap { UInt64($0) }
-      if entry.match?.isByStoreID == true, entry.expectedVersion == nil, write.ifMatch == nil { throw .noVersion }
-    } else if write.isPut, let updated = meta?["lastUpdated"] {
+      if entry.match?.isByStoreID == true, entry.expectedVersion == nil, write.ifMatch == nil {
+        throw .noVersion(of: write.id)
+      }
+    } else if write.isPut, write.ifMatch == nil, let updated = meta?["lastUpdated"],
+      let time = Instant(updated.string ?? ""), time.seconds(since: request.at) < Request.aheadMax
+    {
       // The version and the time are those of the sender's own system. The time keeps a late copy from undoing a change.
       var kept: JSONValue = entry.resource["meta"] ?? [:]
       kept.setMember("lastUpdated", to: updated)

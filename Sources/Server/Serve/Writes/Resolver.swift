@@ -8,7 +8,7 @@ import QuartetJSON
 /// Looks up what the resources of a plain write name: the matches of their conditions, and the targets of references
 /// that are not in the store's own form. It follows R4's rules for transactions.
 struct Resolver: Sendable {
-  private typealias Found = (id: ResourceID, json: JSONValue)
+  typealias Found = (id: ResourceID, json: JSONValue)
 
   private let writer: Writer
   private let submissions: [Submission]
@@ -139,7 +139,7 @@ struct Resolver: Sendable {
     async throws -> ResourceID?
   {
     guard let patient else { return nil }
-    if records[type] == nil { records[type] = try await record(of: patient, type) }
+    if records[type] == nil { records[type] = try await writer.record(of: patient, type) }
     let matches = (records[type] ?? []).filter {
       condition.isMet(by: $0.json) && (alsoWithdrawn || !$0.json.isEnteredInError)
     }
@@ -148,24 +148,6 @@ struct Resolver: Sendable {
         .preconditionFailed, "duplicate", "the patient has several of the type \(type) with this identifier")
     }
     return matches.first?.id
-  }
-
-  private func record(of patient: ResourceID, _ type: String) async throws -> [Found] {
-    let store = writer.store
-    guard type == R4.Encounter.type else {
-      return try await store.record(of: patient, only: type, withRelated: false, timeout: timeout).resources.map {
-        (ResourceID($0.id.text, at: $0.nation) ?? $0.id, $0.json)
-      }
-    }
-    let names = try await store.encounters(of: patient, limit: Page.rowsMax, timeout: timeout).map {
-      (type, $0.encounter)
-    }
-    var found: [Found] = []
-    for start in stride(from: 0, to: names.count, by: Page.countMax) {
-      let some = Array(names[start...].prefix(Page.countMax))
-      found += try await store.current(some, timeout: timeout).map { ($0.name.id, $0.json) }
-    }
-    return found
   }
 
   // MARK: The caller's own names
@@ -185,8 +167,7 @@ struct Resolver: Sendable {
   private func ownName(in reference: JSONValue) -> SourceID? {
     let sender = writer.call.sender
     guard let text = reference["reference"]?.string else {
-      return sender.names(ofIdentifiersIn: ["resourceType": "Patient", "identifier": reference["identifier"] ?? []])
-        .first
+      return sender.name(ofSubject: reference)
     }
     switch ReferenceText(String(text.trimmingPrefix(writer.call.base + "/"))) {
     case .relative(let type, let id) where ResourceID(id)?.isMadeHere == false: return sender.name(type, id: id)
@@ -303,6 +284,24 @@ struct Resolver: Sendable {
 }
 
 extension Writer {
+  func record(of patient: ResourceID, _ type: String) async throws -> [Resolver.Found] {
+    let timeout = call.timeout
+    guard type == R4.Encounter.type else {
+      return try await store.record(of: patient, only: type, withRelated: false, timeout: timeout).resources.map {
+        (ResourceID($0.id.text, at: $0.nation) ?? $0.id, $0.json)
+      }
+    }
+    let names = try await store.encounters(of: patient, limit: Page.rowsMax, timeout: timeout).map {
+      (type, $0.encounter)
+    }
+    var found: [Resolver.Found] = []
+    for start in stride(from: 0, to: names.count, by: Page.countMax) {
+      let some = Array(names[start...].prefix(Page.countMax))
+      found += try await store.current(some, timeout: timeout).map { ($0.name.id, $0.json) }
+    }
+    return found
+  }
+
   func patient(with number: PatientNumber, at path: String) async throws -> ResourceID {
     guard let holder = try await store.person(with: number, timeout: call.timeout) else {
       throw Problem(

@@ -123,7 +123,8 @@ struct Writer: Sendable {
         where error.code == .notOwner
       {
         throw Problem.invalid(
-          "Encounter", "PUT can only replace 'reasonCode': use $amendEncounter, $linkPatient or another operation")
+          "Encounter",
+          "PUT can only replace 'reasonCode': use $amendEncounter, $linkPatient, $closeEncounter or another operation")
       }
     }
     var amendment = AmendEncounter(id)
@@ -143,7 +144,7 @@ struct Writer: Sendable {
     try Self.requireWhole(resource)
     var request = request
     request.expectedVersion = request.expectedVersion ?? resource["meta"]?["versionId"]?.string.flatMap { UInt64($0) }
-    guard request.expectedVersion != nil else { throw .noVersion }
+    guard request.expectedVersion != nil else { throw .noVersion(of: ResourceID(resource["id"]?.string ?? "")) }
     return request
   }
 

@@ -1,0 +1,49 @@
+import QuartetBase
+import QuartetJSON
+
+/// What the history of a stored resource allows a sender to do with it.
+enum Ownership {
+  case replaceable
+  /// The sender created it, and somebody else's change would be lost. `sent` is the sender's last version, if known.
+  case changed(sent: JSONValue?)
+  /// The sender's POST opened it as a call, which has a life cycle here.
+  case call
+  case foreign
+}
+
+extension DecisionView {
+  /// A sender's next version keeps what these wrote, or is refused for contradicting it.
+  private static let preserved: Set<String> = [
+    MergePatients.name, AnnounceMerge.name, CorrectNumber.name, LinkPatient.name, MovePart.name,
+  ]
+  /// These start from the stored version. They do not show that the sender's own copy has others' changes too.
+  private static let amendments: Set<String> = [AmendPatient.name, ReviseFinding.name]
+  private static let versionsMax: UInt64 = 16
+
+  mutating func ownership(of type: String, _ id: ResourceID, _ current: ResourceHead, by sender: Sender)
+    throws(DecisionStop) -> Ownership
+  {
+    guard try writer(ofVersion: 1, type, id, current).map(sender.hasSent) == true else { return .foreign }
+    if type == R4.Encounter.type, !current.isImported { return .call }
+    var isChanged: Bool = false
+    for version in (1...current.version).suffix(Int(Self.versionsMax)).reversed() {
+      guard let record = try writer(ofVersion: version, type, id, current) else { break }
+      if sender.hasSent(record) {
+        guard isChanged else { return .replaceable }
+        return .changed(sent: try row(Keys.oldBody(type, id, version)).flatMap { try? JSONValue(parsing: $0) })
+      }
+      let isOwnAmendment: Bool = sender.hasMade(record) && Self.amendments.contains(record.operation)
+      if !isOwnAmendment, !Self.preserved.contains(record.operation) { isChanged = true }
+    }
+    return .changed(sent: Optional.none)
+  }
+
+  private mutating func writer(ofVersion version: UInt64, _ type: String, _ id: ResourceID, _ current: ResourceHead)
+    throws(DecisionStop) -> RequestRecord?
+  {
+    var head: ResourceHead? = current
+    if version != current.version { head = try row(Keys.oldHead(type, id, version)).flatMap { ResourceHead($0) } }
+    guard let request = head?.request, let bytes = try row(Keys.request(request)) else { return nil }
+    return RequestRecord(bytes, request: request, home: home)
+  }
+}
