@@ -70,8 +70,8 @@ struct LoadSheddingTests {
     for _ in 0..<20 {
       queue.congestion.noteOperation(arrived: arrived, started: arrived + .milliseconds(delay), ended: now)
     }
-    #expect((0..<10).flatMap { _ in queue.add(polls, to: polls, at: now).started }.count == (delay == 0 ? 10 : 2))
-    #expect(queue.finish(in: polls, at: now + .seconds(1)).started.count == (delay == 0 ? 0 : 8))
+    #expect((0..<10).flatMap { _ in queue.add(polls, to: polls, at: now).started }.count == (delay == 0 ? 10 : 1))
+    #expect(queue.finish(in: polls, at: now + .seconds(1)).started.count == (delay == 0 ? 0 : 9))
   }
 
   @Test("Waiting is bounded in time")

@@ -23,7 +23,7 @@ extension ClusterScenarios {
             try await lab.kill(lab.someLeader(of: "england").node)
             try await checker.untilMoreCalls()
             try lab.startAll()
-            _ = try await lab.homeLeader(of: "england")
+            try await lab.untilCaughtUp()
           }
           checker.end()
           try await group.waitForAll()

@@ -73,6 +73,22 @@ struct ServeAbsenceTests {
     return (Int(response.status.code), String(decoding: response.body, as: UTF8.self))
   }
 
+  @Test("A sender's own ids in England do not wait for Wales")
+  func ownIDs() async throws {
+    let resources: [JSONValue] = try [
+      Sample.patient("9434765870").with("identifier", nil), Sample.observation(of: "Patient/1"),
+    ]
+    for resource in resources.map({ $0.with("id", "1") }) {
+      let path = "/\(resource.name ?? "")"
+      let put = HTTPRequest(
+        method: .put, path: path, headers: ["content-type": "application/json"], body: resource.serialized())
+      for (request, status) in [(put, 201), (put, 200), (HTTPRequest(method: .get, path: path), 200)] {
+        let answer = await answer(request, isAway: true)
+        #expect(answer.status == status, "\(answer.text)")
+      }
+    }
+  }
+
   @Test("A late answer is waited for")
   func late() async {
     let found = await answer(HTTPRequest(method: .get, path: "/Patient", query: search), isAway: false)

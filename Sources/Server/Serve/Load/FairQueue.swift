@@ -52,7 +52,7 @@ struct FairQueue<Job> {
 
   /// One caller gets half of the places at most.
   private func hasPlace(_ lane: ReadLane, at now: Moment) -> Bool {
-    let places: Int = lane.pool.places / (congestion.isPresent(at: now) ? 16 : 1)
+    let places: Int = congestion.isPresent(at: now) ? 2 : lane.pool.places
     return runningByPool[lane.pool] ?? 0 < places && running[lane] ?? 0 < places / 2
   }
 
