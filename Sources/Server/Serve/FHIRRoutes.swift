@@ -77,16 +77,30 @@ extension Call {
     let (isUpdated, isDeleted) = (!LiveWork.unwritableTypes.contains(type), type == R4.Encounter.type)
     switch request.method {
     case .get, .head: return unlessKnown(try await reading { try await $0.read(type, storedID(type, id)) })
-    case .put where isUpdated: return try await writing(needsID: false) { try await $0.update(type, id) }
+    case .put where isUpdated: return try await writing(needsID: false) { try await update(type, id, by: $0) }
     case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
     default: throw needsOperation(type, allow: "GET" + (isUpdated ? ", PUT" : "") + (isDeleted ? ", DELETE" : ""))
     }
   }
 
+  /// Whoever tries to PUT a task, an order or a booking must learn which operations change it.
+  private func update(_ type: String, _ id: ResourceID, by writer: Writer) async throws -> HTTPResponse {
+    do { return try await writer.update(type, id) } catch {
+      var problem = Problem(error)
+      if Self.makers[type] != nil, [.badRequest, .methodNotAllowed, .conflict].contains(problem.status) {
+        problem.message += Self.advice(onChanging: type)
+      }
+      throw problem
+    }
+  }
+
   private func needsOperation(_ type: String, allow methods: String) -> Problem {
+    .notAllowed("this path takes only \(methods)\(Self.advice(onChanging: type))", allow: methods)
+  }
+
+  private static func advice(onChanging type: String) -> String {
     let routes = Operation.all.filter { $0.type == type || Self.makers[type]?.contains($0.name) == true }.map(\.route)
-    let advice = routes.isEmpty ? "" : ". These operations change a \(type): \(routes.joined(separator: ", "))"
-    return .notAllowed("this path takes only \(methods)\(advice)", allow: methods)
+    return routes.isEmpty ? "" : ". These operations change a \(type): \(routes.joined(separator: ", "))"
   }
 
   /// Returns the page of a list that takes no criteria.

@@ -358,6 +358,17 @@ struct SenderTests {
     #expect(try await stored(ward.transaction([entry])).results == ["200 v1"])
   }
 
+  @Test("Findings about two patients are stored together, and once")
+  func twoPatients() async throws {
+    let patients = try await [ward.create(patient), ward.create(stranger)]
+    let (entries, id) = (patients.map { post(Sample.observation(of: $0)) }, "x-request-id: \(Identifier.random())")
+    let first = try await stored(ward.transaction(entries, id))
+    #expect(try await stored(ward.transaction(entries, id)) == first)
+    for (patient, name) in zip(patients, first.names) {
+      #expect(try await ward.find("Observation?patient=\(patient)") == [name])
+    }
+  }
+
   @Test("A number that was corrected is free for the next conditional create")
   func correctedNumber() async throws {
     let unverified = try patient.with("identifier", [["system": .string(Sample.nhs), "value": .string(number)]])

@@ -72,7 +72,8 @@ extension ClusterScenarios {
         let call = Sample.encounter.with("status", "arrived").with("subject", ["reference": "urn:uuid:0"])
         #expect(
           try await transaction(price, call, Sample.observation(of: "urn:uuid:0", in: "Encounter/none")).status >= 400)
-        #expect(try await transaction(price, call, Sample.observation(of: #require(made.json?.name))).status == 422)
+        let misfiled = Sample.observation(of: try #require(made.json?.name), in: "urn:uuid:1")
+        #expect(try await transaction(price, call, misfiled).status == 422)
         #expect(try await caller.find(search).isEmpty)
         let link: JSONValue = [["url": "https://example.org/seen-in", "valueUri": "urn:uuid:1"]]
         let finding = Sample.observation(of: "urn:uuid:0", in: "urn:uuid:1").with("extension", link)
