@@ -26,7 +26,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     self.request = request
     sender = Sender(software: request.agent.software)
     var options: ImportOptions = ImportOptions()
-    (options.timeout, options.patience) = (request.deadline / 2, .zero)
+    options.timeout = request.deadline / 2
+    options.patience = .zero
 
     var survey: Survey = Survey(options, at: request.at, report: ImportReport()) { _ in }
     let given: [ImportEntry] = entries.indices.map(importEntry)

@@ -74,7 +74,8 @@ extension Call {
 
   private func answer(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
     try requireNoQuery()
-    let (isUpdated, isDeleted) = (!LiveWork.unwritableTypes.contains(type), type == R4.Encounter.type)
+    let isUpdated = !LiveWork.unwritableTypes.contains(type)
+    let isDeleted = type == R4.Encounter.type
     switch request.method {
     case .get, .head: return unlessKnown(try await reading { try await $0.read(type, storedID(type, id)) })
     case .put where isUpdated: return try await writing(needsID: false) { try await update(type, id, by: $0) }
@@ -83,7 +84,7 @@ extension Call {
     }
   }
 
-  /// Whoever tries to PUT a task, an order or a booking must learn which operations change it.
+  /// Adds the operations to use when a PUT of a task, an order or a booking is refused.
   private func update(_ type: String, _ id: ResourceID, by writer: Writer) async throws -> HTTPResponse {
     do { return try await writer.update(type, id) } catch {
       var problem = Problem(error)

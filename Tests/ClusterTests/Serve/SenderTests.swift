@@ -4,6 +4,7 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetTesting
+import QuartetWire
 import Synchronization
 import Testing
 
@@ -367,6 +368,17 @@ struct SenderTests {
     for (patient, name) in zip(patients, first.names) {
       #expect(try await ward.find("Observation?patient=\(patient)") == [name])
     }
+  }
+
+  @Test("Deleting a call warns if its documents cannot be looked up")
+  func uncheckedDocuments() async throws {
+    let call = try await ward.open()
+    keyspaces[0].intercept { request in
+      guard case .read(.range(let query)) = request else { return .normal }
+      return query.range.start.bytes.starts(with: "quartet/of/".utf8) ? .refused : .normal
+    }
+    let answer = try await ward.send("DELETE", call)
+    #expect(answer.status == 200 && answer.headers["x-warning"] == "not-marked")
   }
 
   @Test("A number that was corrected is free for the next conditional create")

@@ -14,6 +14,21 @@ extension JSONValue {
 }
 
 extension EncounterStore {
+  /// Names what stays unmarked when an encounter is entered in error.
+  func warnings(ofUnmarkedContextPartsOf encounter: ResourceID, _ clock: Deadline) async -> [EncounterWarning] {
+    do {
+      let call: Found<R4.Encounter> = try await read(
+        R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
+      guard let patient = call.resource.patient else { return [] }
+      let parts: [String] = try await contextParts(of: encounter, filedUnder: patient, clock)
+      let text: String =
+        "these documents or medication records are not marked: have their senders mark those of this call"
+      return parts.isEmpty ? [] : [EncounterWarning(.notMarked, text, about: parts)]
+    } catch {
+      return [EncounterWarning(.notMarked, "the call's documents could not be looked up: repeat the request")]
+    }
+  }
+
   /// Returns a patient's resources that have the encounter as their context, or that the caller may not read to tell.
   func contextParts(of encounter: ResourceID, filedUnder patient: ResourceID, _ clock: Deadline)
     async throws(EncounterError) -> [String]
@@ -27,10 +42,10 @@ extension EncounterStore {
         }
         guard !ids.isEmpty else { continue }
         let found: [ResourceID: JSONValue] = (try? await bodies(type, ids, near: nation, clock)) ?? [:]
-        parts += ids.filter {
-          found[$0].map { $0.contextEncounters.contains(encounter) && !$0.isEnteredInError } ?? true
+        for id in ids {
+          if let json = found[id], json.isEnteredInError || !json.contextEncounters.contains(encounter) { continue }
+          parts.append("\(type)/\(id)")
         }
-        .map { "\(type)/\($0)" }
       }
     }
     return parts.sorted()

@@ -106,14 +106,8 @@ extension EncounterStore {
     var warnings: [EncounterWarning] = []
     // Bookings are at home with their slots, and a finding may name a home of its own.
     for nation in [home] + Nation.allCases.filter({ $0 != home }) { warnings += await withdrawal.run(in: nation) }
-    let patience = Deadline(min(withdrawal.clock.rest, .seconds(1)))
-    if let patient = try? await read(R4.Encounter.self, encounter, includingHidden: true, timeout: patience.rest)
-      .resource.patient,
-      let left = try? await contextParts(of: encounter, filedUnder: patient, patience), !left.isEmpty
-    {
-      let text = "these documents or medication records are not marked: have their senders mark those of this call"
-      warnings.append(EncounterWarning(.notMarked, text, about: left))
-    }
+    warnings += await self.warnings(
+      ofUnmarkedContextPartsOf: encounter, Deadline(min(withdrawal.clock.rest, .seconds(1))))
     for row in damage.rows {
       let isOrder = row.key.parts.contains { Withdrawal<Store>.orderTypes.contains($0) }
       warnings.append(

@@ -49,9 +49,8 @@ extension DecisionView {
 
   /// A stored resource of one patient must not be replaced by, or stand in for, what was sent about another.
   mutating func requireSamePatient(_ entry: ReceiveResources.Entry, as stored: JSONValue) throws(DecisionStop) {
-    let (old, new): (PatientReference?, PatientReference?) = (
-      PatientReference(in: stored), PatientReference(in: entry.json)
-    )
+    let old: PatientReference? = PatientReference(in: stored)
+    let new: PatientReference? = PatientReference(in: entry.json)
     if entry.type == R4.Encounter.type {
       try require(
         old?.record != nil || new?.record == nil
@@ -93,7 +92,8 @@ extension DecisionView {
   }
 
   mutating func check(received staged: Staged) throws(DecisionStop) {
-    let (type, body): (String, JSONValue) = (staged.type, staged.body)
+    let type: String = staged.type
+    let body: JSONValue = staged.body
     try requireReferred(by: AnyResource(body), before: staged.before.map { AnyResource($0.body) })
     if let gap = ListingGap(ofStored: body) {
       warnings.append(EncounterWarning(.notListed, gap.reason, about: ["\(type)/\(staged.id)"]))
@@ -170,7 +170,8 @@ extension JSONValue {
   /// Compares two versions without their times, and without what the store has added.
   func hasSameContent(as other: JSONValue) -> Bool {
     let contents: [JSONValue] = [self, other].map { resource in
-      var (content, meta): (JSONValue, JSONValue) = (resource, resource["meta"] ?? [:])
+      var content: JSONValue = resource
+      var meta: JSONValue = resource["meta"] ?? [:]
       meta.setMember("lastUpdated", to: nil)
       content.setMember("meta", to: meta)
       content.setMember("extension", to: .array(resource.elements("extension").filter { !$0.isQuartetExtension }))

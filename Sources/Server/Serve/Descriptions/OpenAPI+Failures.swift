@@ -46,7 +46,7 @@ extension OpenAPI {
     ("request-reused", [409], "A write with this request id and other arguments was applied."),
     ("undone", [409], "A restore undid this request. A unit that it sent may still be on its way."),
     ("entered-in-error", [410], "Only the resource's history remains readable."),
-    ("compacted", [410], "The page is no longer available. Restart the search."),
+    ("compacted", [410], "The page has expired. Restart the search."),
     ("foreign-host", [421], "`Host` does not name this server."),
     ("invalid", [422], "The value at `expression` is wrong."),
     ("ahead-of-time", [422], "A paper form's time is over ten minutes ahead of cluster time."),

@@ -56,8 +56,14 @@ final class CachedQueue: Sendable {
       dependencies.formUnion(keys.map(Self.dependency))
     }
     guard dependencies.allSatisfy(Self.watchedKeys.contains) else { return nil }
-    (self.nation, self.revision, self.term, self.dependencies) = (nation, revision, term, dependencies)
-    (self.response, self.page, reads, disclosure) = (response, page, facts.reads, facts.disclosure)
+    self.nation = nation
+    self.revision = revision
+    self.term = term
+    self.dependencies = dependencies
+    self.response = response
+    self.page = page
+    reads = facts.reads
+    disclosure = facts.disclosure
     // The links come before the entries, and a caller's text in them is percent-encoded.
     nextPosition =
       answer.json.hasNextPage ? response.body.firstRange(of: "&_page=\(page.nextPosition(at: facts.pins))".utf8) : nil

@@ -81,7 +81,8 @@ final class QueueCache: Sendable {
       (exchange(&state.waiting, with: []), state.table.beginCheck())
     }
     var query: ChangeQuery = ChangeQuery(range: CachedQueue.watchedKeys, after: after)
-    (query.keysOnly, query.limit) = (true, Self.changesMax)
+    query.keysOnly = true
+    query.limit = Self.changesMax
     let answers: [(poll: Poll, hit: Hit?)]
     do {
       let reply: ChangeReply = try await keyspace(nation).changes(query, options: ReadOptions(timeout: Self.timeout))

@@ -148,7 +148,8 @@ extension Writer {
     var found: StoredVersion?
 
     init(_ performed: Performed<Written>, isNew: [Bool]) {
-      (names, warnings) = (performed.result.resources, performed.warnings)
+      names = performed.result.resources
+      warnings = performed.warnings
       self.isNew = isNew
       self.performed = performed
     }

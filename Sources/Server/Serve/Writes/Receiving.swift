@@ -170,7 +170,8 @@ extension Writer {
   /// Applies R4's rules for updates and conditions to what the entry's name has found.
   private func matching(_ given: SentEntry, _ write: PlainWrite, _ lookup: SenderLookup?) throws(Problem) -> SentEntry {
     var entry: SentEntry = given
-    (entry.match, entry.seen) = (try lookup?.onlyMatch(of: write.type), lookup?.seen ?? [])
+    entry.match = try lookup?.onlyMatch(of: write.type)
+    entry.seen = lookup?.seen ?? []
     if write.id == nil, entry.match?.json?.isEnteredInError == true, !write.resource.isEnteredInError {
       entry.match = nil
     }

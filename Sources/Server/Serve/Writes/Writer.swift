@@ -15,7 +15,8 @@ struct Writer: Sendable {
 
   /// An imported id may stand in several nations. All must answer, or a repeat could reach another nation's resource.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
-    let (id, ledger) = (try await call.storedID(type, id), Ledger(call.pass, pins: [:]))
+    let id = try await call.storedID(type, id)
+    let ledger = Ledger(call.pass, pins: [:])
     return try await ledger.whole { try await ledger.guarding(call.cluster).locate(type, id, timeout: call.timeout) }
   }
 
