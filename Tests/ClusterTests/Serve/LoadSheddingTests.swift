@@ -25,6 +25,16 @@ struct LoadSheddingTests {
     (0..<count).flatMap { _ in queue.add(lane, to: lane, at: now).shed }
   }
 
+  @Test("A read that waits behind hanging ones is shed although no other comes or ends", .timeLimit(.minutes(5)))
+  func overdueRead() async {
+    let scheduler = ReadScheduler()
+    let lane = ReadLane(caller: nil, pool: ReadLane.Pool(isUrgent: false, nation: .wales))
+    for _ in 0..<lane.pool.places / 2 { scheduler.schedule(in: lane) { #expect($0) } }
+    let (verdicts, sink) = AsyncStream<Bool>.makeStream()
+    scheduler.schedule(in: lane) { sink.yield($0) }
+    #expect(await verdicts.first { _ in true } == false)
+  }
+
   @Test("Queues, open calls and allergies are urgent, and a read that is POSTed is still a read")
   func urgency() {
     let expected: [Urgency: [String]] = [

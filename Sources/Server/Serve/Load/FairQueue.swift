@@ -19,7 +19,7 @@ struct FairQueue<Job> {
   private var running: [ReadLane: Int] = [:]
   private var runningByPool: [ReadLane.Pool: Int] = [:]
   private var waiting: [ReadLane: [Waiting]] = [:]
-  private var waitingCount: Int = 0
+  private(set) var waitingCount: Int = 0
 
   var readCount: Int { runningByPool.values.reduce(waitingCount, +) }
 
@@ -67,7 +67,7 @@ struct FairQueue<Job> {
     runningByPool[lane.pool, default: 0] += change
   }
 
-  private mutating func removeOverdue(at now: Moment) -> [Job] {
+  mutating func removeOverdue(at now: Moment) -> [Job] {
     var overdue: [Job] = []
     for lane in Array(waiting.keys) {
       while let first = waiting[lane]?.first, now - first.since > lane.pool.waitMax {

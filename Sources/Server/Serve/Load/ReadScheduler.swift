@@ -11,12 +11,31 @@ final class ReadScheduler: Sendable {
 
   private let queue: Mutex<FairQueue<Job>> = Mutex(FairQueue())
   private let shed: Atomic<Int> = Atomic(0)
+  private let hasTimer: Atomic<Bool> = Atomic(false)
 
   var readCount: Int { queue.withLock { $0.readCount } }
   var shedCount: Int { shed.load(ordering: .relaxed) }
 
   func schedule(in lane: ReadLane, _ job: @escaping Job) {
-    carryOut(queue.withLock { $0.add(job, to: lane, at: Clock.now()) })
+    let decisions: FairQueue<Job>.Decisions = queue.withLock { $0.add(job, to: lane, at: Clock.now()) }
+    carryOut(decisions)
+    if decisions.started.isEmpty, !hasTimer.exchange(true, ordering: .sequentiallyConsistent) {
+      Task(priority: Urgency.urgentRead.priority) { await keepSheddingOverdue() }
+    }
+  }
+
+  /// While all running reads hang, nothing else would send the waiting ones to another server.
+  private func keepSheddingOverdue() async {
+    var isAnyWaiting: Bool = true
+    while isAnyWaiting {
+      try? await Task.sleep(for: .milliseconds(100))
+      let overdue: [Job] = queue.withLock { queue in
+        isAnyWaiting = queue.waitingCount > 0
+        hasTimer.store(isAnyWaiting, ordering: .sequentiallyConsistent)
+        return queue.removeOverdue(at: Clock.now())
+      }
+      carryOut(FairQueue<Job>.Decisions(shed: overdue))
+    }
   }
 
   func finish(in lane: ReadLane) { carryOut(queue.withLock { $0.finish(in: lane, at: Clock.now()) }) }
