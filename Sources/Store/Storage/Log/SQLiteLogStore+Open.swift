@@ -110,10 +110,10 @@ struct LogOpening {
 
   private func prepare(_ connection: Connection) throws(StorageError) -> StoreIdentity {
     let found = try reading { () throws(SQLiteError) in
-      // Ours to cut short at the start of a WAL; deleted entries need no overwriting: they are committed data.
+      // Ours to cut short at the start of a WAL. Deleted entries are overwritten, because they may hold erased records.
       try connection.execute(
         """
-        PRAGMA synchronous=FULL; PRAGMA secure_delete=0; PRAGMA cache_size=-\(Self.cacheKibibytes);
+        PRAGMA synchronous=FULL; PRAGMA secure_delete=ON; PRAGMA cache_size=-\(Self.cacheKibibytes);
         PRAGMA journal_size_limit=\(options.walBytesKept)
         """)
       return (

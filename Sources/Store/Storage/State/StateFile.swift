@@ -84,7 +84,7 @@ public enum StateFile {
         """
         PRAGMA page_size = \(pageBytes);
         PRAGMA auto_vacuum = INCREMENTAL;
-        PRAGMA secure_delete = OFF;
+        PRAGMA secure_delete = ON;
         PRAGMA synchronous = EXTRA;
         PRAGMA journal_mode = WAL;
         PRAGMA application_id = \(applicationID);
@@ -143,7 +143,7 @@ public enum StateFile {
       try connection.execute(
         """
         PRAGMA synchronous = NORMAL;
-        PRAGMA secure_delete = OFF;
+        PRAGMA secure_delete = ON;
         PRAGMA cache_size = -\(max(1, cacheBytes / 1_024));
         PRAGMA temp_store = MEMORY;
         """)
