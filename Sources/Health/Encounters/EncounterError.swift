@@ -30,6 +30,10 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let requestReused = Code("request-reused")
     /// The request was carried out, and a restore has undone it. It never runs again under this id.
     public static let undone = Code("undone")
+    /// The call is archived. Once it is recalled, the request can be sent again.
+    public static let archived = Code("archived")
+    /// A legal hold forbids erasing the patient.
+    public static let legalHold = Code("legal-hold")
     /// What was given is wrong: ``EncounterError/path`` says where.
     public static let invalid = Code("invalid")
     /// The request's time is ahead of the clock: ``Request/at`` says when it happened.

@@ -3,6 +3,7 @@ package import QuartetClient
 package import QuartetEncounters
 import QuartetHTTP
 package import QuartetJSON
+import QuartetModel
 package import QuartetNetwork
 import QuartetRights
 import Synchronization
@@ -35,7 +36,7 @@ package final class FHIRServer: Sendable {
   private struct Running {
     let server: HTTPServer
     let refreshing: Task<Void, Never>?
-    let watchingRoom: Task<Void, Never>
+    let watchingStore: Task<Void, Never>
     let watchingCluster: Task<Void, Never>
     let recording: Task<Void, Never>
   }
@@ -63,6 +64,8 @@ package final class FHIRServer: Sendable {
   private let scheduler = ReadScheduler()
   private let queues: QueueCache
   private let polls: PollBatcher
+  /// In seconds since 1970. It is nil unless the cluster has an archive.
+  private let lastArchiveRun = Mutex<Int64?>(nil)
   private let answersByStatus = Mutex<[Int: Int]>([:])
   private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
   private let running = Mutex<Running?>(nil)
@@ -106,14 +109,14 @@ package final class FHIRServer: Sendable {
       proving: callers?.name(of:), refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
     let address = try server.start()
     let refreshing = callers.map { callers in Task { await keepRefreshing(callers) } }
-    let watchingRoom = Task { await keepWatchingRoom() }
+    let watchingStore = Task { await keepWatchingStore() }
     let watchingCluster = Task { await restores.keepWatching(log: log) }
     let recording = Task {
       await oversight.log.keepWriting { [log] in log("reads in \($0) cannot be recorded now: \($1.message)") }
     }
     running.withLock {
       $0 = Running(
-        server: server, refreshing: refreshing, watchingRoom: watchingRoom, watchingCluster: watchingCluster,
+        server: server, refreshing: refreshing, watchingStore: watchingStore, watchingCluster: watchingCluster,
         recording: recording)
     }
     return address
@@ -122,7 +125,7 @@ package final class FHIRServer: Sendable {
   package func stop() {
     guard let running = running.withLock({ $0.take() }) else { return }
     running.refreshing?.cancel()
-    running.watchingRoom.cancel()
+    running.watchingStore.cancel()
     running.watchingCluster.cancel()
     board.close()
     running.server.stop()
@@ -161,9 +164,12 @@ package final class FHIRServer: Sendable {
     }
   }
 
-  private func keepWatchingRoom() async {
+  private func keepWatchingStore() async {
     while !Task.isCancelled {
       troubles.note(lackOfRoom: await lackOfRoom())
+      if let reply = try? await cluster.store(of: .england).stale(maxAge: .seconds(3_600)).get(Keys.lastArchiveRun) {
+        lastArchiveRun.withLock { $0 = Int64(String(decoding: reply.staleValue?.value?.bytes ?? [], as: UTF8.self)) }
+      }
       try? await Task.sleep(for: .seconds(3))
     }
   }
@@ -335,6 +341,9 @@ package final class FHIRServer: Sendable {
     text.single(
       "serve_accesses_dropped_total", .counter, "Dropped access log records.", oversight.log.droppedCount)
     text.single("serve_break_glass_total", .counter, "Restricted records that were opened.", oversight.breakGlassCount)
+    if let time = lastArchiveRun.withLock({ $0 }) {
+      text.single("archive_last_run_timestamp_seconds", .gauge, "When archiving last ran to its end.", time)
+    }
     if let expiry = settings.certificates.map(\.validity.until.milliseconds).min() {
       text.single(
         "certificate_expiry_timestamp_seconds", .gauge, "When the first of the server's certificates expires.",

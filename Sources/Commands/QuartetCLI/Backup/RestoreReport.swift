@@ -69,6 +69,7 @@ struct RestoreReport {
     for report in keyspaces where points[report.keyspace] == nil {
       lines.append("\(report.keyspace) begins empty, and its requests would run again")
     }
+    lines += undone.erased.sorted().map { "the erasure of \($0) is undone: run 'quartet patient erase' again" }
     if undone.unreadable > 0 {
       lines.append(
         "\(undone.unreadable) undone requests do not open with the key file, so their lines say 'unreadable' and may hide "

@@ -12,6 +12,8 @@ final class UndoneTally {
 
   /// How many of them have a record that does not open. Their lines say little.
   private(set) var unreadable: Int = 0
+  /// The patients who were erased after the point, and are back.
+  private(set) var erased: Set<String> = []
   private let keys: IndexKeys
   private let hasKeyFile: Bool
 
@@ -45,6 +47,7 @@ final class UndoneTally {
       unreadable += 1
     }
     requests += 1
+    if let patient = operation.erased { erased.insert(patient) }
     for effect in operation.effects { effects[effect, default: 0] += 1 }
     try list?.add(operation, in: nation, firstRow: rows[0])
     guard let (key, marker) = operation.marker else { return nil }

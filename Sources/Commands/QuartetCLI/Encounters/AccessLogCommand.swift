@@ -78,6 +78,7 @@ extension EncounterDesk {
     var (next, count) = (invocation.text("--after"), 0)
     var entries: [JSONValue] = []
     var possible: [String] = []
+    var warnings: [EncounterWarning] = []
     repeat {
       let page: AccessPage
       do {
@@ -90,6 +91,7 @@ extension EncounterDesk {
       }
       (next, count) = (page.next, count + page.accesses.count)
       possible = page.possible.map { "\(R4.Patient.type)/\($0)" }
+      warnings = page.warnings
       if tally != nil {
         for access in page.accesses { tally?.add(access) }
       } else if invocation.isJSON {
@@ -100,7 +102,8 @@ extension EncounterDesk {
       if let next, count < limit { console.progress("\(count) found up to \(next)", isMilestone: false) }
     } while next != nil && count < limit
     if invocation.isJSON {
-      console.json(
+      print(
+        warning: warnings,
         tally.map { ["groups": $0.json, "silent": silent.json] } ?? [
           "accesses": .array(entries), "more": .bool(next != nil), "next": next.map { .string($0) } ?? .null,
           "silent": silent.json, "possible_records": .array(possible.map { .string($0) }),
@@ -113,6 +116,7 @@ extension EncounterDesk {
       if !possible.isEmpty {
         console.say("These may be the patient's records too: \(possible.joined(separator: ", "))")
       }
+      show(warnings)
       if let next { console.say("There may be more: add --all, or --after \(next)") }
       if count == 0 {
         console.say("No entry fits." + (query.reader == nil ? "" : " --group user without --by lists the names."))

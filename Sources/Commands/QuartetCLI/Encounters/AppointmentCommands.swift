@@ -144,8 +144,9 @@ extension EncounterDesk {
         ofService: dosService, at: nation, from: from, before: from.adding(seconds: within.milliseconds / 1_000),
         status: status, limit: limit, timeout: timeout)
     }
+    let warnings = try await store.archiveWarnings(in: [nation], since: from, timeout: timeout)
     if invocation.isJSON {
-      console.json([
+      print(warning: warnings, [
         "slots": .array(
           slots.map {
             [
@@ -159,6 +160,7 @@ extension EncounterDesk {
     var table = TextTable(["SLOT", "START", "END", "STATUS"])
     for slot in slots { table.add([slot.slot.text, slot.start.shown, slot.end?.shown ?? "-", slot.status.rawValue]) }
     console.write(table.text)
+    show(warnings)
   }
 
   /// By what the slots of a service are found: its id in the directory of services, or that of its record.

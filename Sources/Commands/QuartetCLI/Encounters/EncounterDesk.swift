@@ -19,6 +19,8 @@ struct EncounterDesk: Sendable {
   let accesses: AccessLog<AnyKeyspace>
   /// Asks the cluster. Keyspaces in memory have no level.
   var featureLevel: (@Sendable () async throws -> UInt16)?
+  /// It has the legal holds.
+  var system: (any KeyValueStore)?
 
   var console: Console { invocation.console }
 
@@ -277,6 +279,13 @@ struct EncounterDesk: Sendable {
       guard let substance = warning.substance else { continue }
       console.line("\(warning.code == .possibleAllergy ? "possibly allergic, by another record" : "allergic"): \(substance)")
     }
+  }
+
+  /// Prints a JSON object, which gets the member `warnings` if there are any.
+  func print(warning warnings: [EncounterWarning], _ object: JSONValue) {
+    var object = object
+    if !warnings.isEmpty { object.setMember("warnings", to: .array(warnings.map(\.json))) }
+    console.json(object)
   }
 
   /// What was done: as members of one object, or as the lines given.

@@ -70,10 +70,11 @@ extension EncounterDesk {
     let (nation, timeout) = (try neededNation("where the service is"), try invocation.timeout())
     let now = try await clusterTime(nation)
     let within = try invocation.interval("--within") ?? .seconds(86_400)
+    let from = invocation.has("--at") ? now : now.adding(seconds: -6 * 3_600)
+    let warnings = try await store.archiveWarnings(in: [nation], since: from, timeout: timeout)
     let ids = try await store.appointments(
       ofService: try await healthcareService(invocation.required(0), timeout), at: nation,
-      from: invocation.has("--at") ? now : now.adding(seconds: -6 * 3_600),
-      before: now.adding(seconds: within.milliseconds / 1_000),
+      from: from, before: now.adding(seconds: within.milliseconds / 1_000),
       limit: try limit() + 1, timeout: timeout)
     let orders = try await orders(R4.Appointment.type, Array(ids.prefix(try limit())))
     let hasMore = ids.count > (try limit())
@@ -91,11 +92,11 @@ extension EncounterDesk {
       rows.append(columns.added(to: row, of: order))
     }
     if invocation.isJSON {
-      console.json(["appointments": .array(rows), "more": .bool(hasMore)])
+      print(warning: warnings, ["appointments": .array(rows), "more": .bool(hasMore)])
       return .ok
     }
     console.write(table.text)
-    show(orders.flatMap(\.warnings))
+    show(orders.flatMap(\.warnings) + warnings)
     if hasMore { console.say("warning: there are more: raise --limit") }
     return .ok
   }

@@ -102,6 +102,9 @@ extension EncounterDesk {
       (items, silent) = (found.value, found.silent)
     }
     let orders = try await orders(R4.MedicationRequest.type, items.map(\.item))
+    let asked = try FHIRCommands.nation(invocation).map { [$0] } ?? Nation.allCases.filter { !silent.contains($0) }
+    let oldest = items.count < limit ? nil : items.last?.issued
+    let warnings = try await store.archiveWarnings(in: asked, since: oldest, timeout: timeout)
     let byID = Dictionary(grouping: orders, by: \.id)
     func order(_ item: PrescriptionFound) -> ListedOrder? { byID[item.item]?.first { $0.id.home == item.item.home } }
     if invocation.isJSON {
@@ -112,7 +115,7 @@ extension EncounterDesk {
         ]
         return (order($0)?.itemColumns ?? []).added(to: row, of: order($0))
       }
-      console.json(["items": .array(rows), "silent": silent.json])
+      print(warning: warnings, ["items": .array(rows), "silent": silent.json])
     } else {
       let details = ["NUMBER", "NAME", "BORN", "ALERTS", "MEDICINE", "QUANTITY", "DOSAGE", "PRESCRIBER"]
       var table = TextTable(["ITEM", "ISSUED", "STATUS"] + details)
@@ -121,7 +124,7 @@ extension EncounterDesk {
           + (order(item)?.itemColumns.cells ?? details.map { _ in Self.unknown }))
       }
       console.write(table.text)
-      show(orders.flatMap(\.warnings))
+      show(orders.flatMap(\.warnings) + warnings)
     }
     return report(silent: silent)
   }

@@ -25,6 +25,7 @@ struct FHIRExport {
 
   /// What a patient's export may lack.
   private struct Gaps {
+    var archived: [EncounterWarning] = []
     var doubtful: [String] = []
     var silent: [Nation] = []
     /// Whose data it is. It is empty for an export of everybody's.
@@ -165,7 +166,13 @@ struct FHIRExport {
     selection.encounter = encounter.map { "\(R4.Encounter.type)/\($0)" }
     let subjects: [Access.Subject] = encounter.map { [.encounter($0, near: .england)] } ?? []
     guard let patient = try await id(R4.Patient.type, "--patient", in: store) else {
-      return (selection, Gaps(subjects: subjects))
+      var gaps = Gaps(subjects: subjects)
+      if let encounter {
+        gaps.archived = try await store.archiveWarnings(about: [encounter], timeout: timeout)
+      } else if types == nil || !ArchivedParts.types.union([R4.Encounter.type]).isDisjoint(with: types ?? []) {
+        gaps.archived = try await store.archiveWarnings(in: nation.map { [$0] } ?? Nation.allCases, timeout: timeout)
+      }
+      return (selection, gaps)
     }
     // Every resource is read, because an older program may have written one without its index rows.
     let found = try await store.despiteSilence(timeout: timeout) {
@@ -175,12 +182,10 @@ struct FHIRExport {
       Set($0.map { "\($0.type)/\($0.id)" })
     }
     let all = subjects + [.patient(patient, near: .england)]
-    return (
-      selection,
-      Gaps(
-        doubtful: found.value.doubtful + found.value.warnings.compactMap(\.about.first), silent: found.silent,
-        subjects: all)
-    )
+    let allergies = found.value.warnings.filter { $0.code != .archived }.compactMap(\.about.first)
+    var gaps = Gaps(doubtful: found.value.doubtful + allergies, silent: found.silent, subjects: all)
+    gaps.archived = found.value.warnings.filter { $0.code == .archived }
+    return (selection, gaps)
   }
 
   /// The record that an option names.
@@ -210,6 +215,7 @@ struct FHIRExport {
         invocation.console.say(
           "warning: \(one) is left out: it may be this patient's, but is on no record that was merged with this one")
       }
+      for warning in gaps.archived { invocation.console.say("warning: \(warning)") }
       for one in unchecked {
         invocation.console.say("warning: \(one) may name the wrong patient, because its call could not be read")
       }
@@ -224,6 +230,7 @@ struct FHIRExport {
       "exported": .integer(count), "keyspaces": .array(parts.map(Self.json)),
       "doubtful": gaps.doubtful.isEmpty ? nil : .array(gaps.doubtful.map { .string($0) }),
       "unchecked": unchecked.isEmpty ? nil : .array(unchecked.map { .string($0) }),
+      "warnings": gaps.archived.isEmpty ? nil : .array(gaps.archived.map(\.json)),
       "silent": gaps.silent.isEmpty ? nil : gaps.silent.json, "recorded": .bool(gaps.isRecorded),
     ])
     if invocation.text("--out") == nil { invocation.console.say(json: json) } else { invocation.console.json(json) }

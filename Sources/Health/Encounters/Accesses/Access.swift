@@ -37,7 +37,7 @@ public struct Access: Hashable, Sendable {
 
   /// Lists are recorded under this patient.
   public static let everybody: String = "everybody"
-  static let operation: String = "read"
+  package static let operation: String = "read"
   /// One record also stands for the same reads in this time after it.
   package static let repeatSeconds: Int64 = 600
 

@@ -43,4 +43,6 @@ package struct AccessPage: Sendable {
   package var next: String?
   /// The records that may be the patient's too. Their entries are not listed.
   package var possible: [ResourceID] = []
+  /// They say which entries are archived.
+  package var warnings: [EncounterWarning] = []
 }

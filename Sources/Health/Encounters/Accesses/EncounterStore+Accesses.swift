@@ -12,6 +12,7 @@ extension EncounterStore {
   /// Lists who has read or written a person's data in all four nations, the latest first.
   ///
   /// It covers merged records, others that are certainly the person's, and those of calls that were linked to them.
+  /// The operation `archive` stands for the entries of an archived call.
   ///
   /// - Parameter patient: the id ``Access/everybody`` stands for the reads of lists.
   public func accesses(to patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5))
@@ -33,14 +34,21 @@ extension EncounterStore {
   package func accesses(
     matching query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation] = [], timeout: Interval
   ) async throws(EncounterError) -> AccessPage {
-    guard let patient = query.patient else {
-      return try await scanAccesses(query, after: cursor, limit: limit, without: silent, timeout)
+    var page: AccessPage
+    if let patient = query.patient {
+      page = try await without(silent).listAccesses(of: patient, query, after: cursor, limit: limit, timeout)
+    } else {
+      page = try await scanAccesses(query, after: cursor, limit: limit, without: silent, timeout)
     }
-    var page = try await without(silent).listAccesses(of: patient, query, after: cursor, limit: limit, timeout)
+    if query.patient == nil || query.patient?.text == Access.everybody {
+      page.warnings = try await without(silent).archiveWarnings(
+        in: Nation.allCases, since: query.from, timeout: timeout)
+    }
+    guard query.patient != nil else { return page }
     // The record of a command's or library's write has only the name that its caller has stated.
     let listed = page.accesses
     let writers = await Set(listed.indices.filter { listed[$0].certificate == nil }).results { place in
-      try? await firstWriter(of: Keys.request(listed[place].request), in: listed[place].nation, timeout / 2)
+      try? await firstWriter(of: listed[place], timeout / 2)
     }
     for (place, writer) in writers { page.accesses[place].certificate = writer }
     // The index has a paper form under the time that the form states.
@@ -63,6 +71,7 @@ extension EncounterStore {
     var records: Set<ResourceID> = []
     var possible: [ResourceID] = []
     var calls: Set<ResourceID> = []
+    var archived: Set<ResourceID> = []
     /// Those to whom the person's calls belonged before a link. The entries of that time stand under them.
     var formerPatients: Set<ResourceID> = []
 
@@ -83,6 +92,7 @@ extension EncounterStore {
       person.records.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
       person.calls.formUnion(calls)
       for call in try await current(calls.map { (R4.Encounter.type, $0) }, timeout: timeout) {
+        if R4.Encounter(json: call.json)?.archiveFile != nil { person.archived.insert(call.name.id) }
         let earlier = try await versions(Array(1..<max(call.name.version, 1)), upTo: call, timeout: timeout)
         person.formerPatients.formUnion(earlier.compactMap { R4.Encounter(json: $0.json)?.patient })
       }
@@ -97,7 +107,8 @@ extension EncounterStore {
     if let cursor, cursor.wholeMatch(of: /\d{15}\/[0-9a-f]{32}/) == nil { throw Self.badCursor }
     let person = try await loggedPerson(patient, timeout)
     let clock = Deadline(timeout / 2)
-    var page = AccessPage(next: cursor, possible: person.possible)
+    var page = AccessPage(
+      next: cursor, possible: person.possible, warnings: EncounterWarning.archived(Array(person.archived)))
     repeat {
       let lines = try await auditLines(of: person.records.union(person.formerPatients), before: page.next, timeout)
       var found: [Key: RecordedAccess] = [:]
@@ -111,7 +122,7 @@ extension EncounterStore {
       for line in lines {
         if var access = found[line.key], person.has(access) {
           if access.certificate == nil, query.admitsForAnyReader(access), !query.admitsReader(of: access) {
-            access.certificate = try await firstWriter(of: line.key, in: line.nation, timeout)
+            access.certificate = try await firstWriter(of: access, timeout)
           }
           if query.admits(access) {
             // One request may have a line in two nations, and a cursor cannot stand between them.
@@ -150,12 +161,16 @@ extension EncounterStore {
     return lines.filter { $0.cursor >= last }
   }
 
-  private func firstWriter(of key: Key, in nation: Nation, _ timeout: Interval) async throws(EncounterError) -> String?
-  {
-    try await reading { () async throws(QuartetError) in
-      try await rawStore(of: nation).history(key, options: ReadOptions(timeout: timeout)).value.items
-        .last.flatMap { $0.item.version == 1 ? $0.stamp?.certificate : nil }
+  /// Archiving may have rewritten the record, but not its line.
+  private func firstWriter(of access: RecordedAccess, _ timeout: Interval) async throws(EncounterError) -> String? {
+    guard access.isRecalled.value != true else { return nil }
+    for key in [Keys.request(access.request), access.line] {
+      let first = try await reading { () async throws(QuartetError) in
+        try await rawStore(of: access.nation).history(key, options: ReadOptions(timeout: timeout)).value.items.last
+      }
+      if let first, first.item.version == 1 { return first.stamp?.certificate }
     }
+    return nil
   }
 
   // MARK: By time
@@ -191,7 +206,9 @@ extension EncounterStore {
         let read = try await accesses(at: rows.map(\.key), in: nation, timeout)
         for row in rows {
           guard var access = read[row.key] else { continue }
-          if row.version == 1 { access.certificate = row.stamp?.certificate ?? access.certificate }
+          if row.version == 1, access.isRecalled.value != true {
+            access.certificate = row.stamp?.certificate ?? access.certificate
+          }
           guard query.admits(access) else { continue }
           guard found.count < limit else {
             return AccessPage(accesses: found, next: "\(nation).\(row.revision.rawValue - 1).\(row.ordinal)")
@@ -219,6 +236,16 @@ extension EncounterStore {
     for ((line, request), row) in zip(wanted, rows) {
       if let access = access(in: row, request, of: nation), Keys.audit(access.patient).contains(line) {
         found[line] = access
+      }
+    }
+    // A desk can mark its own record as recalled, but cannot write the row that confirms it.
+    let recalled = Array(found.values.filter { $0.isRecalled.value == true })
+    let writers = try? await RecordReader(self) { timeout }.rows(
+      recalled.map { Keys.firstWriter(of: $0.request) }, of: nation)
+    for (access, row) in zip(recalled, writers ?? []) {
+      found[access.line]?.isRecalled.value = row != nil
+      if let name = row?.value?.bytes, !name.isEmpty {
+        found[access.line]?.certificate = String(decoding: name, as: UTF8.self)
       }
     }
     return found

@@ -25,6 +25,10 @@ public struct RecordedAccess: Hashable, Sendable {
   public var certificate: String?
 
   var encounter: ResourceID?
+  /// Its row in the patient's index.
+  let line: Key
+  /// Whether ``certificate`` has come from the archive, so that the stamps of its rows do not count.
+  var isRecalled = Uncompared<Bool>()
 
   private static let refusal: String = "refused"
 
@@ -35,6 +39,7 @@ public struct RecordedAccess: Hashable, Sendable {
     guard let patient = record.patient else { return nil }
     let isRead = record.operation == Access.operation
     let told = isRead ? record.result : .null
+    line = Keys.audit(patient, record.at, record.request)
     request = record.request
     at = record.clusterTime ?? record.at
     operation = told["refused"] == true ? Self.refusal : record.operation
@@ -48,5 +53,10 @@ public struct RecordedAccess: Hashable, Sendable {
     isUnchecked = told["unchecked"] == true
     liftsRestriction = record.liftsRestriction
     certificate = told["certificate"]?.string
+    isRecalled.value = record.isRecalled
+    if record.operation == RetentionOperation.erase {
+      subjects = [record.result["patient"]?.string].compactMap(\.self)
+      purpose = record.result["reason"]?.string
+    }
   }
 }

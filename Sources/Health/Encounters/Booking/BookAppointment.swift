@@ -31,6 +31,7 @@ public struct BookAppointment: EncounterOperation {
     let encounter = encounter ?? appointment.encounter
     if let encounter {
       let found = try view.evidence(R4.Encounter.self, encounter)
+      try found.requireNotArchived()
       guard let status = found.status, status != .cancelled, status != .enteredInError else {
         throw .refused(
           EncounterError(

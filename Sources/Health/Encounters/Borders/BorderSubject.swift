@@ -154,7 +154,7 @@ extension R4.Patient: BorderSubject {
 
 extension JSONValue {
   /// Not that of a resource of which this is a copy.
-  fileprivate var ownIntent: BorderIntent? {
+  var ownIntent: BorderIntent? {
     let intent = self.extension(BorderIntent.url).flatMap { BorderIntent($0) }
     return intent?.origin.text == self["id"]?.string ? intent : nil
   }

@@ -44,6 +44,7 @@ public struct AmendEncounter: EncounterOperation {
     }
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let loaded = try view.subject(R4.Encounter.self, encounter)
+    try loaded.resource.requireNotArchived()
     guard loaded.resource.status?.isTerminal == false else {
       let kept = loaded.resource.duplicateOf.map { ["\(R4.Encounter.type)/\($0)"] } ?? []
       let text =

@@ -61,7 +61,7 @@ extension R4.Encounter {
   }
 
   /// The record that was made with the call, if a link has left it unmerged.
-  var callerRecord: ResourceID? { records(Self.callerURL).first }
+  package var callerRecord: ResourceID? { records(Self.callerURL).first }
   /// The other patients of the calls that were cancelled as this one's duplicates.
   var duplicatePatients: [ResourceID] { records(Self.duplicatePatientURL) }
   /// The call that was kept in place of this one.
@@ -72,7 +72,9 @@ extension R4.Encounter {
       .compactMap { ResourceID($0) }
   }
 
-  mutating func setCallerRecord(_ id: ResourceID) { json.setExtension(Self.callerURL, "valueId", .string(id.text)) }
+  package mutating func setCallerRecord(_ id: ResourceID) {
+    json.setExtension(Self.callerURL, "valueId", .string(id.text))
+  }
 
   mutating func addDuplicatePatient(_ id: ResourceID) {
     guard !duplicatePatients.contains(id) else { return }
@@ -124,7 +126,7 @@ extension R4.Encounter {
 
 extension JSONValue {
   /// The places of the patient that a call or a request for help names.
-  var patientPlaces: [ResourceID] {
+  package var patientPlaces: [ResourceID] {
     R4.ServiceRequest(json: self)?.places ?? [R4.Encounter(json: self)?.place].compactMap(\.self)
   }
 }

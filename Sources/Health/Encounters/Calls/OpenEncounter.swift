@@ -109,6 +109,11 @@ public struct ReopenEncounter: EncounterOperation {
     if let `class` = old.resource.json["class"] { draft.json.setMember("class", to: `class`) }
     draft.json.setMember("partOf", to: .reference(R4.Encounter.type, encounter))
     draft.takeFacts(from: old.resource, place: old.resource.latestPlace(among: requests))
+    if old.resource.archiveFile != nil {
+      let text =
+        "the earlier call is archived, so its complaint, address, telephone, danger and notes are missing: ask for them"
+      view.warnings.append(EncounterWarning(.archived, text, about: [old.reference]))
+    }
     if let kept = old.resource.duplicateOf {
       let text =
         "it was the duplicate of this call, which may have an ambulance already: go on there if it is one incident"

@@ -66,6 +66,8 @@ extension RowCheck {
     }
     guard let owner = LocalReference(claim.owner), !rows.isThere(Keys.head(owner.type, owner.id), of: claim.home)
     else { return }
+    // A source's id outlives its archived resource, so that it is not stored again.
+    if row.key.isOfSourceID, rows.isComplete, departure(of: owner, from: [claim.home]) != nil { return }
     let fault = CheckFault(
       rule: owner.type == R4.Patient.type ? 10 : 3, nation: nation,
       "a number is registered for a resource that never came to be", about: [claim.owner], isNote: true)

@@ -85,7 +85,10 @@ extension RowCheck {
       }
       guard !isThere else { continue }
       let target = "\(reference.type)/\(reference.id)"
-      report(11, "it refers to a resource that is not there", name, [target], isNote: isImported)
+      let departure = rows.isComplete ? departure(of: reference, from: homes) : nil
+      report(
+        11, "it refers to a resource that \(departure ?? "is not there")", name, [target],
+        isNote: isImported || departure != nil)
     }
   }
 

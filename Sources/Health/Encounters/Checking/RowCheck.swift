@@ -56,6 +56,7 @@ struct RowCheck {
     case "ix", "q", "u", "ob", "quartet": checkIndexRow(row)
     default: report(15, "a row that no operation writes", [])
     }
+    if rows.isComplete { excuseUnfinishedMoves() }
     // Nobody knows which index rows such a resource has, and a rebuild would take its task out of the queue.
     if rows.hasMetUnopened {
       found.rows.removeAll()

@@ -249,6 +249,7 @@ extension DecisionView {
       throw .refused(.damaged("a resource has the highest version that there is", ["\(staged.type)/\(staged.id)"]))
     }
     if let before = staged.before {
+      try R4.Encounter(json: before.body)?.requireNotArchived()
       put(Keys.oldBody(staged.type, staged.id, before.head.version), before.bytes)
       put(Keys.oldHead(staged.type, staged.id, before.head.version), before.head.bytes)
     }

@@ -25,6 +25,7 @@ extension DecisionView {
     _ id: ResourceID, _ event: EncounterEvent, isSubject: Bool = true
   ) throws(DecisionStop) -> (Loaded<R4.Encounter>, EncounterStatus) {
     let loaded = isSubject ? try subject(R4.Encounter.self, id) : try require(R4.Encounter.self, id)
+    try loaded.resource.requireNotArchived()
     let status = try next(LifeCycles.encounter, loaded.resource.status, event, of: loaded.reference)
     note(encounter: id, patient: loaded.resource.patient)
     return (loaded, status)
@@ -146,6 +147,9 @@ extension DecisionView {
       return (json["extension"]?.array ?? []).filter { $0["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
         + (json["link"]?.array ?? []).filter { ["replaces", "replaced-by"].contains($0["type"]?.string) }
     }
+    try require(
+      json.archiveTags.isEmpty || json.archiveTags == before?.archiveTags, "\(json.resourceType ?? "").meta.tag",
+      "only archiving writes the tag that names an archive file: leave it out")
     let known = marks(before)
     guard let mark = marks(json).first(where: { !known.contains($0) }) else { return }
     let type = json.resourceType ?? ""

@@ -113,6 +113,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         if error.outcome != .notApplied { minimal.isNew = false }
         return try await perform(operation, as: minimal)
       }
+      let error = await mentioningArchive(in: error, timeout: clock.rest / 4)
       guard let patient = (operation as? any PatientRecording)?.recorded else { throw error.told(of: request) }
       throw await explaining(error, of: patient, clock).told(of: request)
     }

@@ -109,6 +109,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notReached = Code("not-reached")
     /// A reference leads to no stored resource, and was kept as it is.
     public static let unresolved = Code("unresolved")
+    /// The answer lacks what was moved to the archive.
+    public static let archived = Code("archived")
     /// Only earlier releases return it, when they repeat a request of this one.
     public static let unfinished = Code("unfinished")
 

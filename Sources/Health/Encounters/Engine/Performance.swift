@@ -396,6 +396,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
 
   private func end(_ record: RequestRecord, isRepeat: Bool) -> Demand {
     if let revision = record.undone { return .done(.failure(.undone(at: revision))) }
+    if record.operation == RetentionOperation.tombstone { return .done(.failure(.archivedRequest)) }
     let isReordered = sortedArguments != nil && record.sortedArguments == sortedArguments
     guard record.operation == Work.name, record.arguments == arguments || isReordered else {
       return .done(

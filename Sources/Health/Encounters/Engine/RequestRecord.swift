@@ -1,34 +1,36 @@
-import QuartetBase
-import QuartetJSON
+package import QuartetBase
+package import QuartetJSON
 
-/// What a request did: written in the same transaction, never changed, never removed. It answers repeats, and it is the
-/// audit's record.
-struct RequestRecord: Hashable {
-  var request: Identifier
-  var operation: String
+/// What a request did: written in the same transaction, and changed only by archiving and erasure. It answers repeats,
+/// and it is the audit's record.
+package struct RequestRecord: Hashable, Sendable {
+  package var request: Identifier
+  package var operation: String
   /// Of the arguments: tells a repeat from another use of the id.
   var arguments: Digest
   /// The start of the digest with sorted members, if the request ignores their order.
   var sortedArguments: String?
-  var result: JSONValue
+  package var result: JSONValue
   /// Every version that it wrote.
-  var writes: [VersionedID]
-  var agent: Agent
+  package var writes: [VersionedID]
+  package var agent: Agent
   var correlation: Identifier
-  var at: Instant
+  package var at: Instant
   /// The cluster's time when it was decided; nil where a client or nodes of an earlier version wrote it by the caller's clock.
-  var clusterTime: Instant?
+  package var clusterTime: Instant?
   /// What the caller's clock showed, or the paper form said, where that is another time than ``clusterTime``.
   var statedTime: Instant?
   var isFromPaper = false
   var liftsRestriction = false
-  var warnings: [EncounterWarning] = []
-  var patient: ResourceID?
-  var encounter: ResourceID?
+  package var warnings: [EncounterWarning] = []
+  package var patient: ResourceID?
+  package var encounter: ResourceID?
   /// The revision at which the request was carried out, if a restore has undone it.
-  var undone: UInt64?
+  package var undone: UInt64?
+  /// Whether a recall has written the row, so that its stamp does not show who sent the request.
+  package var isRecalled = false
 
-  var bytes: [UInt8] {
+  package var bytes: [UInt8] {
     JSONValue.object(present: [
       "operation": .string(operation), "arguments": .string(arguments.description), "result": result,
       "writes": .array(writes.map { [.string($0.type), .string($0.id.text), .integer($0.version)] }),
@@ -38,12 +40,12 @@ struct RequestRecord: Hashable {
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
       "paper": isFromPaper ? true : nil, "warnings": warnings.isEmpty ? nil : .array(warnings.map(\.recorded)),
-      "lifts": liftsRestriction ? true : nil,
+      "lifts": liftsRestriction ? true : nil, "recalled": isRecalled ? true : nil,
       "undone": undone.map { .integer($0) }, "sorted": sortedArguments.map { .string($0) },
     ]).serialized()
   }
 
-  init(
+  package init(
     request: Identifier, operation: String, arguments: Digest, result: JSONValue, writes: [VersionedID], agent: Agent,
     correlation: Identifier, at: Instant, patient: ResourceID?, encounter: ResourceID?
   ) {
@@ -60,7 +62,7 @@ struct RequestRecord: Hashable {
   }
 
   /// Nil when the bytes are no record.
-  init?(_ bytes: [UInt8], request: Identifier, home: Nation) {
+  package init?(_ bytes: [UInt8], request: Identifier, home: Nation) {
     guard let json = try? JSONValue(parsing: bytes), let operation = json["operation"]?.string,
       let arguments = json["arguments"]?.string.flatMap({ Digest(hex: $0) }), let result = json["result"],
       let list = json["writes"]?.array, let at = json["at"]?.int64.flatMap({ Instant(milliseconds: $0) })
@@ -82,6 +84,7 @@ struct RequestRecord: Hashable {
     statedTime = json["stated"]?.int64.flatMap { Instant(milliseconds: $0) }
     sortedArguments = json["sorted"]?.string
     liftsRestriction = json["lifts"] == true
+    isRecalled = json["recalled"] == true
     undone = json["undone"]?.uint64
     isFromPaper = json["paper"]?.bool ?? false
     warnings = (json["warnings"]?.array ?? []).compactMap { EncounterWarning($0) }

@@ -1,28 +1,28 @@
-import QuartetBase
+package import QuartetBase
 import QuartetJSON
 
 /// What stands beside a resource's body: small, so that many can be read.
-struct ResourceHead: Hashable {
+package struct ResourceHead: Hashable, Sendable {
   /// 1, 2, 3…
-  var version: UInt64
+  package var version: UInt64
   /// SHA-256 over the chain digest of the version before (zero before the first), the version, and the body's digest: so
   /// that no version can be changed or left out without its successors showing it.
   var chain: Digest
   /// Whether the resource is marked deleted or entered in error.
-  var isHidden: Bool
+  package var isHidden: Bool
   /// Whether it came by import, where references may point outside the store and a status need not have a past.
-  var isImported: Bool
+  package var isImported: Bool
   /// The request that wrote this version.
-  var request: Identifier
+  package var request: Identifier
   /// When that happened, as its caller told.
-  var at: Instant
+  package var at: Instant
   /// When it was stored, if ``at`` is the time on a paper form.
-  var storedAt: Instant?
+  package var storedAt: Instant?
 
   /// Keys give a version ten digits. A row with another number is damaged, so sums of versions cannot overflow.
   static let versions: ClosedRange<UInt64> = 1...9_999_999_999
 
-  static func chain(after previous: Digest, version: UInt64, body: [UInt8]) -> Digest {
+  package static func chain(after previous: Digest, version: UInt64, body: [UInt8]) -> Digest {
     chain(after: previous, version: version, digest: Digest(of: body))
   }
 
@@ -35,7 +35,7 @@ struct ResourceHead: Hashable {
   }
 
   /// As it is stored.
-  var bytes: [UInt8] {
+  package var bytes: [UInt8] {
     JSONValue.object(present: [
       "version": .integer(version), "chain": .string(chain.description), "hidden": isHidden ? true : nil,
       "imported": isImported ? true : nil, "request": .string(request.hex), "at": .integer(at.milliseconds),
@@ -43,7 +43,7 @@ struct ResourceHead: Hashable {
     ]).serialized()
   }
 
-  init(
+  package init(
     version: UInt64, chain: Digest, isHidden: Bool, isImported: Bool, request: Identifier, at: Instant
   ) {
     self.version = version
@@ -55,7 +55,7 @@ struct ResourceHead: Hashable {
   }
 
   /// Nil when the bytes are no head.
-  init?(_ bytes: [UInt8]) {
+  package init?(_ bytes: [UInt8]) {
     guard let json = try? JSONValue(parsing: bytes), let version = json["version"]?.version,
       let chain = json["chain"]?.string.flatMap({ Digest(hex: $0) }),
       let request = json["request"]?.string.flatMap({ Identifier($0) }),

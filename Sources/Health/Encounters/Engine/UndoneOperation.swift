@@ -46,6 +46,8 @@ package struct UndoneOperation {
   package let change: String
   /// The resources that ``UndoneDetails`` describes, as Type/id. The main one comes first.
   package let subjects: [String]
+  /// The patient whom it has erased, as Type/id.
+  package let erased: String?
   /// The row that takes the place of its record, so that a repeat is refused.
   /// It is nil if a repeat does no harm.
   package let marker: (key: Key, value: Value)?
@@ -58,7 +60,9 @@ package struct UndoneOperation {
     guard let row = rows.first(where: { $0.key == Keys.request(id) }) else { return nil }
     let isUnreadable = RowCipher.Fault(standIn: row.value?.bytes) != nil
     let stored = RequestRecord(row.value?.bytes ?? [], request: id, home: nation)
-    guard let record = isUnreadable ? Self.unreadable(id, row) : stored, record.operation != Access.operation else {
+    guard let record = isUnreadable ? Self.unreadable(id, row) : stored else { return nil }
+    // Nobody has acted on a read, or on a move into or out of the archive.
+    guard ![Access.operation, RetentionOperation.archive].contains(record.operation), !record.isRecalled else {
       return nil
     }
 
@@ -67,7 +71,10 @@ package struct UndoneOperation {
     agent = record.agent
     at = WallTime(milliseconds: (record.clusterTime ?? record.at).milliseconds)
     units = Self.newKeys(in: rows, under: Self.unitPrefix)
-    resources = Self.resources(of: record)
+    erased =
+      record.operation == RetentionOperation.erase
+      ? record.result["patient"]?.string?.shortened(to: TextLimit.name) : nil
+    resources = erased.map { [$0] } ?? Self.resources(of: record)
 
     let isImport = record.operation == StoreResources.name
     let changes = isImport ? [] : Self.mainFirst(UndoneChange.all(in: rows, of: nation))

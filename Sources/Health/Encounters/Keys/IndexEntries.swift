@@ -1,14 +1,19 @@
-import QuartetBase
+package import QuartetBase
 import QuartetIdentifiers
-import QuartetJSON
+package import QuartetJSON
 
 /// Which index rows a resource has. What is wrong in it, or nobody's to look for, has none.
 /// The rows of each type are made in its feature's folder.
-struct IndexEntries {
+package struct IndexEntries {
   let home: Nation
   let secrets: IndexKeys
 
-  func of(_ type: String, _ id: ResourceID, _ json: JSONValue) -> [IndexEntry] {
+  package init(home: Nation, secrets: IndexKeys) {
+    self.home = home
+    self.secrets = secrets
+  }
+
+  package func of(_ type: String, _ id: ResourceID, _ json: JSONValue) -> [IndexEntry] {
     ofType(type, id, json) + (filing(type, id, json).map { [$0] } ?? [])
   }
 

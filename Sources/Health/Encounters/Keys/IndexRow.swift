@@ -1,10 +1,10 @@
-import QuartetBase
-import QuartetJSON
+package import QuartetBase
+package import QuartetJSON
 
 /// What one resource adds to the index rows: a pure function of the resource, so that every row can be verified against
 /// the resources and built again from them.
-struct IndexEntry: Hashable {
-  enum Place: Hashable {
+package struct IndexEntry: Hashable, Sendable {
+  package enum Place: Hashable, Sendable {
     /// A row of this resource alone, with this value.
     case own(JSONValue)
     /// A place in a row that many resources share.
@@ -15,8 +15,8 @@ struct IndexEntry: Hashable {
     case claim(Nation, rule: Int, owner: String)
   }
 
-  var key: Key
-  var place: Place
+  package var key: Key
+  package var place: Place
 
   /// The value of a row of a list that leaves it to the resource what the list shows. So have rows that older programs do
   /// not know: they pass over them, and change the resource without them.
@@ -26,20 +26,20 @@ struct IndexEntry: Hashable {
 
 /// A row that many resources share, so that it can be compared as a whole: whoever decides by it and whoever adds to it
 /// exclude each other.
-struct SharedRow: Hashable {
-  struct Entry: Hashable, Comparable {
+package struct SharedRow: Hashable {
+  package struct Entry: Hashable, Comparable, Sendable {
     /// The resource's id: one entry each.
-    var id: String
+    package var id: String
     /// When it happened; orders and prunes.
     var at: Instant
     var value: JSONValue
 
-    static func < (left: Self, right: Self) -> Bool {
+    package static func < (left: Self, right: Self) -> Bool {
       left.at != right.at ? left.at < right.at : left.id.utf8.lexicographicallyPrecedes(right.id.utf8)
     }
   }
 
-  enum Kind: Hashable {
+  package enum Kind: Hashable, Sendable {
     /// All entries stay.
     case whole
     /// Entries older than 96 h before the newest go, and the oldest beyond ``callsMax``.
@@ -62,15 +62,15 @@ struct SharedRow: Hashable {
     return epoch
   }()
 
-  init() {
+  package init() {
     horizon = Self.epoch
     entries = []
   }
 
-  mutating func remove(_ id: String) { entries.removeAll { $0.id == id } }
+  package mutating func remove(_ id: String) { entries.removeAll { $0.id == id } }
 
   /// Puts `entry` in the place of the one with its id.
-  mutating func set(_ entry: Entry, _ kind: Kind) {
+  package mutating func set(_ entry: Entry, _ kind: Kind) {
     remove(entry.id)
     let place = entries.firstIndex { entry < $0 } ?? entries.endIndex
     entries.insert(entry, at: place)
@@ -82,7 +82,7 @@ struct SharedRow: Hashable {
   }
 
   /// Nil when there is nothing to be said: then the row is not there.
-  var bytes: [UInt8]? {
+  package var bytes: [UInt8]? {
     guard !entries.isEmpty || horizon > Self.epoch else { return nil }
     return JSONValue.object([
       JSONMember("horizon", .integer(horizon.milliseconds)),
@@ -92,7 +92,7 @@ struct SharedRow: Hashable {
   }
 
   /// Nil when the bytes are no such row.
-  init?(_ bytes: [UInt8]) {
+  package init?(_ bytes: [UInt8]) {
     guard let json = try? JSONValue(parsing: bytes),
       let horizon = json["horizon"]?.int64.flatMap({ Instant(milliseconds: $0) }), let list = json["entries"]?.array
     else { return nil }

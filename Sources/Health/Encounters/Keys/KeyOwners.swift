@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 
 // Which resources an index row is made of, as far as its key tells. Whether they have such a row, `IndexEntries` tells.
 extension Keys {
@@ -37,7 +37,7 @@ extension Keys {
   }
 
   /// Of a row of the audit: the request.
-  static func request(ofAudit key: Key) -> Identifier? {
+  package static func request(ofAudit key: Key) -> Identifier? {
     key.bytes.starts(with: Array("ix/au/".utf8)) ? key.lastPart.flatMap { Identifier($0) } : nil
   }
 }

@@ -1,8 +1,8 @@
-import QuartetBase
-import QuartetModel
+package import QuartetBase
+package import QuartetModel
 
 extension KeyValue {
-  var json: JSONValue? { value.flatMap { try? JSONValue(parsing: $0.bytes) } }
+  package var json: JSONValue? { value.flatMap { try? JSONValue(parsing: $0.bytes) } }
 
   /// Returns the resource that the row of a unit or a slot names, or nil if it names none of this type.
   func holder(_ type: String, at nation: Nation) -> ResourceID? {
@@ -15,7 +15,7 @@ extension KeyValue {
 
 extension Key {
   /// What stands between the slashes. Bytes are split, because a slash and an accent behind it are one character.
-  var parts: [String] {
+  package var parts: [String] {
     bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
       String(decoding: $0, as: UTF8.self)
     }

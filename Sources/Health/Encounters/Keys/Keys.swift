@@ -1,23 +1,23 @@
-import QuartetBase
+package import QuartetBase
 
 /// Every key of the domain, in one place. Parts are ids, codes, digits and HMACs: no part has a slash, and numbers have a
 /// fixed width, so that the order of keys is that of what they mean.
-enum Keys {
+package enum Keys {
   /// In the place of a time or rank that is not known: letters come after all digits, and older programs pass over the row.
   private static let unknown = "unknown"
 
   // MARK: Resources
 
   /// The resource as it stands.
-  static func body(_ type: String, _ id: ResourceID) -> Key { Key("r/\(type)/\(id)") }
+  package static func body(_ type: String, _ id: ResourceID) -> Key { Key("r/\(type)/\(id)") }
   /// Its version, status and chain digest.
-  static func head(_ type: String, _ id: ResourceID) -> Key { Key("v/\(type)/\(id)") }
+  package static func head(_ type: String, _ id: ResourceID) -> Key { Key("v/\(type)/\(id)") }
   /// The body of a version that was superseded.
-  static func oldBody(_ type: String, _ id: ResourceID, _ version: UInt64) -> Key {
+  package static func oldBody(_ type: String, _ id: ResourceID, _ version: UInt64) -> Key {
     Key("h/\(type)/\(id)/\(padded(Int64(version), 10))")
   }
   /// The head of that version.
-  static func oldHead(_ type: String, _ id: ResourceID, _ version: UInt64) -> Key {
+  package static func oldHead(_ type: String, _ id: ResourceID, _ version: UInt64) -> Key {
     Key("hv/\(type)/\(id)/\(padded(Int64(version), 10))")
   }
   static func oldHeads(_ type: String, _ id: ResourceID) -> KeyRange {
@@ -25,20 +25,36 @@ enum Keys {
   }
 
   /// The seal of the keys with which the keyspace's index rows were made.
-  static let indexKeys = Key("meta/index-keys")
+  package static let indexKeys = Key("meta/index-keys")
 
   /// Says that a service has had a task. Older checkers report unknown rows under the prefixes that they know, so it
   /// has a prefix of its own.
   static func knownQueue(_ service: String) -> Key { Key("quartet/queues/\(service)") }
   /// The slot that was last added to an existing schedule at this time.
-  static func slotStart(_ schedule: ResourceID, _ start: Instant) -> Key { Key("quartet/slots/\(schedule)/\(start.sortText)") }
+  package static func slotStart(_ schedule: ResourceID, _ start: Instant) -> Key { Key("quartet/slots/\(schedule)/\(start.sortText)") }
 
   /// Says that the keyspace has the index rows of 0.3.0: it began with that version, or was rebuilt by it.
   static let fullyIndexed = Key("quartet/indexed")
   /// Marks a data key that the keyspace has left. The seal's history would not tell that after a compaction.
   static func retiredKey(_ id: UInt32) -> Key { Key("quartet/retired/\(DataKeys.text(ofKeyID: id))") }
   /// The last completed dispense of an item that an import has brought.
-  static func importedDispense(of item: ResourceID) -> Key { Key("quartet/dispensed/\(item)") }
+  package static func importedDispense(of item: ResourceID) -> Key { Key("quartet/dispensed/\(item)") }
+
+  // MARK: Retention
+
+  /// Holds the time before which the keyspace's lists may lack archived entries. Every role may read this prefix.
+  package static let archiveHorizon = Key("quartet/indexed/archive")
+  /// Exists while a call moves into or out of the archive.
+  package static func archiving(_ encounter: ResourceID) -> Key { Key("quartet/archiving/\(encounter)") }
+  package static let archiving = KeyRange(prefix: Key("quartet/archiving/"))
+  /// The certificate that first wrote a recalled request record. Desks cannot write here, so they cannot forge it.
+  package static func firstWriter(of request: Identifier) -> Key { Key("quartet/writers/\(request.hex)") }
+  /// Says that a resource was erased. An imported id may be a patient's number, so the key has a hash.
+  package static func erased(_ type: String, _ id: ResourceID, _ secrets: IndexKeys) -> Key {
+    Key("quartet/erased/\(secrets.code(ofID: id.text, type: "erased \(type)"))")
+  }
+  /// When archiving last ran to its end, in seconds since 1970. It is in England's keyspace, and not encrypted.
+  package static let lastArchiveRun = Key("quartet-retention/last-run")
 
   // MARK: Patients' records
 
@@ -52,14 +68,14 @@ enum Keys {
   // MARK: Requests
 
   /// What a request did: its memory and the audit's record in one.
-  static func request(_ id: Identifier) -> Key { Key("rq/\(id.hex)") }
-  static let requests = KeyRange(prefix: Key("rq/"))
+  package static func request(_ id: Identifier) -> Key { Key("rq/\(id.hex)") }
+  package static let requests = KeyRange(prefix: Key("rq/"))
   /// The requests that wrote about a patient, oldest first.
-  static func audit(_ patient: ResourceID, _ at: Instant, _ request: Identifier) -> Key {
+  package static func audit(_ patient: ResourceID, _ at: Instant, _ request: Identifier) -> Key {
     Key("ix/au/pat/\(patient)/\(at.sortText)/\(request.hex)")
   }
   static let audits = KeyRange(prefix: Key("ix/au/pat/"))
-  static func audit(_ patient: ResourceID) -> KeyRange { KeyRange(prefix: Key("ix/au/pat/\(patient)/")) }
+  package static func audit(_ patient: ResourceID) -> KeyRange { KeyRange(prefix: Key("ix/au/pat/\(patient)/")) }
 
   // MARK: Of which there is one
 
@@ -75,7 +91,7 @@ enum Keys {
     Key("un/fence/\(owner)/\(String(decoding: claim.bytes, as: UTF8.self))")
   }
   /// The appointment that holds a slot.
-  static func holder(ofSlot id: ResourceID) -> Key { Key("un/slot/\(id)") }
+  package static func holder(ofSlot id: ResourceID) -> Key { Key("un/slot/\(id)") }
   /// The task that a unit is on.
   static func task(ofUnit callsign: String, service: String) -> Key { Key("u/\(service)/\(callsign)") }
   static let units = KeyRange(prefix: Key("u/"))
@@ -92,7 +108,7 @@ enum Keys {
   }
   /// How the keys begin of those of one type.
   static func ofEncounter(_ encounter: ResourceID, _ type: String) -> Key { Key("ix/enc/\(encounter)/\(type)/") }
-  static func ofEncounter(_ encounter: ResourceID) -> KeyRange { KeyRange(prefix: Key("ix/enc/\(encounter)/")) }
+  package static func ofEncounter(_ encounter: ResourceID) -> KeyRange { KeyRange(prefix: Key("ix/enc/\(encounter)/")) }
   /// What is still to be done for an encounter, and what other nations' services took over.
   static func openWork(_ encounter: ResourceID) -> Key { Key("ix/open/\(encounter)") }
   /// Encounters of a patient, latest first.
@@ -118,11 +134,11 @@ enum Keys {
   /// All rows that lead to patients by a number or by demographics.
   static let patientsByHashes = [KeyRange(prefix: Key("ix/pid/")), KeyRange(prefix: Key("ix/pd/"))]
   /// What a call was recognised by.
-  static func caller(_ encounter: ResourceID) -> Key { Key("rc/\(encounter)") }
+  package static func caller(_ encounter: ResourceID) -> Key { Key("rc/\(encounter)") }
   /// Calls of the last 96 h of a verified number.
   static func calls(ofNumber code: String) -> Key { Key("ix/rc/\(code)") }
   /// Calls of the last 96 h of one record.
-  static func calls(ofPatient name: String) -> Key { Key("ix/rcp/\(name)") }
+  package static func calls(ofPatient name: String) -> Key { Key("ix/rcp/\(name)") }
   /// Calls of the last 96 h that agree in some demographics.
   static func calls(alike code: String) -> Key { Key("ix/rcd/\(code)") }
 
@@ -193,5 +209,5 @@ extension Key {
   var isOfQueue: Bool { bytes.starts(with: "q/disp/".utf8) || bytes.starts(with: "q/cas/".utf8) }
 
   /// Whether the row leads from a patient to a resource. Programs before 0.3.0 do not know these rows.
-  var isFiling: Bool { bytes.starts(with: Keys.filings.utf8) }
+  package var isFiling: Bool { bytes.starts(with: Keys.filings.utf8) }
 }

@@ -50,7 +50,7 @@ extension EncounterStore {
   }
 
   /// Refuses to go on if any keyspace has the seal of other index keys.
-  func requireOwnKeys(timeout: Interval) async throws(EncounterError) {
+  package func requireOwnKeys(timeout: Interval) async throws(EncounterError) {
     if sealed.areAll { return }
     if let first = try await surveySeals(timeout: timeout).mismatches.first { throw first.error }
   }

@@ -16,7 +16,9 @@ public struct FinishLink: EncounterOperation {
 
   /// The step after the transaction adds what it has written to the result.
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-    view.note(encounter: encounter, patient: try view.subject(R4.Encounter.self, encounter).resource.patient)
+    let call = try view.subject(R4.Encounter.self, encounter).resource
+    try call.requireNotArchived()
+    view.note(encounter: encounter, patient: call.patient)
     return Written([])
   }
 }

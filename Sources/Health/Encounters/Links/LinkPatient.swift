@@ -91,6 +91,7 @@ public struct LinkPatient: EncounterOperation {
 
   private func call(_ view: inout DecisionView) throws(DecisionStop) -> Loaded<R4.Encounter> {
     let loaded = try view.subject(R4.Encounter.self, encounter)
+    try loaded.resource.requireNotArchived()
     let hasEnded = loaded.resource.status == .finished || loaded.resource.status == .cancelled
     if !hasEnded { _ = try view.encounter(encounter, .arrange) }
     func refusal(_ code: EncounterError.Code, _ state: String) -> DecisionStop {

@@ -105,7 +105,7 @@ extension LinkRows {
 
 extension JSONValue {
   /// Compares two References.
-  func namesSamePatient(as other: JSONValue?) -> Bool {
+  package func namesSamePatient(as other: JSONValue?) -> Bool {
     self == other || referenced(R4.Patient.type).map { $0 == other?.referenced(R4.Patient.type) } == true
   }
 

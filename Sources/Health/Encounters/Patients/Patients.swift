@@ -217,7 +217,7 @@ extension EncounterStore {
 
   /// Nations where an id means another resource: imported ids are not told apart by nation, and a reference means the own
   /// nation's where there is one.
-  func namesakes(of id: ResourceID, _ type: String, timeout: Interval) async throws(EncounterError) -> [Nation] {
+  package func namesakes(of id: ResourceID, _ type: String, timeout: Interval) async throws(EncounterError) -> [Nation] {
     guard !id.isMadeHere else { return [] }
     let (homes, silent) = try await homes(of: type, id, timeout: timeout)
     if let first = silent.first { throw first.error }

@@ -40,7 +40,7 @@ extension R4 {
       return (system, canonical ?? value)
     }
     /// From 1; nil when it was not issued here.
-    var item: Int? {
+    package var item: Int? {
       json["identifier"]?.identifierValue(Vocabulary.prescriptionItem)?.split(separator: "/").last.flatMap { Int($0) }
     }
     /// Whether a token went to the electronic prescription service or a paper form was signed.

@@ -35,6 +35,17 @@ extension IndexEntries {
     return entries
   }
 
+  /// Returns the rows that may register an item's number: as it was typed, and a paper serial's normal form.
+  package func claims(of item: R4.MedicationRequest) -> [RowAddress] {
+    guard let group = item.group, let form = item.form else { return [] }
+    let registry = Self.registry(of: form, home: home)
+    let spellings = form == .paper ? [group.value, PrescriptionForm.normalised(serial: group.value)] : [group.value]
+    return spellings.map { number in
+      let code = secrets.code(ofPrescription: number, system: group.system, registry: registry)
+      return RowAddress(registry, Keys.claim(ofPrescription: code))
+    }
+  }
+
   /// Where it is known which prescriptions there are: tokens of the electronic service, which nations share, in
   /// England; forms where they were signed.
   static func registry(of form: PrescriptionForm, home: Nation) -> Nation {
@@ -105,7 +116,7 @@ extension EncounterStore {
   /// The items of a prescription as they stand: none means that its number was never used.
   ///
   /// - Throws: `damaged` if an item cannot be read. A store from ``reportingDamage(to:)`` reports that item and leaves it
-  ///   out, if there are others.
+  ///   out, if there are others. `archived` if the items have left the cluster.
   public func prescription(
     _ number: String, _ form: PrescriptionForm, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
@@ -133,17 +144,29 @@ extension EncounterStore {
       ?? serial
   }
 
+  /// A number's claim outlives its items. One that an item owns is of a request that has not ended.
+  private func requireNotArchived(_ claims: Set<RowAddress>, _ clock: Deadline) async throws(EncounterError) {
+    for address in claims {
+      let row = try await RecordReader(self) { clock.rest }.rows([address.key], of: address.nation)[0]
+      guard let claim = ClaimRow(row?.value?.bytes ?? []), LocalReference(claim.owner) == nil else { continue }
+      if let call = keyPart(row?.json?["encounter"]?.string) { throw .archived(["\(R4.Encounter.type)/\(call)"]) }
+      throw EncounterError(.archived, "the number was used, and its items are archived or erased")
+    }
+  }
+
   private func soundItems(
     ofPrescription number: String, _ form: PrescriptionForm, _ clock: Deadline
   ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
     try await requireOwnKeys(timeout: clock.rest)
     var ids: [ResourceID] = []
+    var claims: Set<RowAddress> = []
     let number = form == .electronic ? (try? PrescriptionNumber(number).text) ?? number : number
     for nation in Nation.allCases {
       let registry = IndexEntries.registry(of: form, home: nation)
       let number = form == .paper ? try await storedSerial(number, in: nation, clock) : number
-      let key = Keys.items(
-        ofPrescription: secrets.code(ofPrescription: number, system: form.system, registry: registry))
+      let code = secrets.code(ofPrescription: number, system: form.system, registry: registry)
+      let key = Keys.items(ofPrescription: code)
+      claims.insert(RowAddress(registry, Keys.claim(ofPrescription: code)))
       let reply = try await reading { () async throws(QuartetError) in
         try await store(of: nation).get(key, options: clock.reading)
       }
@@ -155,6 +178,7 @@ extension EncounterStore {
       if named.count < entries.count { reportDamage(key, of: nation) }
       ids += named
     }
+    if ids.isEmpty { try await requireNotArchived(claims, clock) }
     var items: [Found<R4.MedicationRequest>] = []
     for id in ids {
       let item = try await readIfSound(R4.MedicationRequest.self, id, includingHidden: true, mustExist: true, clock)

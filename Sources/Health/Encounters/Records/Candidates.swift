@@ -42,6 +42,9 @@ extension EncounterStore {
     reader.listLimit = (type, limit)
     var candidates = Candidates(type, try await reader.names(in: ranges).prefix(limit).map(\.id))
     candidates.select = { versions in Candidates.Selection(members: versions.filter { !$0.isHidden }) }
+    if ArchivedParts.types.contains(type) {
+      candidates.warnings = try await archiveWarnings(about: [encounter], timeout: clock.rest)
+    }
     return candidates
   }
 
@@ -53,7 +56,7 @@ extension EncounterStore {
     var candidates: Candidates = try await search.listing { _ in true }
     let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
     candidates.doubtful += unmerged.names
-    candidates.warnings = unmerged.warnings
+    candidates.warnings += unmerged.warnings
     return candidates
   }
 

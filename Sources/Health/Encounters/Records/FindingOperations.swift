@@ -78,8 +78,12 @@ extension DecisionView {
   }
 
   /// Returns the subject of an encounter, if a resource of this type may be added to it here.
-  mutating func subject(of encounter: ResourceID, gaining type: String) throws(DecisionStop) -> JSONValue? {
+  mutating func subject(of encounter: ResourceID, gaining type: String, isRevision: Bool = false) throws(DecisionStop)
+    -> JSONValue?
+  {
     let found = try evidence(R4.Encounter.self, encounter)
+    // What has stayed in the cluster, such as an allergy, can still be revised.
+    if !isRevision { try found.requireNotArchived() }
     try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
     if type == R4.AllergyIntolerance.type {
       let nation = try home(of: R4.Encounter.type, encounter)

@@ -50,7 +50,9 @@ extension EncounterStore {
     let rows = try await reading { () async throws(QuartetError) in
       try await store.get([Keys.head(Resource.type, id), Keys.body(Resource.type, id)], options: clock.reading)
     }
-    guard let head = rows.value[0]?.value else { throw .notFound(Resource.type, id) }
+    guard let head = rows.value[0]?.value else {
+      throw await mentioningArchive(in: .notFound(Resource.type, id), timeout: clock.rest)
+    }
     let found = try Self.found(type, id, head.bytes, rows.value[1]?.value?.bytes, nation, rows.revision)
     guard includingHidden || !found.isHidden else { throw .notFound(Resource.type, id) }
     return found
@@ -79,6 +81,9 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let current = try await read(type, id, includingHidden: true, timeout: clock.rest)
     guard version != current.version else { return current }
+    if version > current.version, let warning = R4.Encounter(json: current.resource.json)?.archiveWarnings.first {
+      throw .archived(warning.about)
+    }
     guard version >= 1, version < current.version else { throw .notFound(Resource.type, id) }
     let store = store(of: current.nation)
     let keys = [Keys.oldHead(Resource.type, id, version), Keys.oldBody(Resource.type, id, version)]
@@ -122,7 +127,8 @@ extension EncounterStore {
     if let nation, homes.contains(nation) { return ResourceID(id.text, at: nation) ?? id }
     guard homes.count <= 1 else { throw .ambiguous(type, id, homes) }
     if let home = homes.first { return ResourceID(id.text, at: home) ?? id }
-    throw silent.first?.error ?? .notFound(type, id)
+    if let error = silent.first?.error { throw error }
+    throw await mentioningArchive(in: .notFound(type, id), timeout: timeout)
   }
 
   /// The nations that have a resource of this id, and those that did not answer.

@@ -232,6 +232,7 @@ public struct StoreResources: EncounterOperation {
       relist(&view, type, id, json)
       return VersionedID(type: type, id: id, version: before.head.version)
     }
+    try R4.Encounter(json: before.body)?.requireNotArchived()
     // An older program has stored it as it was sent: only what lists need is added.
     if before.bytes != sent.serialized() {
       try requireSameRecord(before.body, json, type, id, at: view.at)

@@ -61,6 +61,9 @@ extension EncounterStore {
     -> StoredVersion?
   {
     guard number != current.name.version else { return current }
+    if number > current.name.version, R4.Encounter(json: current.json)?.archiveFile != nil {
+      throw .archived([current.name.reference])
+    }
     guard (1..<current.name.version).contains(number) else { return nil }
     let rows = VersionRows(current.name.type, current.name.id, version: number)
     guard let found = try await read([rows], timeout).first?.single() else {

@@ -42,7 +42,7 @@ public struct Instant: Hashable, Comparable, Sendable, Encodable {
   }
 
   /// 15 digits whose order as text is that of time.
-  var sortText: String { padded(milliseconds, 15) }
+  package var sortText: String { padded(milliseconds, 15) }
   /// 15 digits whose order as text is that of time, latest first.
   var reverseSortText: String { padded(999_999_999_999_999 - milliseconds, 15) }
 }

@@ -44,7 +44,7 @@ extension JSONValue {
   }
 
   /// Of a Reference: the id, if it is relative and of `type`.
-  func referenced(_ type: String) -> ResourceID? {
+  package func referenced(_ type: String) -> ResourceID? {
     guard let text = self["reference"]?.string, let reference = LocalReference(text), reference.type == type else {
       return nil
     }

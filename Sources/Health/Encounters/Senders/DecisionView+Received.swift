@@ -117,7 +117,7 @@ extension DecisionView {
     try require(
       subject != nil || body.contextEncounters.isEmpty, "\(type).subject", "name the patient of its encounter too")
     if let encounter = body.encounterReferred ?? body.contextEncounters.first, !body.isEnteredInError {
-      own = try self.subject(of: encounter, gaining: type) ?? own
+      own = try self.subject(of: encounter, gaining: type, isRevision: staged.before != nil) ?? own
     }
     if let own, var stated = subject?.json {
       // An invalid national number is nobody's, so it contradicts no record. The caller is warned of it.

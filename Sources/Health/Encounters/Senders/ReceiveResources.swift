@@ -129,6 +129,12 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       guard let head = ResourceHead(bytes) else { throw .refused(.unreadable(entry.type, entry.record, row: key)) }
       version = head.version
     }
+    // The sender's id has outlived the resource.
+    if version == 0, entry.action != .create, ArchivedParts.types.contains(entry.type),
+      !entries.contains(where: { $0.action == .create && $0.reference == entry.reference })
+    {
+      throw .refused(.archived([entry.reference]))
+    }
     if let expected = entry.expectedVersion, expected != version {
       throw .refused(.wrongVersion(version, not: expected, of: entry.reference))
     }
@@ -141,6 +147,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     guard let before = try view.stored(entry.type, entry.record) else {
       throw .refused(.notFound(entry.type, entry.record))
     }
+    try R4.Encounter(json: before.body)?.requireNotArchived()
     let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
     let advice: String = "leave it out, or " + (isAmendable ? Self.amendingAdvice : "use an operation")
     let cause: String

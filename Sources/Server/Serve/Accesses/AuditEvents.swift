@@ -79,6 +79,7 @@ struct AuditEvents {
     }
     // The links of earlier releases have an offset.
     let found = try await read(page.offset + page.count, after: cursor)
+    await reader.warn(of: found.warnings)
     let whole = page.isCounted ? try await read(Page.rowsMax, after: nil) : cursor == nil ? found : nil
     if page.count == 0, whole?.next != nil { throw Problem.tooMuch("there are too many to count: follow the pages") }
     let entries = found.accesses.dropFirst(page.offset).map { access -> JSONValue in

@@ -78,7 +78,8 @@ struct GuardedKeyspace: ChangeSource {
   var isOpen: Bool { ledger.pass == nil && !ledger.isPinning }
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
-    try require(.read(query))
+    // Every caller learns that an answer may be incomplete.
+    if query != .rows([Keys.archiveHorizon], revision: .zero) { try require(.read(query)) }
     guard ledger.isPinning else { return try await store.read(query, options: options) }
     let pin = ledger.facts.withLock { $0.pins[name] }
     let reply: Reply<ReadResult.Value>

@@ -38,6 +38,7 @@ extension OpenAPI {
     ("conflict", [409, 412], "A competing request came first, or the expected version differs (412). Read again."),
     ("duplicate", [409, 412], "It already exists, or an identifier is ambiguous (412)."),
     ("anothers-record", [409], "The stored record belongs to another person."),
+    ("archived", [409], "The call is archived. An administrator can have it recalled."),
     ("not-owner", [409], "A PUT may replace only what you sent, and nobody else has changed."),
     ("deceased", [409], "The patient is recorded as dead. If that is wrong, set `despiteDeath`."),
     ("invalid-transition", [409], "The resource's status forbids the operation."),

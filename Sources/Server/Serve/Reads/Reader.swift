@@ -72,6 +72,9 @@ struct Reader: Sendable {
     }
     var answer = page.bundle("history", entries, of: Page.Extent(count: Int(current.name.version)), by: self)
     // Only a search may have an entry with warnings.
+    for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] {
+      answer.json.tag(warning.code.name, "\(warning)")
+    }
     if let row = ledger.damage.rows.first {
       answer.json.tag("damaged", "Versions are left out, because \(row.warning)")
     }
@@ -79,7 +82,7 @@ struct Reader: Sendable {
   }
 
   func everything(ofEncounter id: ResourceID, _ page: Page) async throws -> Answer {
-    try await require(R4.Encounter.type, id)
+    await warn(of: R4.Encounter(json: try await require(R4.Encounter.type, id))?.archiveWarnings ?? [])
     let withheld = try await store.withheldTypes(of: id, timeout: timeout)
     // The refusals up to here were asked for. The answer names their types.
     if !withheld.isEmpty { ledger.facts.withLock { $0.refusal = nil } }
@@ -135,11 +138,18 @@ struct Reader: Sendable {
     }
   }
 
+  /// For a list that spans patients. See ``EncounterStore/archiveWarnings(in:since:timeout:)``.
+  func warnOfArchive(in nations: [Nation], since start: Instant? = nil) async throws {
+    let warnings: [EncounterWarning] = try await store.archiveWarnings(in: nations, since: start, timeout: timeout)
+    ledger.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
+  }
+
   /// Returns an entry that names what the answer lacks, such as damaged rows and silent nations. Or no entry.
   func outcomeEntries(with others: [JSONValue] = []) -> [JSONValue] {
     var issues = others + ledger.damage.rows.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
     issues += ledger.facts.withLock { $0.warnings }.map {
-      JSONValue.warning("business-rule", code: $0.code.name, "\($0)").naming(substanceOf: $0)
+      JSONValue.warning($0.code == .archived ? "incomplete" : "business-rule", code: $0.code.name, "\($0)").naming(
+        substanceOf: $0)
     }
     for nation in silent {
       var issue = JSONValue.warning(
@@ -175,9 +185,11 @@ struct Reader: Sendable {
   }
 
   /// The encounter or patient of `$everything` must be there, but it may not be on this page.
-  private func require(_ type: String, _ id: ResourceID) async throws {
-    _ = try await read(type, try await ask(about: type, id))
+  @discardableResult
+  private func require(_ type: String, _ id: ResourceID) async throws -> JSONValue {
+    let found: Answer = try await read(type, try await ask(about: type, id))
     ledger.facts.withLock { $0.disclosure.shown = [] }
+    return found.json
   }
 
   func entry(_ version: StoredVersion, mode: JSONValue = "match") -> JSONValue {
@@ -189,7 +201,8 @@ extension EncounterStore {
   func newest(_ type: String, _ id: ResourceID, timeout: Interval) async throws -> StoredVersion {
     let located = try await locate(type, id, timeout: timeout)
     guard let found = try await current(type, located, timeout: timeout) else {
-      throw Problem.notFound("there is no such \(type)")
+      let error = EncounterError(.notFound, "there is no such \(type)", about: ["\(type)/\(id)"])
+      throw Problem.notFound(await mentioningArchive(in: error, timeout: timeout).message)
     }
     return found
   }

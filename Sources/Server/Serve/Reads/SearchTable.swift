@@ -22,7 +22,8 @@ extension Search {
           let found = try await question.store.newest(type, id, timeout: question.timeout)
           if !found.isHidden, !ids.contains(id) { ids.append(found.name.id) }
         } catch  where Problem(error).status == .notFound {
-          continue
+          guard ArchivedParts.types.contains(type) else { continue }
+          try await question.reader.warnOfArchive(in: id.home.map { [$0] } ?? Nation.allCases)
         }
       }
       return ids
@@ -119,7 +120,7 @@ extension Search {
   ]
 
   /// Returns a healthcare service and the times that a parameter allows, or nil if it allows none.
-  private static func period(_ question: Question, _ name: String) throws -> (Nation, String, Instant, Instant)? {
+  private static func period(_ question: Question, _ name: String) async throws -> (Nation, String, Instant, Instant)? {
     let (nation, service) = try question.value {
       halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
     }
@@ -127,6 +128,7 @@ extension Search {
     guard let from = dates.compactMap(\.from).max() ?? Instant(milliseconds: 0),
       let before = dates.compactMap(\.before).min() ?? Instant("9999-12-31T00:00:00Z"), from < before
     else { return nil }
+    try await question.reader.warnOfArchive(in: [nation], since: from)
     return (nation, service, from, before)
   }
 
@@ -136,7 +138,7 @@ extension Search {
       Parameter(name: "start", kind: "date", form: "DATE, also behind ge, gt, le or lt", times: 0...2),
       Parameter(name: "status", kind: "token", form: "STATUS", times: 0...1)
     ) { question in
-      guard let (nation, service, from, before) = try period(question, "start") else { return [] }
+      guard let (nation, service, from, before) = try await period(question, "start") else { return [] }
       return try await question.store.slots(
         ofService: service, at: nation, from: from, before: before,
         status: try question.optional("status") { SlotStatus(rawValue: $0) }, limit: question.limit,
@@ -147,7 +149,7 @@ extension Search {
       "Appointment", text("service", "NATION/DOS-ID"),
       Parameter(name: "date", kind: "date", form: "DATE, also behind ge, gt, le or lt", times: 0...2)
     ) { question in
-      guard let (nation, service, from, before) = try period(question, "date") else { return [] }
+      guard let (nation, service, from, before) = try await period(question, "date") else { return [] }
       return try await question.store.appointments(
         ofService: service, at: nation, from: from, before: before, limit: question.limit, timeout: question.timeout)
     },
@@ -175,6 +177,7 @@ extension Search {
           forPharmacy: pharmacy, issuedIn: nation, limit: question.limit - items.count, timeout: question.timeout
         ).map(\.item)
       }
+      try await question.reader.warnOfArchive(in: Nation.allCases)
       return items
     },
     Search("Communication", text("outbox", "NATION/pem or NATION/eps")) {

@@ -34,6 +34,7 @@ extension EncounterDesk {
           try await store.read(R4.Encounter.self, id, version: version, timeout: timeout)
         }
         console.json(found.resource.json)
+        show(found.resource.archiveWarnings)
         return .ok
       }
       let found = try await reading { () async throws(EncounterError) in
@@ -50,6 +51,7 @@ extension EncounterDesk {
       }
       let alerts = try await alerts(of: parts.value, timeout)
       if invocation.isJSON { printJSON(found, parts, alerts, withheld) } else { printPage(found, parts.value, alerts) }
+      if !invocation.isJSON { show(found.resource.archiveWarnings) }
       if !withheld.isEmpty {
         console.say("warning: it also has resources that your roles may not read: \(withheld.joined(separator: ", "))")
       }
@@ -76,34 +78,40 @@ extension EncounterDesk {
     let notes = try await reading { () async throws(EncounterError) in
       try await store.history(R4.Encounter.type, id, timeout: timeout)
     }
+    let warnings = try await store.archiveWarnings(about: [id], timeout: timeout)
     if invocation.isJSON {
-      console.json([
-        "encounter": .string("Encounter/\(id)"),
-        "versions": .array(
-          notes.map {
-            [
-              "version": .integer($0.version), "at": .string("\($0.at)"), "request": .string($0.request.description),
-              "chain": .string($0.chain.description),
-            ]
-          }),
-      ])
+      print(
+        warning: warnings,
+        [
+          "encounter": .string("Encounter/\(id)"),
+          "versions": .array(
+            notes.map {
+              [
+                "version": .integer($0.version), "at": .string("\($0.at)"), "request": .string($0.request.description),
+                "chain": .string($0.chain.description),
+              ]
+            }),
+        ])
       return .ok
     }
     var table = TextTable([">VERSION", "AT", "REQUEST"])
     for note in notes { table.add(["\(note.version)", note.at.shown, "\(note.request)"]) }
     console.write(table.text)
+    show(warnings)
     return .ok
   }
 
   private func printJSON(
     _ found: Found<R4.Encounter>, _ parts: PartialAnswer<[StoredJSON]>, _ alerts: [PatientAlert], _ withheld: [String]
   ) {
-    console.json([
-      "keyspace": .string(found.nation.description), "revision": .integer(found.revision.rawValue),
-      "version": .integer(found.version), "hidden": .bool(found.isHidden), "encounter": found.resource.json,
-      "resources": .array(parts.value.dropFirst().map(\.json)), "silent": parts.silent.json, "alerts": alerts.json,
-      "withheld": .array(withheld.map { .string($0) }),
-    ])
+    print(
+      warning: found.resource.archiveWarnings,
+      [
+        "keyspace": .string(found.nation.description), "revision": .integer(found.revision.rawValue),
+        "version": .integer(found.version), "hidden": .bool(found.isHidden), "encounter": found.resource.json,
+        "resources": .array(parts.value.dropFirst().map(\.json)), "silent": parts.silent.json, "alerts": alerts.json,
+        "withheld": .array(withheld.map { .string($0) }),
+      ])
   }
 
   /// No word about the patient without --details: the resources themselves are for --json.
@@ -119,7 +127,7 @@ extension EncounterDesk {
       ("start", encounter.start?.shown ?? encounter.json["period"]?["start"]?.string),
       ("disposition", encounter.disposition), ("rank", encounter.rank.map { "\($0)" }),
       ("repeat caller", encounter.repeatCaller?.rawValue), ("patient", encounter.patient?.text),
-      ("alerts", alerts.text), ("part of", encounter.partOf?.text),
+      ("alerts", alerts.text), ("part of", encounter.partOf?.text), ("archive file", encounter.archiveFile),
     ]
     if invocation.has("--details") {
       let id = encounter.latestPlace(among: parts.map(\.json))

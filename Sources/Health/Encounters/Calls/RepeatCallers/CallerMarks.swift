@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
@@ -7,7 +7,7 @@ import QuartetJSON
 ///
 /// Two callers who agree in at least three of the five share one of four blocks: any three of them hold two of given
 /// name, family name and postcode, or both date of birth and gender. So four rows find every candidate.
-struct CallerMarks: Hashable {
+package struct CallerMarks: Hashable {
   /// Of a verified number.
   var number: String?
   /// Whose registry gave the number: of the four nations' schemes somebody may have a number each.
@@ -45,7 +45,7 @@ struct CallerMarks: Hashable {
     }
   }
 
-  static func name(_ patient: ResourceID, at home: Nation) -> String { "\((patient.home ?? home).letter).\(patient)" }
+  package static func name(_ patient: ResourceID, at home: Nation) -> String { "\((patient.home ?? home).letter).\(patient)" }
 
   var fieldsJSON: JSONValue { .array(fields.map { $0.map { .string($0) } ?? .null }) }
 
@@ -63,7 +63,7 @@ struct CallerMarks: Hashable {
   }
 
   /// Nil when the bytes are no such record.
-  static func read(_ bytes: [UInt8]) -> (marks: CallerMarks, at: Instant)? {
+  package static func read(_ bytes: [UInt8]) -> (marks: CallerMarks, at: Instant)? {
     guard let json = try? JSONValue(parsing: bytes),
       let at = json["at"]?.int64.flatMap({ Instant(milliseconds: $0) }), let blocks = json["blocks"]?.array
     else { return nil }
@@ -98,7 +98,7 @@ struct CallerMarks: Hashable {
   }
 
   /// What the call adds to them.
-  func entries(of encounter: ResourceID, at: Instant) -> [IndexEntry] {
+  package func entries(of encounter: ResourceID, at: Instant) -> [IndexEntry] {
     let texts = fields + [number] + (registry.map { [$0] } ?? [])
     let value = JSONValue.array(texts.map { $0.map { .string($0) } ?? .null })
     let entry = SharedRow.Entry(id: encounter.text, at: at, value: value)

@@ -12,7 +12,7 @@ public struct PatientRecord: Hashable, Sendable {
   /// Resources that may be the person's, as `Type/id`. They give a number that is old or shared, or facts that
   /// contradict the record, or they are unmerged records. A person must decide.
   public var doubtful: [String]
-  /// Show these. They name the active allergies of records that may be the person's, which ``resources`` leaves out.
+  /// Show these. They name what ``resources`` leaves out: archived calls, and the active allergies of possible records.
   public var warnings: [EncounterWarning] = []
   /// Those of possible records are among them.
   var entries: [RecordEntry] = []
@@ -66,7 +66,9 @@ extension EncounterStore {
       var search = try await RecordSearch(store, patient, only: type, withRelated: withRelated, scanning: scanning) {
         timeout
       }
-      return try await search.record()
+      var found = try await search.record()
+      found.warnings += try await search.archiveWarnings()
+      return found
     }
   }
 
@@ -78,7 +80,7 @@ extension EncounterStore {
     var found = try await search.record()
     let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
     found.doubtful += unmerged.names
-    found.warnings = unmerged.warnings
+    found.warnings = try await unmerged.warnings + search.archiveWarnings()
     return found
   }
 

@@ -96,7 +96,7 @@ extension IndexEntries {
 
   /// Whether a resource is found through its encounter, and needs no filing row. An operation gives it the
   /// encounter's patient, except that a booking of an older program may name another. An allergy is always filed.
-  static func isFoundByEncounter(_ json: JSONValue, isImported: Bool) -> Bool {
+  package static func isFoundByEncounter(_ json: JSONValue, isImported: Bool) -> Bool {
     let isAlwaysFiled = json.resourceType == R4.Appointment.type || json.resourceType == R4.AllergyIntolerance.type
     return !isImported && !isAlwaysFiled && json.encounterReferred != nil
   }

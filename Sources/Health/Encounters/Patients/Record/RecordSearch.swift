@@ -185,9 +185,18 @@ struct RecordSearch<Store: KeyValueStore> {
     return found
   }
 
-  /// The same for a caller that reads the resources itself, a few at a time.
+  /// Names the person's archived calls, unless nothing of the type that is looked for leaves with them.
+  mutating func archiveWarnings() async throws(EncounterError) -> [EncounterWarning] {
+    if let type, !ArchivedParts.types.contains(type) { return [] }
+    let calls =
+      try await listedEncounters() + filed(under: narrowed(prefixes)).filter { $0.type == R4.Encounter.type }.map(\.id)
+    return try await store.archiveWarnings(about: calls, timeout: reader.timeout())
+  }
+
+  /// The same as ``record()`` for a caller that reads the resources itself, a few at a time.
   mutating func listing(where isWanted: @escaping (JSONValue) -> Bool) async throws(EncounterError) -> Candidates {
     var listing = Candidates(names: try await orderedCandidates().map { ($0.type, $0.id) }, warnings: warnings)
+    listing.warnings += try await archiveWarnings()
     listing.doubtful = overlooked.map { "\(R4.Patient.type)/\($0)" }
     listing.possibleRecords = related.filter { !$0.isCertain }.map { "\(R4.Patient.type)/\($0.record.id)" }
     listing.select = { [self] versions in try await select(from: versions.filter { isWanted($0.json) }) }

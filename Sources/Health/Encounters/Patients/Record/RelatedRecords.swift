@@ -140,7 +140,7 @@ extension RecordReader {
 
 extension ResourceHead {
   /// Returns the record that was made with an encounter, given the head of its first version.
-  func caller(of encounter: ResourceID) -> ResourceID? {
+  package func caller(of encounter: ResourceID) -> ResourceID? {
     guard let home = encounter.home, encounter == ResourceID(home: home, request: request, role: "encounter") else {
       return nil
     }

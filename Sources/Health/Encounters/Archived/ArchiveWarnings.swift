@@ -1,0 +1,123 @@
+public import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+extension EncounterError {
+  package static func archived(_ about: [String]) -> EncounterError {
+    EncounterError(.archived, "the call is archived: have it recalled with 'quartet archive recall'", about: about)
+  }
+
+  static let archivedRequest: EncounterError = EncounterError(
+    .archived, "the request was carried out before, and what it wrote is archived or erased: do not send it again")
+}
+
+extension EncounterWarning {
+  private static let archivedNamesMax: Int = 100
+
+  package static func archived(_ calls: [ResourceID]) -> [EncounterWarning] {
+    guard !calls.isEmpty else { return [] }
+    let subject: String = calls.count == 1 ? "an archived call" : "\(calls.count) archived calls"
+    return [
+      EncounterWarning(
+        .archived,
+        "this lacks the details, parts and access log of \(subject): 'quartet archive recall' brings them back",
+        about: calls.sorted().prefix(archivedNamesMax).map { "\(R4.Encounter.type)/\($0)" })
+    ]
+  }
+}
+
+extension R4.Encounter {
+  /// Says that this is only a stub, if it is.
+  package var archiveWarnings: [EncounterWarning] {
+    guard archiveFile != nil, let id = ResourceID(json["id"]?.string ?? "") else { return [] }
+    return EncounterWarning.archived([id])
+  }
+
+  func requireNotArchived() throws(DecisionStop) {
+    if let warning = archiveWarnings.first { throw .refused(.archived(warning.about)) }
+  }
+}
+
+extension EncounterStore {
+  /// Returns a warning if lists of these nations that span patients may lack archived entries: a pharmacy's items, a
+  /// clinic's slots and appointments, and the access log.
+  ///
+  /// - Parameter start: how far back the list reaches, or nil if it has no limit.
+  public func archiveWarnings(in nations: [Nation], since start: Instant? = nil, timeout: Interval = .seconds(5))
+    async throws(EncounterError) -> [EncounterWarning]
+  {
+    guard let horizon = try await archiveHorizons(of: Set(nations), timeout).values.max(), start ?? horizon <= horizon
+    else {
+      return []
+    }
+    return [
+      EncounterWarning(.archived, "what was last changed before \(horizon) may be archived, and is then left out")
+    ]
+  }
+
+  /// A desk can overwrite the time, but cannot delete the row.
+  private func archiveHorizons(of nations: Set<Nation>, _ timeout: Interval) async throws(EncounterError) -> [Nation:
+    Instant]
+  {
+    var horizons: [Nation: Instant] = [:]
+    for nation in nations {
+      do {
+        guard let row = try await RecordReader(self, timeout: { timeout }).rows([Keys.archiveHorizon], of: nation)[0]
+        else { continue }
+        horizons[nation] = Instant(String(decoding: row.value?.bytes ?? [], as: UTF8.self)) ?? clock()
+      } catch  where error.code == .unauthorised {
+        // A custom role that was made for an earlier release must keep its lists.
+      }
+    }
+    return horizons
+  }
+
+  /// Names those of the calls that are archived. Their ids must tell their homes.
+  package func archiveWarnings(about calls: [ResourceID], timeout: Interval) async throws(EncounterError)
+    -> [EncounterWarning]
+  {
+    var archived: [ResourceID] = []
+    for nation in try await archiveHorizons(of: Set(calls.compactMap(\.home)), timeout).keys {
+      archived += try await stubs(among: calls.filter { $0.home == nation }, in: nation, timeout)
+    }
+    return EncounterWarning.archived(archived)
+  }
+
+  func stubs(among calls: [ResourceID], in nation: Nation, _ timeout: Interval) async throws(EncounterError)
+    -> [ResourceID]
+  {
+    let ids: [ResourceID] = Array(Set(calls))
+    var reader: RecordReader<Store> = RecordReader(self) { timeout }
+    reader.takesLastKnown = true
+    let rows: [KeyValue?] = try await reader.rows(ids.map { Keys.body(R4.Encounter.type, $0) }, of: nation)
+    return zip(ids, rows).filter { $1?.json.flatMap { R4.Encounter(json: $0) }?.archiveFile != nil }.map(\.0)
+  }
+
+  /// An archived part leaves no trace under its own id, so `not-found` can only say that it may be archived.
+  package func mentioningArchive(in error: EncounterError, timeout: Interval) async -> EncounterError {
+    guard error.code == .notFound, let missing = error.about.first.flatMap({ LocalReference($0) }),
+      ArchivedParts.types.contains(missing.type),
+      (try? await archiveWarnings(in: missing.id.home.map { [$0] } ?? Nation.allCases, timeout: timeout))?.isEmpty
+        == false
+    else { return error }
+    var explained: EncounterError = error
+    explained.message += ", unless it is archived with its call"
+    return explained
+  }
+}
+
+extension StoreResources: CheckedFirst {
+  /// An import fills its transactions, so it has no room for conditions on calls. A part that comes at the very moment
+  /// of the archiving stays in the cluster.
+  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+  {
+    let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
+    let calls: [ResourceID] = resources.filter { ArchivedParts.includes($0, isImported: true) }
+      .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
+    for (home, ids) in Dictionary(grouping: calls, by: { $0.home ?? nation }) {
+      guard let stubs = try? await store.stubs(among: ids, in: home, clock.rest / 4), !stubs.isEmpty else { continue }
+      throw .archived(stubs.sorted().map { "\(R4.Encounter.type)/\($0)" })
+    }
+  }
+}

@@ -1,0 +1,59 @@
+import QuartetBase
+package import QuartetJSON
+
+/// Which resources leave the cluster with their call. All others may matter for later care.
+package enum ArchivedParts {
+  package static let types: Set<String> = [
+    "Appointment", "CarePlan", "Communication", "Condition", "Location", "MedicationDispense", "MedicationRequest",
+    "Observation", "Procedure", "QuestionnaireResponse", "ServiceRequest", "Slot", "Task",
+  ]
+
+  package static func includes(_ resource: JSONValue, isImported: Bool) -> Bool {
+    switch resource.resourceType {
+    case "Condition":
+      let categories: Set<String> = Set(resource.elements("category").flatMap(\.codes))
+      let statuses: Set<String> = resource["clinicalStatus"]?.codes ?? []
+      let isLasting: Bool = !statuses.isDisjoint(with: ["active", "recurrence", "relapse"])
+      return !categories.contains("problem-list-item") && (!isLasting || categories.contains("encounter-diagnosis"))
+    // A call's own advice and requests stay active for ever, but another system's plan or referral is still in force.
+    case "CarePlan", "ServiceRequest":
+      return !isImported || !["active", "on-hold"].contains(resource["status"]?.string)
+    case let type: return types.contains(type ?? "")
+    }
+  }
+}
+
+/// Work that keeps a call from being archived, and its patient from being erased.
+package enum OpenWork: String, Sendable {
+  case call = "open-call"
+  case task = "open-task"
+  case message = "unsent-message"
+  case booking = "future-booking"
+  case item = "active-prescription"
+  case move = "unfinished-handover"
+
+  /// A paper prescription may never be reported as dispensed.
+  private static let itemSeconds: Int64 = 365 * 86_400
+
+  /// Returns nil if nobody waits for anything because of this resource.
+  package init?(in resource: JSONValue, changed: Instant, now: Instant) {
+    func isAhead(_ time: JSONValue?) -> Bool { PartialDateTime(time?.string).latest ?? now > now }
+    if R4.Task(json: resource)?.intent ?? resource.ownIntent != nil {
+      self = .move
+    } else if let call = R4.Encounter(json: resource), call.status?.isTerminal == false {
+      self = .call
+    } else if R4.Task(json: resource)?.status?.isOpen == true {
+      self = .task
+    } else if let message = R4.Communication(json: resource), message.channel != nil, message.status?.isQueued == true {
+      self = .message
+    } else if resource.isOpenOrder, isAhead(resource["end"] ?? resource["start"]) {
+      self = .booking
+    } else if resource.isOpenOrder, resource.resourceType == R4.MedicationRequest.type,
+      now.seconds(since: changed) < Self.itemSeconds || isAhead(resource["dispenseRequest"]?["validityPeriod"]?["end"])
+    {
+      self = .item
+    } else {
+      return nil
+    }
+  }
+}
