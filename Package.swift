@@ -133,6 +133,9 @@ let layers: KeyValuePairs<String, [Target]> = [
     library(
       "Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside,
       exclude: ["README.md"]),
+    library(
+      "Retention",
+      ["Base", "Model", "Wire", "JSON", "Network", "SQLite", "Storage", "Archive", "Encounters", "QuartetClient"], beside),
     tests(
       "IdentifiersTests", ["Identifiers", "Base", "TestSupport", "System"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
     tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
@@ -141,6 +144,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "EncountersTests",
       [
         "Encounters", "Import", "Simulator", "QuartetTesting", "QuartetClient", "Rights", "Gateway", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
+        "Retention", "Archive", "Network", "Rig",
       ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",
@@ -171,7 +175,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
         "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Archive", "Restore", "Serve",
-        "Storage", "CQuartetLinux",
+        "Storage", "Retention", "CQuartetLinux",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     tests(

@@ -2,7 +2,7 @@ import Glibc
 package import QuartetBase
 
 extension Files {
-  func require(repository: String) throws {
+  package func require(repository: String) throws {
     guard try exists(repository) else {
       throw ArchiveError.objectStorage(repository)
         ?? ArchiveError(.notThere, "the directory '\(repository)' is missing: mount its storage, or make it")

@@ -1,13 +1,13 @@
 import CQuartetZlib
 
 /// Compresses and expands the body of a row file, each in one call of zlib.
-enum Gzip {
+package enum Gzip {
   /// Deflate adds 5 bytes to a block that it cannot compress, and blocks have at least 16 KiB. One
   /// byte for every thousand covers that, and the spare bytes cover gzip's header and trailer.
   private static let inputBytesPerExtraByte = 1_000
   private static let spareBytes = 1_024
 
-  static func compress(_ plain: [UInt8]) -> [UInt8] {
+  package static func compress(_ plain: [UInt8]) -> [UInt8] {
     let room = plain.count + plain.count / inputBytesPerExtraByte + spareBytes
     guard let packed = run(plain, room: room, quartet_begin_gzip, deflate, deflateEnd) else {
       preconditionFailure("zlib has no memory")
@@ -16,7 +16,7 @@ enum Gzip {
   }
 
   /// Returns nil if `packed` is damaged, or overflows the room for about `bytes` bytes.
-  static func expand(_ packed: [UInt8], bytes: Int) -> [UInt8]? {
+  package static func expand(_ packed: [UInt8], bytes: Int) -> [UInt8]? {
     run(packed, room: bytes + 1, quartet_begin_gunzip, inflate, inflateEnd)
   }
 

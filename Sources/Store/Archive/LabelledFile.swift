@@ -123,7 +123,7 @@ package struct LabelledFile {
 
   /// Reads the whole file, and checks it.
   /// - Parameter expected: the ``indexedChecksum`` of the label that the caller relies on.
-  func labelAndBody<Label>(
+  package func labelAndBody<Label>(
     describedBy expected: UInt64? = nil, _ decode: (inout ByteReader) throws -> Label
   ) throws(ArchiveError) -> (label: Label, body: [UInt8]) {
     try reading {

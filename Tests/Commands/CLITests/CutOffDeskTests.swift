@@ -78,10 +78,12 @@ import Testing
       "appointment search 2000777 --nation wales", "prescription list FQ111", "prescription status 1 --form paper",
       "outbox list --nation wales", "appointment list 2000777 --nation wales",
     ].map { $0.split(separator: " ").map(String.init) }
-    let reading = DeskGroup.all.filter { $0.name != "encounters" }.flatMap { group in
+    let reading = DeskGroup.all.filter { !["encounters", "archive"].contains($0.name) }.flatMap { group in
       group.commands.filter { !$0.spec.options.contains { $0.name == "--request-id" } }.map { [group.name, $0.name] }
     }
-    #expect(Set(reading).subtracting(lines.map { Array($0.prefix(2)) }) == [["patient", "release"]])
+    #expect(
+      Set(reading).subtracting(lines.map { Array($0.prefix(2)) })
+        == Set(["release", "hold", "holds", "erase"].map { ["patient", $0] }))
     for words in lines {
       let recorder = Recorder()
       _ = try await shift.run(words + ["--max-age", "1h"], recorder)

@@ -62,6 +62,7 @@ struct DeskCommand: Sendable {
         return try await invocation.withClient { client, cluster in
           var desk = try EncounterDesk(invocation, cluster: cluster) { client.keyspace($0.description) }
           desk.featureLevel = { try await ClusterRecord(client, cluster).level }
+          desk.system = client.keyspace("system")
           return try await work(desk)
         }
       } catch let failure as CommandFailure where failure.exit == .unreachable {
@@ -97,6 +98,7 @@ struct DeskGroup: Sendable {
   static let all = [
     EncounterCommands.group, PatientCommands.group, AllergyCommands.group, DispatchCommands.group, CallbackCommands.group,
     AppointmentCommands.group, PrescriptionCommands.group, MessageCommands.group, EncounterCommands.storeGroup,
+    ArchiveCommands.group,
   ]
 }
 

@@ -15,7 +15,7 @@ enum PatientCommands {
       .init("quartet patient find 9434765919", "Search all four nations."),
       .init("quartet patient link ID --encounter ENCOUNTER", "The unknown caller is this patient."),
     ],
-    commands: [find, match, list, accesses, register, amend, correctNumber, link, merge, release])
+    commands: [find, match, list, accesses, register, amend, correctNumber, link, merge, release, hold, holds, erase])
 
   static let patient = ArgumentSpec("PATIENT", "Its id, or Patient/ID.")
 

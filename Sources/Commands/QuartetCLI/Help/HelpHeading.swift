@@ -17,7 +17,7 @@ struct HelpHeading {
       title: "Patients",
       commands: [
         "encounter", "patient", "allergy", "dispatch", "callback", "appointment", "prescription", "outbox",
-        "encounters", "fhir",
+        "encounters", "fhir", "archive",
       ]),
   ]
 

@@ -18,6 +18,12 @@ package struct Recipients: Sendable {
     }
   }
 
+  /// For a writer that also reads its files.
+  package init(key: PrivateKey) throws(TLSError) {
+    certificates = [try Self.makePair(key: key).certificate]
+    guard Self.parameters(for: certificates[0]) != nil else { throw TLSError("the key must be an EC or RSA key") }
+  }
+
   /// Makes a certificate that nobody vouches for, and a key unless one is given.
   package static func makePair(key: PrivateKey? = nil) throws(TLSError) -> (key: PrivateKey, certificate: Certificate) {
     let key = if let key { key } else { try PrivateKey() }

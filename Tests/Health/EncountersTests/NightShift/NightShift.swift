@@ -24,18 +24,27 @@ final class NightShift {
   private(set) var warnings: [EncounterWarning] = []
   private(set) var played: [ShiftStep: Int] = [:]
   private(set) var log: [String] = []
+  var archive: TestArchive
+  /// Each sends one of the shift's requests again.
+  private(set) var repeats: [() async throws -> Void] = []
   private var serial: UInt32 = 0
 
-  init(seed: UInt64) { random = SplitMix64(seed: seed) }
+  init(seed: UInt64) throws {
+    random = SplitMix64(seed: seed)
+    archive = try TestArchive(desks.ward)
+  }
 
   func run(steps: Int) async throws {
     try await registerPeople()
     for count in 1...steps { try await playNext(count) }
     try await checkCopy()
+    for (call, _) in model.archived { try await checked("the morning's recall") { try await recall(call) } }
     for call in model.calls where call.record != call.truth {
       try await checked("the morning's correction") { try await link(call, to: call.truth) }
     }
     try await repair()
+    begin("a year later")
+    try await archiveEverything()
   }
 
   /// Prefers what has been played least, because uniform choice would need far more seeds to reach every step.
@@ -68,6 +77,9 @@ final class NightShift {
     case .nickname: try await answerNickname()
     case .unknownCaller: try await answer(pick(model.people), as: R4.Patient(unknown: nil))
     case .close: try await close(pickWithOrder(idle))
+    case .archive:
+      try await archiveEndedCalls(closing: [pick(model.calls.filter { !model.hasJob($0) && !model.hasItem($0) })])
+    case .recall: try await recall(pick(model.archived).call)
     case .allergyInCall: try await learnAllergy(in: pick(live), namingCall: true)
     case .allergyWithoutCall: try await learnAllergy(in: pick(live), namingCall: false)
     case .lateAllergy: try await learnAllergy(in: pick(live.filter(model.hasItem)), namingCall: random.oneIn(2))
@@ -169,7 +181,9 @@ final class NightShift {
   @discardableResult
   func perform<Work: EncounterOperation>(_ work: Work, as role: ShiftDesks.Role) async throws -> Work.Result {
     note("\(role.rawValue): \(Work.name)")
-    return take(try await desks[role].perform(work, as: nextRequest()))
+    let request = nextRequest()
+    repeats.append { [desk = desks[role]] in try await desk.perform(work, as: request) }
+    return take(try await desks[role].perform(work, as: request))
   }
 
   func take<Value: RecordedResult>(_ performed: Performed<Value>) -> Value {

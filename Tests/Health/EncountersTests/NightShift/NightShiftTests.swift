@@ -6,12 +6,12 @@ struct NightShiftTests {
   private static let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
 
   @Test("A correction reaches everything, or a warning names what it missed")
-  func shifts() async {
+  func shifts() async throws {
     var unplayed = Set(ShiftStep.allCases)
     for seed in 1...UInt64(Self.isLong ? 60 : 3) {
-      let shift = NightShift(seed: seed)
+      let shift = try NightShift(seed: seed)
       do {
-        try await shift.run(steps: 66)
+        try await shift.run(steps: 72)
       } catch {
         let steps = shift.log.joined(separator: "\n")
         Issue.record("seed \(seed): \(error)\n\(steps)")

@@ -95,6 +95,8 @@ struct ShiftModel {
   /// The person's own record for each that was made under a nickname.
   var aliases: [ResourceID: ResourceID] = [:]
   var calls: [Call] = []
+  /// No step but a recall applies to these.
+  var archived: [(call: Call, orders: [Order])] = []
   var allergies: [Allergy] = []
   /// Only the open ones.
   var orders: [Order] = []

@@ -4,6 +4,7 @@ enum ShiftStep: CaseIterable {
   case allergyInCall, allergyWithoutCall
   case prescribe, book, bookOverBorder, carryOutOrder, dispenseAfterLink, attendAfterLink
   case request, requestOverBorder, secondNeed, handOver, dispatch, support, progress, clear
+  case archive, recall
   case link, linkWrongly, linkAgain, linkAfterClosing, lateAllergy
   case amend, requestAgain, upgrade, duplicate, reject, takeOver, standDownLoaded
 

@@ -1,0 +1,130 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+import QuartetRetention
+
+/// `quartet archive …`
+enum ArchiveCommands {
+  static let group: DeskGroup = DeskGroup(
+    "archive", "Move old calls into encrypted files, and bring them back",
+    discussion: "The files are the only copies of these calls. cluster/ARCHIVE.md has the set-up.",
+    examples: [
+      .init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d --plan", "What would leave."),
+      .init("quartet archive recall /mnt/a --key archive.key --patient ID", "Bring a patient's calls back."),
+    ], commands: [run, verify, recall])
+
+  private static let directory: ArgumentSpec = ArgumentSpec("DIR", "Either copy of the archive.")
+
+  private static let run: DeskCommand = DeskCommand(
+    "run", "Archive the calls that ended long ago",
+    discussion: """
+      It writes calls to both directories, reads both files back, and then replaces each call with a short Encounter \
+      that names its file. Patients, allergies and alerts stay. A call waits until the history that has it is compacted. \
+      You can interrupt it at any time, and the next run goes on. The first run asks for confirmation.
+      """,
+    arguments: RetentionWords.directories(.one),
+    options: [
+      RetentionWords.key,
+      OptionSpec("--after", "TIME", "How long a call stays after its last change; 7d at least.", .duration),
+      OptionSpec("--rate", "N", "The most calls a second. Default 50.", .wholeNumber), RetentionWords.plan,
+      RetentionWords.yes,
+    ] + DeskWords.reading,
+    examples: [.init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d", "What the timer runs.")],
+    work: { try await $0.runArchive() })
+
+  private static let verify: DeskCommand = DeskCommand(
+    "verify", "Check one copy of the archive against the cluster",
+    discussion:
+      "It decrypts every file, and checks that each archived call is in its file. Exit code 1: it found a problem.",
+    arguments: [directory], options: [RetentionWords.key] + DeskWords.reading,
+    examples: [.init("quartet archive verify /mnt/a --key archive.key", "Do the same for the other copy.")],
+    work: { try await $0.verifyArchive() })
+
+  private static let recall: DeskCommand = DeskCommand(
+    "recall", "Put archived calls back into the cluster",
+    discussion: """
+      The calls come back with all their versions and their access log. They stay until the history of the recall is \
+      compacted. It stops a run that is under way. Exit code 75: something could not be put back.
+      """,
+    arguments: [directory],
+    options: [
+      RetentionWords.key, OptionSpec("--patient", "ID", "All calls of this patient and of merged records."),
+      OptionSpec("--encounter", "ID", "This call."),
+      OptionSpec("--file", "NAME", "The call's file, if 'archive verify' says to give it."),
+    ] + DeskWords.reading,
+    examples: [.init("quartet archive recall /mnt/a --key archive.key --encounter ID", "To read or correct one call.")],
+    work: { try await $0.recallFromArchive() })
+}
+
+extension EncounterDesk {
+  fileprivate func runArchive() async throws -> ExitCode {
+    guard let age = try invocation.interval("--after"), age >= ArchiveOptions.ageMin else {
+      throw CommandFailure.usage("--after needs a time of 7d or more, such as 35d or 6mo. Clinicians must choose it")
+    }
+    var options: ArchiveOptions = ArchiveOptions(age: age)
+    options.callsPerSecond = try invocation.integer("--rate", in: 1...10_000) ?? options.callsPerSecond
+    options.isPlan = invocation.has("--plan")
+    let storage: ArchiveStorage = try archiveStorage(invocation.command.arguments)
+    let cluster: Cluster<AnyKeyspace> = try retention()
+    if !options.isPlan, try await !cluster.hasArchive() {
+      try confirm(
+        "This begins an archive. Programs up to 0.4.0 omit archived tasks, medicines and accesses without a word. "
+          + "Archived calls are lost if the key is.")
+    }
+    let show: (@autoclosure () -> String) -> Void = progressLine()
+    let report: ArchiveReport = try await resumable {
+      try await cluster.archive(into: storage, options) { show("\($0.examined) calls examined; \($0.counts) so far") }
+    }
+    _ = invocation.report(report.json(isPlan: options.isPlan), report.lines(isPlan: options.isPlan))
+    return report.problems.isEmpty ? .ok : .partly
+  }
+
+  fileprivate func verifyArchive() async throws -> ExitCode {
+    let show: (@autoclosure () -> String) -> Void = progressLine()
+    let report: VerificationReport = try await resumable {
+      try await retention().verify(archiveStorage(invocation.command.arguments)) {
+        show("\($0.stubs) archived calls found, \($0.files) files read")
+      }
+    }
+    let verdict: String = report.problems.isEmpty ? "none is missing" : counted(report.problems.count, "problem")
+    _ = invocation.report(
+      [
+        "files": .integer(report.files), "calls": .integer(report.stubs), "problems": report.problems.jsonTexts,
+        "leftovers": report.leftovers.jsonTexts,
+      ],
+      report.problems
+        + report.leftovers.map { "'\($0)' is cut off, and no call needs it: delete it unless a job is running" }
+        + ["\(counted(report.files, "intact file")) for \(counted(report.stubs, "archived call")): \(verdict)."])
+    return report.problems.isEmpty ? .ok : .no
+  }
+
+  fileprivate func recallFromArchive() async throws -> ExitCode {
+    guard invocation.has("--patient") != invocation.has("--encounter") else {
+      throw CommandFailure.usage("give either --patient or --encounter")
+    }
+    guard invocation.has("--encounter") || !invocation.has("--file") else {
+      throw CommandFailure.usage("--file needs --encounter")
+    }
+    let storage: ArchiveStorage = try archiveStorage(invocation.command.arguments)
+    let report: RecallReport = try await resumable {
+      if let patient = try await resource(R4.Patient.type, option: "--patient") {
+        return try await retention().recall(patient: patient, from: storage)
+      }
+      let call: ResourceID = try await resource(
+        R4.Encounter.type, need("--encounter", "the call"), called: "--encounter")
+      return try await retention().recall(encounter: call, file: invocation.text("--file"), from: storage)
+    }
+    let lines: [String] =
+      report.calls.map { "\($0) is recalled" } + report.problems
+      + report.differing.map {
+        "\($0) has changed since it was archived, and stays so: its earlier versions are only in the file"
+      }
+    _ = invocation.report(
+      [
+        "recalled": report.calls.jsonTexts, "differing": report.differing.jsonTexts,
+        "problems": report.problems.jsonTexts,
+      ],
+      lines.isEmpty ? ["Nothing of it is archived."] : lines)
+    return report.problems.isEmpty && report.differing.isEmpty ? .ok : .partly
+  }
+}

@@ -1,0 +1,76 @@
+import Glibc
+import QuartetBase
+import QuartetEncounters
+import QuartetNetwork
+import QuartetRetention
+import QuartetStorage
+
+/// What the commands that archive and erase have in common.
+enum RetentionWords {
+  static let key: OptionSpec = OptionSpec(
+    "--key", "FILE[,FILE]", "The archive's private key. Earlier keys follow it after commas.")
+  static let plan: OptionSpec = OptionSpec("--plan", nil, "Show what it would do, and change nothing.")
+  static let yes: OptionSpec = OptionSpec("--yes", nil, "Do not ask for confirmation.")
+  static let user: OptionSpec = OptionSpec("--user", "ID", "The user, for the audit trail. Default: the current user.")
+
+  static func directories(_ count: ArgumentSpec.Count) -> [ArgumentSpec] {
+    [
+      ArgumentSpec("DIR", "One supplier's copy of the archive.", count),
+      ArgumentSpec("OTHER", "Another supplier's copy.", count),
+    ]
+  }
+}
+
+extension EncounterDesk {
+  func retention() throws -> Cluster<AnyKeyspace> { Cluster(store, as: try agent(), timeout: try invocation.timeout()) }
+
+  func archiveStorage(_ directories: [String]) throws -> ArchiveStorage {
+    CoreDumps.forbid()
+    let keys: [PrivateKey] = try RestoreCommand.keys(invocation)
+    guard directories.isEmpty || !keys.isEmpty else { throw CommandFailure.usage("--key is needed: the archive's key") }
+    let storage: ArchiveStorage = try ArchiveStorage(
+      directories, keys: keys, secrets: indexKeys.keys, files: PosixFiles())
+    let identities: [[UInt]] = directories.map { path in
+      var status: stat = stat()
+      return stat(path, &status) == 0 ? [status.st_dev, status.st_ino] : []
+    }
+    guard Set(identities).count == directories.count else {
+      throw CommandFailure.usage("the two directories are the same: give one of each of two suppliers")
+    }
+    return storage
+  }
+
+  /// Unlike other questions, these are never skipped for want of a terminal.
+  func confirm(_ risk: String) throws(CommandFailure) {
+    guard !invocation.has("--yes") else { return }
+    guard console.isInteractive, isatty(STDIN_FILENO) == 1 else {
+      throw CommandFailure(
+        .notApplied, "notConfirmed", "\(risk) Nothing was changed: run it on a terminal, or add --yes")
+    }
+    try Confirmation(risk).obtain(console)
+  }
+
+  /// Shows each step on a terminal, and one a minute in a log.
+  func progressLine() -> (@autoclosure () -> String) -> Void {
+    var shown: Moment = Clock.now()
+    return { text in
+      guard Clock.now() - shown >= .milliseconds(console.isInteractive ? 200 : 60_000) else { return }
+      shown = Clock.now()
+      console.progress(text(), isMilestone: !console.isInteractive)
+    }
+  }
+
+  /// Runs a job of many transactions, whose failure must not read as "nothing was changed".
+  func resumable<Report>(_ job: () async throws -> Report) async throws(CommandFailure) -> Report {
+    defer { console.clearProgress() }
+    do { return try await job() } catch let interruption as JobInterruption {
+      var failure: CommandFailure = CommandFailure(interruption.cause)
+      failure.exit = .partly
+      failure.outcome = .unknown
+      failure.message += "; it may be partly done: run the command again to finish it"
+      throw failure
+    } catch {
+      throw CommandFailure(error)
+    }
+  }
+}

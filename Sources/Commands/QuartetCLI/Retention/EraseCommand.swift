@@ -1,0 +1,155 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+import QuartetRetention
+
+extension PatientCommands {
+  /// `quartet patient erase`
+  static let erase: DeskCommand = DeskCommand(
+    "erase", "Erase one person from the cluster and the archive, for good",
+    discussion: """
+      It takes the record and those merged into it, with their calls, allergies and access log. It only lists similar \
+      records. It needs an administrator, and refuses under a legal hold, while work is open, or while a nation is \
+      unreachable. If the cluster has an archive, give both directories, with credentials that may delete files.
+
+      The access log keeps the id, the reason and who erased it. If it is interrupted, run it again. Exit code 75: \
+      something may remain. cluster/ERASURE.md says what history and backups still hold.
+      """,
+    arguments: [patient] + RetentionWords.directories(.optional),
+    options: [
+      RetentionWords.key, OptionSpec("--reason", "TEXT", "The decision's reference. It is kept, so give no name."),
+      RetentionWords.plan, RetentionWords.yes, RetentionWords.user,
+    ] + DeskWords.reading,
+    examples: [
+      .init(
+        "quartet patient erase ID /mnt/a /mnt/b --key archive.key --reason 'review 2035/17' --plan", "What would go.")
+    ], work: { try await $0.erasePatient() })
+}
+
+extension EncounterDesk {
+  fileprivate func erasePatient() async throws -> ExitCode {
+    let isPlan: Bool = invocation.has("--plan")
+    let reason: String = isPlan ? "" : try reference("the reference of the decision to erase")
+    let storage: ArchiveStorage = try archiveStorage(Array(invocation.command.arguments.dropFirst()))
+    let cluster: Cluster<AnyKeyspace> = try retention()
+    let holds: LegalHolds = try legalHolds()
+    try await cluster.requireErasable(with: storage, holds: holds)
+    let plan: ErasurePlan = try await cluster.planErasure(of: patientToErase(in: cluster), holds: holds)
+    let remains: Remains = Remains(historySeconds: plan.historySeconds, now: try await clusterTime(.england))
+    if plan.details != nil {
+      try noteAccess(to: plan.patient.id)
+      await invocation.store(accesses)
+    }
+    if !invocation.isJSON { console.write((plan.lines + remains.lines).page) }
+    if isPlan {
+      _ = invocation.report(
+        .object([JSONMember("plan", true)] + plan.members + remains.members), ["Nothing was changed."])
+    }
+    if let refusal = plan.refusal { throw refusal }
+    guard !isPlan else { return .ok }
+
+    try confirm("This erases \(plan.patient) for good.")
+    let show: (@autoclosure () -> String) -> Void = progressLine()
+    let report: ErasureReport = try await resumable {
+      try await cluster.erase(plan, reason: reason, from: storage, holds: holds) { show($0) }
+    }
+    let done: [JSONMember] = [
+      JSONMember("plan", false), JSONMember("request", .string("\(report.request)")),
+      JSONMember("files", .integer(report.files)), JSONMember("problems", report.problems.jsonTexts),
+    ]
+    _ = invocation.report(
+      .object(done + plan.members + remains.members),
+      [
+        "Erased \(plan.patient), and rewrote \(counted(report.files, "file")). The access log has it as \(report.request)."
+      ]
+        + report.problems)
+    return report.problems.isEmpty ? .ok : .partly
+  }
+
+  /// Copies of files may still hold somebody whose imported id is not found any more.
+  private func patientToErase(in cluster: Cluster<AnyKeyspace>) async throws -> ResourceAddress {
+    do { return try await patientAddress() } catch {
+      guard error.code == EncounterError.Code.notFound.name,
+        let id = ResourceID(String(invocation.required(0).trimmingPrefix("\(R4.Patient.type)/")))
+      else { throw error }
+      for address in Nation.allCases.map({ ResourceAddress(R4.Patient.type, id, in: $0) })
+      where try await cluster.isErased(address) {
+        return address
+      }
+      throw error
+    }
+  }
+}
+
+/// Until when erased data can still be found.
+private struct Remains {
+  /// A series of backups runs for 30 days, and is kept for 35 more.
+  private static let backupSeconds: Int64 = 65 * 86_400
+
+  let historySeconds: Int64?
+  let now: Instant
+
+  private var days: (history: String, backups: String)? {
+    func day(after seconds: Int64) -> String { String("\(now.adding(seconds: seconds))".prefix(10)) }
+    return historySeconds.map { (day(after: $0), day(after: $0 + Self.backupSeconds)) }
+  }
+
+  var members: [JSONMember] {
+    [("history_until", days?.history), ("backups_until", days?.backups)].map { name, day in
+      JSONMember(name, day.map { .string($0) } ?? .null)
+    }
+  }
+
+  var lines: [String] {
+    guard let days else {
+      return ["A nation's history was never compacted. It holds erased data until it is, and backups for 65 days more."]
+    }
+    return [
+      "At its present length, the history holds erased data until about \(days.history).",
+      "Backups hold it until about \(days.backups) if they are pruned with --keep 35d, and longer under an object lock.",
+    ]
+  }
+}
+
+extension ErasurePlan {
+  private var counts: [(type: String, count: Int)] {
+    Dictionary(grouping: resources, by: \.type).map { ($0.key, $0.value.count) }.sorted { $0.type < $1.type }
+  }
+
+  private var archivedCalls: Int { calls.count { $0.archiveFile != nil } }
+  private var lastCall: Instant? { calls.compactMap(\.start).max() }
+
+  fileprivate var members: [JSONMember] {
+    let work: [JSONValue] = openWork.map {
+      ["resource": .string("\($0.resource)"), "reason": .string($0.work.rawValue)]
+    }
+    return [
+      JSONMember("patient", .string("\(patient)")), JSONMember("records", records.jsonTexts),
+      JSONMember("resources", .object(counts.map { JSONMember($0.type, .integer($0.count)) })),
+      JSONMember("archived_calls", .integer(archivedCalls)),
+      JSONMember("last_call", lastCall.map { .string("\($0)") } ?? .null),
+      JSONMember("similar", similar.jsonTexts), JSONMember("shared_places", sharedPlaces.jsonTexts),
+      JSONMember("open_work", .array(work)), JSONMember("holds", .array(holds.map(\.json))),
+    ]
+  }
+
+  fileprivate var lines: [String] {
+    guard let person = details?.demographics else {
+      return ["\(patient) was erased before. This erases whatever is left."]
+    }
+    let name: String = [person.given, person.family].compactMap(\.self).joined(separator: " ").shortened(
+      to: TextLimit.name)
+    let facts: [(label: String, texts: [String])] = [
+      (
+        "Erases",
+        ["\(patient) in \(patient.nation)", name.isEmpty ? "no name" : name, "born \(person.birthDate ?? "unknown")"]
+      ),
+      ("With the merged records", records.dropFirst().map(\.description)),
+      ("In the cluster", counts.map { "\($0.count) \($0.type)" }), ("Archived calls", ["\(archivedCalls)"]),
+      ("Last call", [lastCall?.shown ?? "none"]), ("Not erased, but may be the same person's", similar),
+      ("Not erased, because others may use these imported places", sharedPlaces.map(\.description)),
+      ("Legal holds", holds.map(\.reason)),
+    ]
+    return facts.filter { !$0.texts.isEmpty }.map { "\($0.label): \($0.texts.joined(separator: ", "))" }
+  }
+}

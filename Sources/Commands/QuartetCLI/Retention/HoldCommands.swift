@@ -1,0 +1,88 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+import QuartetRetention
+
+extension PatientCommands {
+  /// `quartet patient hold`
+  static let hold: DeskCommand = DeskCommand(
+    "hold", "Place or release a legal hold, which forbids erasing a patient",
+    discussion: """
+      It needs an administrator. A hold covers all records that are merged with the patient's. A patient can be held for \
+      several cases, and each is released by itself. The reason is not encrypted, so give a reference and no name.
+      """,
+    arguments: [patient],
+    options: [
+      OptionSpec("--reason", "TEXT", "The case's reference."),
+      OptionSpec("--release", nil, "Release the hold with this reason."),
+      RetentionWords.user,
+    ] + DeskWords.reading,
+    examples: [.init("quartet patient hold ID --reason 'inquest 2027/114'", "Until it is released.")],
+    work: { try await $0.changeHold() })
+
+  /// `quartet patient holds`
+  static let holds: DeskCommand = DeskCommand(
+    "holds", "List legal holds", discussion: "It needs an auditor or an administrator.",
+    arguments: [ArgumentSpec("PATIENT", "Only those that cover this patient.", .optional)], options: DeskWords.reading,
+    examples: [.init("quartet patient holds", "For the yearly review.")], work: { try await $0.listHolds() })
+}
+
+extension EncounterDesk {
+  func legalHolds() throws -> LegalHolds {
+    guard let system else {
+      throw CommandFailure.internal("the legal holds cannot be read without the keyspace 'system'")
+    }
+    return LegalHolds(system: system, timeout: try invocation.timeout())
+  }
+
+  func patientAddress() async throws(CommandFailure) -> ResourceAddress {
+    let id: ResourceID = try await subject(R4.Patient.type, "PATIENT")
+    guard let home = id.home else { throw .internal("the patient's nation is not known") }
+    return ResourceAddress(R4.Patient.type, id, in: home)
+  }
+
+  func reference(_ meaning: String) throws(CommandFailure) -> String {
+    let reason: String = try need("--reason", meaning).trimmed
+    guard (1...255).contains(reason.utf8.count) else { throw .usage("--reason takes 1 to 255 bytes") }
+    return reason
+  }
+
+  fileprivate func changeHold() async throws -> ExitCode {
+    let reason: String = try reference("the case's reference")
+    let patient: ResourceAddress = try await patientAddress()
+    let holds: LegalHolds = try legalHolds()
+    let records: [ResourceAddress] = try await retention().records(of: patient)
+    let same: [LegalHold] = try await holds.list(of: records).filter { $0.reason.lowercased() == reason.lowercased() }
+    if invocation.has("--release") {
+      guard !same.isEmpty else {
+        throw EncounterError(.notFound, "the patient has no hold with this reason: see 'quartet patient holds'")
+      }
+      for hold in same { try await holds.release(hold) }
+    } else if !same.contains(where: { $0.patient == patient }) {
+      try await holds.place(LegalHold(patient, reason: reason, user: agent().user, time: clusterTime(patient.nation)))
+    }
+    return print(try await holds.list(of: records))
+  }
+
+  fileprivate func listHolds() async throws -> ExitCode {
+    let records: [ResourceAddress]? =
+      invocation.command.arguments.isEmpty ? nil : try await retention().records(of: patientAddress())
+    return print(try await legalHolds().list(of: records))
+  }
+
+  private func print(_ holds: [LegalHold]) -> ExitCode {
+    var table: TextTable = TextTable(["HELD", "SINCE", "BY", "REASON"])
+    for hold in holds { table.add(["\(hold.patient)", hold.time.shown, hold.user, hold.reason]) }
+    return invocation.report(
+      ["holds": .array(holds.map(\.json))], holds.isEmpty ? ["There is no legal hold."] : table.lines)
+  }
+}
+
+extension LegalHold {
+  var json: JSONValue {
+    [
+      "patient": .string("\(patient)"), "keyspace": .string("\(patient.nation)"), "since": .string("\(time)"),
+      "user": .string(user), "reason": .string(reason),
+    ]
+  }
+}

@@ -1,0 +1,83 @@
+import QuartetArchive
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetModel
+
+extension Job {
+  /// Returns false if the call has changed since it was read. It is then whole in the cluster.
+  func archive(_ call: CallSurvey<Store>.Call, in file: String) async throws -> Bool {
+    guard let move = CallMove(call.address, call.rows, in: file, secrets: cluster.secrets) else { return false }
+    let record: RequestRecord = RequestRecord(
+      RetentionOperation.archive, id: .random(), by: cluster.agent, at: try await cluster.now())
+    do {
+      try await apply([move.stubbing(as: record)] + move.removal)
+      // A new part does not change the encounter's head, so no condition can notice it.
+      if try await call.remaining.isSuperset(of: cluster.parts(of: call.address)) { return true }
+    } catch is ConcurrentChange {
+      // What has left so far comes back below.
+    }
+    _ = try await recall(move)
+    return false
+  }
+
+  /// Returns the resources of which the cluster keeps another version than the file's.
+  func recall(_ move: CallMove) async throws -> [ResourceAddress] {
+    while true {
+      var current: RowSet = try await cluster.read(resources: move.addresses)
+      guard let call = current.resource(move.call.address) else {
+        throw EncounterError(.notFound, "the call's stub is missing or corrupt", about: ["\(move.call.address)"])
+      }
+      current.add(try await cluster.read(current.requestRows(of: call)))
+      let plan: (groups: [[RowEdit]], differing: [ResourceAddress]) = move.recall(over: current)
+      do { try await apply(plan.groups) } catch is ConcurrentChange {
+        // A row that has not changed and still does not fit is corrupt.
+        let rows: RowSet = try await cluster.read(resources: move.addresses)
+        if rows.rows.contains(where: { current.rows[$0] != $1 }) { continue }
+        throw EncounterError(
+          .damaged, "a part of the call is corrupt: run 'quartet encounters check'", about: ["\(call.address)"])
+      }
+      return plan.differing
+    }
+  }
+
+  /// Completes the moves that an interrupted job has left, and returns why some could not be completed.
+  func finishMoves(from storage: ArchiveStorage) async throws -> [String] {
+    var problems: [String] = []
+    for nation in Nation.allCases {
+      try await cluster.scan(Keys.archiving, of: nation) { markers in
+        for marker in markers {
+          guard let id = ResourceID(marker.key.parts[2]), let file = ArchiveMove(marker.value?.bytes ?? [])?.file else {
+            continue
+          }
+          let call: ResourceAddress = ResourceAddress(R4.Encounter.type, id, in: nation)
+          do { try await finishMove(of: call, file, storage) } catch let error as ArchiveError {
+            problems.append("\(call) is half archived: \(error)")
+          }
+        }
+      }
+    }
+    return problems
+  }
+
+  private func finishMove(of call: ResourceAddress, _ file: String, _ storage: ArchiveStorage) async throws {
+    let move: CallMove = try storage.read(file).move(of: call, in: file, secrets: cluster.secrets)
+    let isStub: Bool = try await cluster.read(resources: [call]).resource(call)?.archiveFile == file
+    // With only one good copy, the cluster's rows are the second.
+    if isStub, (try? storage.requireEverywhere(file)) != nil {
+      do { return try await apply(move.removal) } catch is ConcurrentChange {
+        // What has left so far comes back below.
+      }
+    }
+    _ = try await recall(move)
+  }
+}
+
+extension ArchiveContents {
+  func move(of call: ResourceAddress, in file: String, secrets: IndexKeys) throws(ArchiveError) -> CallMove {
+    guard let move = CallMove(call, calls[call], in: file, secrets: secrets) else {
+      throw ArchiveError(.notThere, "the file '\(file)' does not have it. If its patient was erased, erase them again")
+    }
+    return move
+  }
+}

@@ -1,0 +1,34 @@
+/// Starts work at a steady rate, and only a little at once, so that services keep their share of the nodes.
+struct Pace {
+  private static let concurrencyMax: Int = 4
+
+  private let interval: Duration
+  private var next: ContinuousClock.Instant = .now
+
+  init(perSecond: Int) { interval = .seconds(1) / perSecond }
+
+  mutating func wait(for count: Int = 1) async throws {
+    if next > .now { try await Task.sleep(until: next) }
+    // Time that was lost is not made up in a burst.
+    next = max(next, .now - interval) + interval * count
+  }
+
+  /// Passes each result to `take`, in any order.
+  mutating func run<Item: Sendable, Result: Sendable>(
+    _ items: [Item], _ work: @escaping @Sendable (Item) async throws -> Result, take: (Item, Result) -> Void
+  ) async throws {
+    try await withThrowingTaskGroup(of: Finished<Item, Result>.self) { group in
+      for (count, item) in items.enumerated() {
+        if count >= Self.concurrencyMax, let done = try await group.next() { take(done.item, done.result) }
+        try await wait()
+        group.addTask { Finished(item: item, result: try await work(item)) }
+      }
+      for try await done in group { take(done.item, done.result) }
+    }
+  }
+}
+
+private struct Finished<Item: Sendable, Result: Sendable>: Sendable {
+  let item: Item
+  let result: Result
+}

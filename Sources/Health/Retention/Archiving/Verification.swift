@@ -1,0 +1,106 @@
+import QuartetArchive
+import QuartetBase
+import QuartetEncounters
+import QuartetModel
+
+package struct VerificationReport: Sendable {
+  package var files: Int = 0
+  package var stubs: Int = 0
+  package var problems: [String] = []
+  /// Files that an interrupted job has cut off, and that no stub needs.
+  package var leftovers: [String] = []
+}
+
+extension Cluster {
+  /// Decrypts every file, and checks that each stub's call is in its file. Memory grows with files, not with calls.
+  package func verify(_ storage: ArchiveStorage, progress: (VerificationReport) -> Void = { _ in }) async throws
+    -> VerificationReport
+  {
+    try await store.requireOwnKeys(timeout: timeout)
+    var report: VerificationReport = VerificationReport()
+    var unmatched: [String: Int] = [:]
+    try await scanStubs { stubs in
+      for stub in stubs { unmatched[stub.file, default: 0] += 1 }
+      report.stubs += stubs.count
+      progress(report)
+    }
+    if let last = try await text(JobRows.lastFile), try storage.copies(of: last).isEmpty {
+      report.problems.append("the latest file, '\(last)', is missing: mount the storage, or copy it from the other one")
+    }
+    try await storage.forEachName { copies in
+      var isRead: Bool = false
+      for file in copies {
+        do {
+          let matches: Int = try await check(storage.read(file), file, &report)
+          if !exchange(&isRead, with: true) { unmatched[file.name]? -= matches }
+          report.files += 1
+        } catch let error as ArchiveError where error.code == .unfinished && unmatched[file.name] == nil {
+          report.leftovers.append(file.path)
+        } catch let error as ArchiveError {
+          report.problems.append("\(error)")
+        }
+      }
+      progress(report)
+    }
+    report.problems += try await lostCalls(in: Set(unmatched.filter { $0.value > 0 }.keys), storage)
+    return report
+  }
+
+  private func scanStubs(_ visit: ([(call: ResourceAddress, file: String)]) throws -> Void) async throws {
+    for nation in Nation.allCases {
+      try await scan(KeyRange(prefix: Key("r/\(R4.Encounter.type)/")), of: nation) { rows in
+        try visit(
+          rows.compactMap { row in
+            guard let file = row.json.flatMap({ R4.Encounter(json: $0) })?.archiveFile else { return nil }
+            return ResourceAddress(endOf: row.key, in: nation).map { ($0, ArchiveFile.isName(file) ? file : "invalid") }
+          })
+      }
+    }
+  }
+
+  /// Returns how many stubs lead to the file.
+  private func check(_ contents: ArchiveContents, _ file: ArchiveFile, _ report: inout VerificationReport) async throws
+    -> Int
+  {
+    let current: RowSet = try await read(resources: Array(contents.calls.keys))
+    var matches: Int = 0
+    for (address, rows) in contents.calls {
+      guard let call = current.resource(address) else {
+        for patient in rows.patients where try await isErased(patient) {
+          report.problems.append("'\(file.path)' still has a call of \(patient), who was erased: erase them again")
+        }
+        continue
+      }
+      if call.archiveFile == file.name { matches += 1 }
+      // Nations can be restored or reverted to either side of a move.
+      let abroad: [RowAddress] = rows.addresses.filter { $0.nation != address.nation && $0.type != R4.Slot.type }.map(
+        \.head)
+      if call.archiveFile == nil, try await read(abroad).rows.count < abroad.count {
+        report.problems.append(
+          "\(address) lacks parts in another nation: recall it with --encounter \(address.id) --file \(file.name)")
+      }
+    }
+    return matches
+  }
+
+  /// Looks again at files that have fewer calls than stubs, because a recall in between has the same effect.
+  private func lostCalls(in suspects: Set<String>, _ storage: ArchiveStorage) async throws -> [String] {
+    guard !suspects.isEmpty else { return [] }
+    let present: [String: Set<ResourceAddress>] = suspects.reduce(into: [:]) { calls, name in
+      calls[name] = (try? storage.read(name)).map { Set($0.calls.keys) }
+    }
+    var lost: [String: (count: Int, example: ResourceAddress)] = [:]
+    try await scanStubs { stubs in
+      for (call, file) in stubs where suspects.contains(file) && present[file]?.contains(call) != true {
+        lost[file, default: (0, call)].count += 1
+      }
+    }
+    return lost.sorted { $0.key < $1.key }.map { file, calls in
+      let cause: String =
+        present[file] == nil
+        ? "is missing or unreadable: copy it from the other directory"
+        : "lacks them: if a restore has undone an erasure, erase the patient again"
+      return "the file '\(file)' of \(calls.count) call(s), such as \(calls.example), \(cause)"
+    }
+  }
+}

@@ -1,0 +1,221 @@
+import QuartetArchive
+package import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+
+package struct ErasureReport: Sendable {
+  /// Of the record that proves the erasure.
+  package let request: Identifier = .random()
+  package var resources: Int = 0
+  package var files: Int = 0
+  /// Why some files may still hold the person.
+  package var problems: [String] = []
+}
+
+extension Cluster {
+  /// Checks all that an erasure needs, apart from the person's own state.
+  package func requireErasable(with storage: ArchiveStorage, holds: LegalHolds) async throws {
+    try await holds.requireAdministrator()
+    guard try await !hasArchive() || storage.directories.count > 1 else {
+      throw EncounterError(.invalid, "the cluster has an archive: give both its directories, and --key")
+    }
+    try await requireOwn(storage)
+  }
+
+  /// Erases the person of a plan from the cluster and the archive. If it is interrupted, the next call finds the rest.
+  package func erase(
+    _ plan: ErasurePlan, reason: String, from storage: ArchiveStorage, holds: LegalHolds,
+    progress: @escaping (String) -> Void = { _ in }
+  ) async throws -> ErasureReport {
+    try await requireErasable(with: storage, holds: holds)
+    if let refusal = plan.refusal { throw refusal }
+    return try await Job.run(in: self) { job in
+      var erasure: Erasure<Store> = Erasure(
+        job: job, storage: storage, holds: holds, progress: progress, plan: plan,
+        person: ErasedPerson(resources: Set(plan.resources + plan.records)))
+      do { return try await erasure.run(reason: reason) } catch is ConcurrentChange {
+        throw EncounterError(.conflict, "the patient's record has changed since the plan was made")
+      }
+    }
+  }
+}
+
+/// Whatever leads to a row is deleted after that row: places, other parts, files, calls, and then the patient.
+private struct Erasure<Store: ChangeSource> {
+  let job: Job<Store>
+  let storage: ArchiveStorage
+  let holds: LegalHolds
+  let progress: (String) -> Void
+  var plan: ErasurePlan
+  var person: ErasedPerson
+  var report: ErasureReport = ErasureReport()
+
+  private var cluster: Cluster<Store> { job.cluster }
+
+  mutating func run(reason: String) async throws -> ErasureReport {
+    report.problems = try await job.finishMoves(from: storage)
+    for record in plan.records {
+      person.recordNames.formUnion(
+        try await cluster.nations(meaning: record).map { ResourceAddress(record.type, record.id, in: $0) })
+    }
+    let (files, archived): ([[ArchiveFile]], RowSet) = try await findFiles()
+    // A call that was continued has left its places in the cluster. Slots are judged by who holds them now.
+    person.resources.formUnion(archived.addresses.filter { $0.type != R4.Slot.type } + archived.places)
+    let claims: [RowEdit] = try await findClaims()
+
+    // The searches take long, so this looks again before anything is destroyed.
+    try await replan()
+    try await cluster.add(archived.places, to: &plan.rows)
+    try await job.apply((claims + prescriptionEdits(archived) + prescriptionEdits(plan.rows)).map { [$0] })
+    let linked: Set<String> = [R4.Location.type, R4.Slot.type]
+    let last: Set<String> = [R4.Encounter.type, R4.Patient.type]
+    try await job.apply(removals { linked.contains($0.type) } + removals { !linked.union(last).contains($0.type) })
+    for copies in files { try await rewrite(copies) }
+    try await job.apply(removals { $0.type == R4.Encounter.type })
+    try await eraseAccessLog()
+    try await replan()
+    try await eraseRecords(reason: reason)
+    // Another nation cannot make a new call conditional on the patient's record.
+    try await replan()
+    return report
+  }
+
+  /// Only what the administrator has seen in the plan may be erased.
+  private mutating func replan() async throws {
+    plan = try await cluster.planErasure(of: plan.patient, holds: holds)
+    if let refusal = plan.refusal { throw refusal }
+    guard person.resources.isSuperset(of: plan.resources.filter { $0.type != R4.Slot.type }) else {
+      throw ConcurrentChange()
+    }
+  }
+
+  // MARK: Files
+
+  /// Stubs do not lead to the files of recalled calls and interrupted runs, so this reads every label.
+  private mutating func findFiles() async throws -> (files: [[ArchiveFile]], rows: RowSet) {
+    let wanted: Set<UInt64> = Set(person.resources.map { ArchiveLabel.hash(ofSubject: "\($0)", cluster.secrets) })
+    var found: (files: [[ArchiveFile]], rows: RowSet) = ([], RowSet())
+    var missing: Set<String> = Set(plan.calls.compactMap(\.archiveFile).filter(ArchiveFile.isName))
+    var problems: [String] = []
+    try await storage.forEachName { [self] copies in
+      progress("searching the archive: \(copies[0].name.prefix(10))")
+      let isNamed: Bool = missing.remove(copies[0].name) != nil
+      let labels: [ArchiveLabel] = copies.compactMap { try? storage.label(of: $0) }
+      if labels.isEmpty, !isNamed {
+        problems.append("'\(copies[0].path)' cannot be read, and may hold the patient: see 'quartet archive verify'")
+      }
+      guard isNamed || labels.contains(where: { !wanted.isDisjoint(with: $0.subjects) }) else { return }
+      let contents: ArchiveContents = try storage.read(copies[0].name, from: copies)
+      for call in try await ownCalls(in: contents) { found.rows.add(contents.calls[call] ?? RowSet()) }
+      for copy in copies { try storage.requireDeletion(beside: copy) }
+      found.files.append(copies)
+    }
+    report.problems +=
+      problems + missing.sorted().map { "the file '\($0)' is in neither directory: erase again if it turns up" }
+    return found
+  }
+
+  /// Returns the person's calls, and those that were archived under the person and are not in the cluster any more.
+  private func ownCalls(in contents: ArchiveContents) async throws -> [ResourceAddress] {
+    let filed: [ResourceAddress] = contents.calls.filter { !person.resources.isDisjoint(with: $0.value.patients) }.map(
+      \.key)
+    let current: RowSet = try await cluster.read(filed.map(\.head))
+    return contents.calls.keys.filter { person.resources.contains($0) || filed.contains($0) && current[$0.head] == nil }
+  }
+
+  private mutating func rewrite(_ copies: [ArchiveFile]) async throws {
+    let name: String = copies[0].name
+    progress("rewriting \(name)")
+    let contents: ArchiveContents = try storage.read(name, from: copies)
+    let rest: ArchiveContents = person.removing(try await ownCalls(in: contents), from: contents)
+    try await job.requireFence()
+    try storage.write(rest, as: name, generation: copies[0].generation + 1)
+    try await job.requireFence()
+    for copy in copies { try storage.delete(copy) }
+    report.files += 1
+  }
+
+  // MARK: Rows
+
+  /// The key of a source's id is a hash of what only the source knows, so all claims are read.
+  private func findClaims() async throws -> [RowEdit] {
+    var edits: [RowEdit] = []
+    var count: Int = 0
+    for nation in Nation.allCases {
+      try await cluster.scan(KeyRange(prefix: Key("un/pid/")), of: nation, pageSize: 2_000) { rows in
+        edits += rows.compactMap { person.edit(ofClaim: RowAddress(nation, $0.key), $0.value?.bytes ?? []) }
+        count += rows.count
+        progress("searching numbers and sources' ids: \(count)")
+      }
+    }
+    for record in plan.records {
+      try await cluster.scan(KeyRange(prefix: Key("un/fence/\(record)/")), of: record.nation) { rows in
+        edits += rows.map { .set(RowAddress(record.nation, $0.key), nil) }
+      }
+    }
+    return edits
+  }
+
+  /// The numbers stay used, but lead nowhere.
+  private func prescriptionEdits(_ rows: RowSet) -> [RowEdit] {
+    rows.resources.flatMap { item -> [RowEdit] in
+      let archive: String = item.address.nation.archiveOwner
+      return ResourceEdits(rows: rows, secrets: cluster.secrets).claims(of: item).flatMap { row in
+        ["\(item.address)", archive].map { RowEdit.reassignClaim(row, from: $0, to: archive, call: nil) }
+      }
+    }
+  }
+
+  private func removals(where isChosen: (ResourceAddress) -> Bool) -> [[RowEdit]] {
+    let rows: RowSet = plan.rows
+    let edits: ResourceEdits = ResourceEdits(rows: rows, secrets: cluster.secrets)
+    return rows.resources.filter { isChosen($0.address) }.map { resource in
+      let records: [RowEdit] = rows.requestRows(of: resource).compactMap(rows.request).map {
+        .request(RequestEdit(kind: .erase(patient: $0.record.patient), request: $0, resources: [resource.address]))
+      }
+      return records + edits.historyRemoval(of: resource) + [.set(cluster.tombstone(of: resource.address), [])]
+        + edits.removal(of: resource)
+    }
+  }
+
+  private func eraseAccessLog() async throws {
+    for name in person.recordNames.sorted() {
+      try await cluster.scanAccessLog(of: name.id, in: name.nation) { page in
+        let calls: [ResourceAddress] = page.requests.compactMap(\.record.encounter).map {
+          ResourceAddress(R4.Encounter.type, $0, in: $0.home ?? name.nation)
+        }
+        let patients: [ResourceID: ResourceID] = try await cluster.read(resources: calls).resources.reduce(into: [:]) {
+          $0[$1.address.id] = R4.Encounter(json: $1.json)?.patient
+        }
+        try await job.apply(page.requests.map { [.request(person.edit(of: $0, patients: patients))] })
+      }
+    }
+  }
+
+  /// A merged record is found through the one that replaced it, so the ends of the chains go first.
+  private mutating func eraseRecords(reason: String) async throws {
+    var order: [ResourceAddress] = []
+    var rest: [Resource] = plan.rows.resources.filter { $0.address != plan.patient }
+    while !rest.isEmpty {
+      let successors: [ResourceID?] = rest.map { R4.Patient(json: $0.json)?.replacedBy }
+      order.append(rest.remove(at: rest.firstIndex { !successors.contains($0.address.id) } ?? 0).address)
+    }
+    let recentCalls: [[RowEdit]] = Nation.allCases.map { nation in
+      plan.records.map { .set(RowAddress(nation, Keys.calls(ofPatient: CallerMarks.name($0.id, at: $0.nation))), nil) }
+    }
+    try await job.apply(recentCalls + order.flatMap { record in removals { $0 == record } })
+
+    report.resources = person.resources.count
+    var proof: RequestRecord = RequestRecord(
+      RetentionOperation.erase, id: report.request, by: cluster.agent, at: try await cluster.now())
+    proof.patient = ResourceID(Access.everybody)
+    proof.result = [
+      "patient": .string("\(plan.patient)"), "reason": .string(reason), "resources": .integer(report.resources),
+      "files": .integer(report.files),
+    ]
+    let creation: [RowEdit] = StoredRequest(nation: plan.patient.nation, record: proof).creation
+    try await job.apply([creation + removals { $0 == plan.patient }.joined()])
+  }
+}

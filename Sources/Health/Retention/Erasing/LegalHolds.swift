@@ -1,0 +1,83 @@
+package import QuartetBase
+import QuartetClient
+package import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+
+/// Forbids erasing a record, and any record that it is merged with.
+package struct LegalHold: Sendable {
+  package let patient: ResourceAddress
+  /// Names the case. A record may be held for several.
+  package let reason: String
+  package let user: String
+  package let time: Instant
+
+  package init(_ patient: ResourceAddress, reason: String, user: String, time: Instant) {
+    self.patient = patient
+    self.reason = reason
+    self.user = user
+    self.time = time
+  }
+
+  fileprivate init(_ row: KeyValue) throws {
+    let parts: [String] = row.key.parts
+    guard parts.count == 5, let nation = Nation(parts[2]), let id = ResourceID(parts[3]), let json = row.json,
+      let reason = json["reason"]?.string, let time = Instant(json["at"]?.string ?? "")
+    else { throw EncounterError(.damaged, "a legal hold under '\(LegalHolds.prefix)' in 'system' cannot be read") }
+    self.init(
+      ResourceAddress(R4.Patient.type, id, in: nation), reason: reason, user: json["user"]?.string ?? "", time: time)
+  }
+
+  fileprivate var key: Key { Key(LegalHolds.prefix(of: patient) + "\(Digest(of: Array(reason.utf8)))".prefix(16)) }
+}
+
+/// The legal holds. They are in `system`, where no service may write.
+package struct LegalHolds: Sendable {
+  fileprivate static let prefix: String = "retention/holds/"
+
+  private let system: any KeyValueStore
+  private let timeout: Interval
+
+  package init(system: any KeyValueStore, timeout: Interval) {
+    self.system = system
+    self.timeout = timeout
+  }
+
+  fileprivate static func prefix(of patient: ResourceAddress) -> String { "\(prefix)\(patient.nation)/\(patient.id)/" }
+
+  /// - Parameter records: nil for everybody's holds.
+  package func list(of records: [ResourceAddress]?) async throws -> [LegalHold] {
+    var holds: [LegalHold] = []
+    for prefix in records?.map(Self.prefix(of:)) ?? [Self.prefix] { holds += try await list(under: prefix, in: system) }
+    return holds
+  }
+
+  private func list(under prefix: String, in system: some KeyValueStore) async throws -> [LegalHold] {
+    var holds: [LegalHold] = []
+    for try await page in system.pages(
+      RangeQuery(range: KeyRange(prefix: Key(prefix))), options: ReadOptions(timeout: timeout))
+    {
+      holds += try page.value.items.map(LegalHold.init)
+    }
+    return holds
+  }
+
+  package func place(_ hold: LegalHold) async throws {
+    let json: JSONValue = ["reason": .string(hold.reason), "user": .string(hold.user), "at": .string("\(hold.time)")]
+    try await system.put(hold.key, json.serialized(), options: WriteOptions(timeout: timeout))
+  }
+
+  package func release(_ hold: LegalHold) async throws {
+    try await system.delete(hold.key, options: WriteOptions(timeout: timeout))
+  }
+
+  /// Files are changed outside the nodes' control, so the nodes are asked first. They check the branch that does not run.
+  func requireAdministrator() async throws {
+    let probe: Transaction = Transaction(
+      success: [], failure: [.delete(KeyRange(prefix: Key(Self.prefix)), wantsPrevious: false)])
+    do { _ = try await system.transaction(probe, options: WriteOptions(timeout: timeout)) } catch {
+      guard error.code == .unauthorised else { throw error }
+      throw EncounterError(.unauthorised, "only an administrator may erase a patient")
+    }
+  }
+}

@@ -1,0 +1,85 @@
+import QuartetArchive
+import QuartetBase
+import QuartetEncounters
+import QuartetNetwork
+
+/// One copy of an archive file, at `DIRECTORY/DAY/RANDOM.GENERATION.archive`.
+///
+/// Stubs have its name, which is `DAY/RANDOM`. An erasure writes the next generation under the same name.
+struct ArchiveFile: Hashable, Sendable {
+  static let suffix: String = ".archive"
+
+  let directory: String
+  let name: String
+  let generation: Int
+
+  var path: String { "\(directory)/\(name).\(generation)\(Self.suffix)" }
+
+  /// A counter would repeat after a restore.
+  static func newName(at time: Instant) -> String {
+    "\("\(time)".prefix(10))/\(Identifier(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)).hex)"
+  }
+
+  /// A service can write any text into a stub, and it must not become another path.
+  static func isName(_ text: String) -> Bool { text.wholeMatch(of: /[0-9-]{10}\/[0-9a-f]{32}/) != nil }
+}
+
+extension ArchiveFile {
+  /// - Parameter entry: a name in the folder of that day.
+  init?(_ entry: String, of day: String, in directory: String) {
+    let parts: [Substring] = entry.split(separator: ".")
+    guard parts.count == 3, let generation = UInt32(parts[1]), Self.isName("\(day)/\(parts[0])") else { return nil }
+    self.init(directory: directory, name: "\(day)/\(parts[0])", generation: Int(generation))
+    guard path.hasSuffix("/\(entry)") else { return nil }
+  }
+}
+
+/// The part of a file that is read without the archive key.
+struct ArchiveLabel {
+  private static let version: UInt16 = 1
+
+  let keyHash: Digest
+  let imageBytes: UInt64
+  let bodyDigest: Digest
+  /// Keyed hashes of ``ArchiveContents/subjects``, so that an erasure need not open every file.
+  let subjects: [UInt64]
+
+  static func hash(ofSubject subject: String, _ secrets: IndexKeys) -> UInt64 {
+    secrets.digest(of: Array("archived \(subject)".utf8)).word0
+  }
+
+  /// Encryption to a public key proves no author. This code keeps the storage's owner from forging or swapping files.
+  private func authenticator(as file: ArchiveFile, _ secrets: IndexKeys) -> Digest {
+    secrets.digest(of: Array("archive file \(file.name).\(file.generation)\n".utf8) + fields)
+  }
+
+  private var fields: [UInt8] {
+    var writer: ByteWriter = ByteWriter()
+    writer.u16(Self.version)
+    writer.raw(keyHash.bytes)
+    writer.u64(imageBytes)
+    writer.raw(bodyDigest.bytes)
+    writer.u32(UInt32(subjects.count))
+    for subject in subjects { writer.u64(subject) }
+    return writer.bytes
+  }
+
+  func bytes(as file: ArchiveFile, _ secrets: IndexKeys) -> [UInt8] { fields + authenticator(as: file, secrets).bytes }
+}
+
+extension ArchiveLabel {
+  init(from reader: inout ByteReader, as file: ArchiveFile, _ secrets: IndexKeys) throws {
+    guard try reader.u16("archive's version") == Self.version else {
+      throw ArchiveError(.damaged, "'\(file.path)' was written by a newer program: use that one")
+    }
+    keyHash = try reader.digest("key's hash")
+    imageBytes = try reader.u64("database's length")
+    bodyDigest = try reader.digest("body's digest")
+    var subjects: [UInt64] = []
+    for _ in 0..<(try reader.u32("number of subjects")) { subjects.append(try reader.u64("subject")) }
+    self.subjects = subjects
+    guard try reader.digest("authenticator") == authenticator(as: file, secrets) else {
+      throw ArchiveError(.damaged, "'\(file.path)' was renamed, forged, or written with other index keys")
+    }
+  }
+}

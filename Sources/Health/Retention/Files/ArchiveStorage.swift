@@ -1,0 +1,149 @@
+import QuartetArchive
+package import QuartetBase
+package import QuartetEncounters
+package import QuartetNetwork
+
+/// The directories that each hold a copy of the archive. Only an erasure does more than add and read files.
+package struct ArchiveStorage: Sendable {
+  let directories: [String]
+  private let files: any Files
+  private let keys: [PrivateKey]
+  private let secrets: IndexKeys
+
+  /// - Parameter keys: the first one encrypts new files.
+  package init(_ directories: [String], keys: [PrivateKey], secrets: IndexKeys, files: any Files) throws {
+    try RowFile.checkLibrary()
+    for directory in directories { try files.require(repository: directory) }
+    self.directories = directories
+    self.files = files
+    self.keys = keys
+    self.secrets = secrets
+  }
+
+  // MARK: Listing
+
+  /// Passes all copies and generations of each name to `visit`, the newest generation first.
+  func forEachName(_ visit: ([ArchiveFile]) async throws -> Void) async throws {
+    let folders: [String] = try directories.flatMap { path in try naming(path) { try files.folders(in: path) } }
+    for day in Set(folders.compactMap { $0.split(separator: "/").last }).sorted() {
+      let copies: [String: [ArchiveFile]] = Dictionary(grouping: try list(day: String(day)), by: \.name)
+      for (_, group) in copies.sorted(by: { $0.key < $1.key }) { try await visit(group) }
+    }
+  }
+
+  func copies(of name: String) throws -> [ArchiveFile] {
+    guard ArchiveFile.isName(name) else { throw ArchiveError(.notThere, "this is not the name of an archive file") }
+    return try list(day: String(name.prefix(10))).filter { $0.name == name }
+  }
+
+  private func list(day: String) throws -> [ArchiveFile] {
+    let found: [ArchiveFile] = try directories.flatMap { directory in
+      try naming(directory) { try files.names(in: "\(directory)/\(day)") }.compactMap {
+        ArchiveFile($0, of: day, in: directory)
+      }
+    }
+    return found.sorted { $0.generation > $1.generation }
+  }
+
+  // MARK: Reading
+
+  func label(of file: ArchiveFile) throws(ArchiveError) -> ArchiveLabel {
+    try LabelledFile(file.path, files).label { try ArchiveLabel(from: &$0, as: file, secrets) }.label
+  }
+
+  func read(_ file: ArchiveFile) throws(ArchiveError) -> ArchiveContents {
+    let stored: LabelledFile = LabelledFile(file.path, files)
+    let (label, body): (ArchiveLabel, [UInt8]) = try stored.labelAndBody {
+      try ArchiveLabel(from: &$0, as: file, secrets)
+    }
+    guard let key = keys.first(where: { $0.keyHash == label.keyHash }) else {
+      throw ArchiveError(
+        .wrongKey, "'\(file.path)' is encrypted to another key (\(label.keyHash.short)): add it to --key")
+    }
+    guard Digest(of: body) == label.bodyDigest, let packed = key.decrypt(body),
+      let image = Gzip.expand(packed, bytes: Int(label.imageBytes)),
+      let contents = try? ArchiveContents(image: image, using: files)
+    else { throw stored.damaged }
+    return contents
+  }
+
+  /// Reads the first intact one of these copies.
+  func read(_ name: String, from copies: [ArchiveFile]) throws(ArchiveError) -> ArchiveContents {
+    var failure: ArchiveError?
+    for copy in copies {
+      do { return try read(copy) } catch { failure = failure ?? error }
+    }
+    throw failure
+      ?? ArchiveError(.notThere, "the file '\(name)' is missing in '\(directories.joined(separator: "' and '"))'")
+  }
+
+  func read(_ name: String) throws -> ArchiveContents { try read(name, from: copies(of: name)) }
+
+  /// An empty mount point or another key would otherwise begin a second archive.
+  func requireEverywhere(_ name: String) throws {
+    for directory in directories {
+      let copies: [ArchiveFile] = try copies(of: name).filter { $0.directory == directory }
+      guard !copies.isEmpty else {
+        throw ArchiveError(
+          .notThere,
+          "'\(directory)' lacks the archive's latest file, '\(name)': mount its storage, or copy the archive there")
+      }
+      _ = try read(name, from: copies)
+    }
+  }
+
+  // MARK: Writing
+
+  /// Returns once every directory's copy was decrypted, and equals `contents`.
+  func write(_ contents: ArchiveContents, as name: String, generation: Int = 1) throws {
+    guard let key = keys.first, directories.count > 1 else {
+      throw ArchiveError(.refused, "writing the archive needs its key and both directories")
+    }
+    let (body, imageBytes): ([UInt8], Int) = try encrypt(contents, to: key)
+    let label: ArchiveLabel = ArchiveLabel(
+      keyHash: key.keyHash, imageBytes: UInt64(imageBytes), bodyDigest: Digest(of: body),
+      subjects: contents.subjects.map { ArchiveLabel.hash(ofSubject: $0, secrets) }.sorted())
+    let copies: [ArchiveFile] = directories.map { ArchiveFile(directory: $0, name: name, generation: generation) }
+    for copy in copies {
+      try naming(copy.directory) {
+        guard try copy == copies[0] || !files.exists(copy.path) else {
+          throw ArchiveError(.refused, "the two directories are the same storage: give one of each of two suppliers")
+        }
+        try LabelledFile(copy.path, files).write(body, in: copy.directory) { $0.raw(label.bytes(as: copy, secrets)) }
+      }
+    }
+    for copy in copies where try read(copy) != contents { throw LabelledFile(copy.path, files).damaged }
+  }
+
+  private func encrypt(_ contents: ArchiveContents, to key: PrivateKey) throws -> (body: [UInt8], imageBytes: Int) {
+    let image: [UInt8] = try contents.image(using: files)
+    return (try Recipients(key: key).encrypt(Gzip.compress(image)), image.count)
+  }
+
+  /// Finds out before an erasure begins whether it was given the timer's credentials.
+  func requireDeletion(beside file: ArchiveFile) throws {
+    let probe: String = "\(parentDirectory(of: file.path))/.erase-\(Identifier.random().hex)"
+    do throws(StorageError) {
+      try files.open(probe, .create).close()
+      try files.delete(probe)
+    } catch {
+      throw ArchiveError(
+        .refused,
+        "files in '\(file.directory)' cannot be replaced (\(error.systemText)): use credentials that may delete")
+    }
+  }
+
+  func delete(_ file: ArchiveFile) throws {
+    try naming(file.path) {
+      try files.delete(file.path)
+      try files.syncDirectory(parentDirectory(of: file.path))
+    }
+  }
+
+  /// A storage error does not say which of the suppliers has failed.
+  private func naming<Value>(_ path: String, _ work: () throws -> Value) throws -> Value {
+    do { return try work() } catch let error as StorageError {
+      throw ArchiveError(.unreadable, "'\(path)' cannot be used: \(error.systemText)")
+    }
+  }
+}

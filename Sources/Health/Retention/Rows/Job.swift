@@ -1,0 +1,84 @@
+import QuartetBase
+import QuartetClient
+import QuartetEncounters
+import QuartetModel
+
+/// The jobs' own rows. They hold no patient data, and are not encrypted, so a key rotation leaves them alone.
+enum JobRows {
+  static func fence(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/job")) }
+  static func cursor(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/cursor")) }
+  static let lastFile: RowAddress = RowAddress(.england, Key("quartet-retention/last-file"))
+  static let lastRun: RowAddress = RowAddress(.england, Keys.lastArchiveRun)
+}
+
+/// A job has ended early, and may have done part of its work. Running it again does the rest.
+package struct JobInterruption: Error {
+  package let cause: any Error
+}
+
+/// The right to move or erase records, which the job that started last has.
+///
+/// Each transaction compares a fencing token in its own nation. So a job that was paused cannot delete what a later one
+/// has recalled, a killed job blocks nobody, and an urgent recall never waits.
+struct Job<Store: ChangeSource>: Sendable {
+  private static var attemptsMax: Int { 100 }
+
+  let cluster: Cluster<Store>
+  private let token: [UInt8] = Array(Identifier.random().hex.utf8)
+
+  /// Takes over from any other job. What `work` throws is wrapped in a ``JobInterruption``.
+  static func run<Result>(in cluster: Cluster<Store>, _ work: (Job) async throws -> Result) async throws -> Result {
+    let job: Job = try await Job(cluster)
+    do { return try await work(job) } catch { throw JobInterruption(cause: error) }
+  }
+
+  private init(_ cluster: Cluster<Store>) async throws {
+    self.cluster = cluster
+    for nation in Nation.allCases {
+      try await cluster.store.store(of: nation).put(
+        JobRows.fence(of: nation).key, token, options: WriteOptions(timeout: cluster.timeout))
+    }
+    try await requireFence()
+  }
+
+  func requireFence() async throws {
+    let fences: [RowAddress] = Nation.allCases.map(JobRows.fence)
+    let rows: RowSet = try await cluster.read(fences)
+    guard fences.allSatisfy({ rows[$0] == token }) else {
+      throw EncounterError(.leaseLost, "another archive run, recall or erasure has taken over")
+    }
+  }
+
+  /// Applies the groups in their order.
+  func apply(_ groups: [[RowEdit]]) async throws {
+    for batch in EditBatch.packing(groups) { try await apply(batch) }
+  }
+
+  func set(_ row: RowAddress, to text: String) async throws { try await apply([[.set(row, Array(text.utf8))]]) }
+
+  private func apply(_ batch: EditBatch) async throws {
+    guard let nation = batch.nation else { return }
+    let fence: Compare = Compare(
+      key: JobRows.fence(of: nation).key, relation: .equal, target: .value(Digest(of: token)))
+    for _ in 0..<Self.attemptsMax {
+      let before: RowSet = try await cluster.read(batch.rows)
+      var after: RowSet = before
+      for edit in batch.edits { try edit.apply(to: &after) }
+      var transaction: Transaction = Transaction(compares: [fence], success: [])
+      for row in batch.rows.sorted(by: { $0.key < $1.key }) where before[row] != after[row] {
+        transaction.compares.append(
+          Compare(key: row.key, relation: .equal, target: .modRevision(before.rows[row]?.revision ?? .zero)))
+        if let value = after[row] {
+          transaction.success.append(.put(key: row.key, value: Value(value), wantsPrevious: false))
+        } else {
+          transaction.success.append(.delete(KeyRange(only: row.key), wantsPrevious: false))
+        }
+      }
+      guard !transaction.success.isEmpty else { return }
+      let options: WriteOptions = WriteOptions(keepFor: .zero, timeout: cluster.timeout)
+      if try await cluster.store.store(of: nation).transaction(transaction, options: options).value.succeeded { return }
+      try await requireFence()
+    }
+    throw EncounterError(.unavailable, "others keep changing the same rows in '\(nation)'")
+  }
+}

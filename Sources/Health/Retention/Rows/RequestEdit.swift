@@ -1,0 +1,118 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+
+/// Changes a request's record together with its line in the access log. Calls may share a record.
+struct RequestEdit: Sendable {
+  enum Kind: Sendable {
+    case archive
+    /// - Parameter writer: the certificate that first wrote the record, or empty.
+    case recall(writer: [UInt8])
+    /// - Parameter patient: under whom the entry stands afterwards.
+    case erase(patient: ResourceID?)
+  }
+
+  /// Every other resource needs an existing call, whose stub refuses the repeat.
+  private static let independentTypes: Set<String> = [R4.Encounter.type, R4.Slot.type]
+
+  let kind: Kind
+  /// The record as the job has read it.
+  let request: StoredRequest
+  /// The resources that leave or come back.
+  let resources: Set<ResourceAddress>
+
+  var rows: [RowAddress] {
+    var rows: [RowAddress?] = [request.row, request.auditRow]
+    switch kind {
+    case .archive: if request.record.isRecalled { rows.append(request.writerRow) }
+    case .recall: rows.append(request.writerRow)
+    case .erase(let patient):
+      var moved: StoredRequest = request
+      moved.record.patient = patient
+      rows += [request.writerRow, moved.auditRow]
+    }
+    return rows.compactMap(\.self)
+  }
+
+  func apply(to set: inout RowSet) {
+    var current: StoredRequest? = set.request(request.row)
+    if current?.record.operation == RetentionOperation.tombstone { current = nil }
+    switch (kind, current) {
+    case (.recall(let writer), _): recall(into: current, writer: writer, &set)
+    case (.archive, let current?): archive(current, &set)
+    case (.erase(let patient), let current?): erase(current, leaving: patient, &set)
+    case (_, nil): break
+    }
+  }
+
+  private func isMoved(_ write: VersionedID) -> Bool {
+    resources.contains(ResourceAddress(write.type, write.id, in: request.nation))
+  }
+
+  private func archive(_ current: StoredRequest, _ set: inout RowSet) {
+    var record: RequestRecord = current.record
+    record.writes.removeAll(where: isMoved)
+    guard record.writes.isEmpty else { return set[request.row] = record.bytes }
+    let isRepeatable: Bool = current.record.writes.contains {
+      $0.version == 1 && Self.independentTypes.contains($0.type)
+    }
+    remove(from: &set, leavingTombstone: isRepeatable)
+  }
+
+  private func recall(into current: StoredRequest?, writer: [UInt8], _ set: inout RowSet) {
+    var record: RequestRecord = current?.record ?? request.record
+    let known: [VersionedID] = current?.record.writes ?? []
+    let added: [VersionedID] = request.record.writes.filter { isMoved($0) && !known.contains($0) }
+    guard !added.isEmpty || current == nil && request.record.writes.isEmpty else { return }
+    record.writes = (known + added).sorted { ($0.type, $0.id) < ($1.type, $1.id) }
+    if current == nil {
+      record.isRecalled = true
+      set[request.writerRow] = writer
+      if let line = request.auditRow { set[line] = [] }
+    }
+    set[request.row] = record.bytes
+  }
+
+  private func erase(_ current: StoredRequest, leaving patient: ResourceID?, _ set: inout RowSet) {
+    var changed: StoredRequest = current
+    changed.record.writes.removeAll(where: isMoved)
+    guard !changed.record.writes.isEmpty || current.record.writes.isEmpty && patient != nil else {
+      return remove(from: &set, leavingTombstone: current.record.operation != Access.operation)
+    }
+    changed.record.result = withoutErasedIDs(changed.record.result)
+    if changed.record.patient != patient {
+      changed.record.patient = patient
+      changed.record.warnings = []
+      if let line = request.auditRow { set[line] = nil }
+      if let line = changed.auditRow { set[line] = [] }
+    }
+    if changed.record != current.record { set[request.row] = changed.record.bytes }
+  }
+
+  /// An import's result lists the resources of many patients, and an imported id may be a patient's number.
+  private func withoutErasedIDs(_ result: JSONValue) -> JSONValue {
+    guard let written = Written(recorded: result, home: request.nation) else { return result }
+    return Written(written.resources.filter { !isMoved($0) }).recorded
+  }
+
+  private func remove(from set: inout RowSet, leavingTombstone: Bool) {
+    for row in rows { set[row] = nil }
+    guard leavingTombstone else { return }
+    let nobody: Agent = Agent(user: "", role: "", organisation: "", software: "")
+    set[request.row] =
+      RequestRecord(RetentionOperation.tombstone, id: request.record.request, by: nobody, at: request.time).bytes
+  }
+}
+
+extension RequestRecord {
+  init(_ operation: String, id: Identifier, by agent: Agent, at time: Instant) {
+    self.init(
+      request: id, operation: operation, arguments: .zero, result: .null, writes: [], agent: agent, correlation: .zero,
+      at: time, patient: nil, encounter: nil)
+    clusterTime = time
+  }
+}
+
+extension StoredRequest {
+  var creation: [RowEdit] { [.set(row, record.bytes)] + (auditRow.map { [.set($0, [])] } ?? []) }
+}

@@ -1,0 +1,146 @@
+package import QuartetBase
+package import QuartetEncounters
+import QuartetJSON
+import QuartetModel
+
+/// Names a resource with its nation, because two nations may have imported the same id.
+package struct ResourceAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
+  package let nation: Nation
+  package let type: String
+  package let id: ResourceID
+
+  package init(_ type: String, _ id: ResourceID, in nation: Nation) {
+    self.nation = nation
+    self.type = type
+    self.id = ResourceID(id.text, at: nation) ?? id
+  }
+
+  /// Reads the type and id at the end of a key.
+  init?(endOf key: Key, in nation: Nation) {
+    let parts: [String] = key.parts.suffix(2)
+    guard parts.count == 2, let id = ResourceID(parts[1]) else { return nil }
+    self.init(parts[0], id, in: nation)
+  }
+
+  var head: RowAddress { RowAddress(nation, Keys.head(type, id)) }
+  var body: RowAddress { RowAddress(nation, Keys.body(type, id)) }
+  package var description: String { "\(type)/\(id)" }
+
+  package static func < (left: Self, right: Self) -> Bool {
+    (left.nation.rawValue, left.type, left.id) < (right.nation.rawValue, right.type, right.id)
+  }
+}
+
+/// A resource as it stands.
+struct Resource: Sendable {
+  let address: ResourceAddress
+  let head: ResourceHead
+  let json: JSONValue
+
+  var changed: Instant { head.storedAt ?? head.at }
+  var oldHeads: [RowAddress] { history(Keys.oldHead) }
+  var oldBodies: [RowAddress] { history(Keys.oldBody) }
+
+  /// The rows that belong to it, but cannot be derived from it.
+  var sideRows: [RowAddress] {
+    let keys: [String: (ResourceID) -> Key] = [
+      R4.Encounter.type: Keys.caller, R4.MedicationRequest.type: Keys.importedDispense,
+    ]
+    return keys[address.type].map { [RowAddress(address.nation, $0(address.id))] } ?? []
+  }
+
+  private func history(_ key: (String, ResourceID, UInt64) -> Key) -> [RowAddress] {
+    (1..<head.version).map { RowAddress(address.nation, key(address.type, address.id, $0)) }
+  }
+}
+
+/// A request's record with its nation.
+struct StoredRequest: Sendable {
+  let nation: Nation
+  var record: RequestRecord
+
+  var row: RowAddress { RowAddress(nation, Keys.request(record.request)) }
+  var writerRow: RowAddress { RowAddress(nation, Keys.firstWriter(of: record.request)) }
+  var auditRow: RowAddress? { record.patient.map { RowAddress(nation, Keys.audit($0, record.at, record.request)) } }
+  var written: [ResourceAddress] { record.writes.map { ResourceAddress($0.type, $0.id, in: nation) } }
+  /// A paper form states an earlier time than that of its entry.
+  var time: Instant { record.clusterTime ?? record.at }
+}
+
+/// Decrypted rows of several nations, as they were read from the cluster or from a file.
+struct RowSet: Equatable, Sendable {
+  struct Row: Equatable, Sendable {
+    var value: [UInt8]
+    var revision: Revision = .zero
+    /// How often the key was put. Only the stamp of the first put names the original writer.
+    var version: UInt64 = 0
+    var stamp: Stamp?
+  }
+
+  /// A head that claims more is corrupt.
+  private static let versionsMax: UInt64 = 100_000
+
+  var rows: [RowAddress: Row] = [:]
+
+  subscript(address: RowAddress) -> [UInt8]? {
+    get { rows[address]?.value }
+    set {
+      guard let newValue else { return rows[address] = nil }
+      rows[address, default: Row(value: [])].value = newValue
+    }
+  }
+
+  var byteCount: Int { rows.reduce(0) { $0 + $1.key.key.bytes.count + $1.value.value.count } }
+
+  mutating func add(_ other: RowSet) { rows.merge(other.rows) { _, new in new } }
+
+  func only(_ addresses: [RowAddress]) -> RowSet { RowSet(rows: addresses.reduce(into: [:]) { $0[$1] = rows[$1] }) }
+
+  func json(_ address: RowAddress) -> JSONValue? { self[address].flatMap { try? JSONValue(parsing: $0) } }
+
+  func head(_ address: RowAddress) -> ResourceHead? { self[address].flatMap { ResourceHead($0) } }
+
+  /// Returns nil if it is missing or corrupt.
+  func resource(_ address: ResourceAddress) -> Resource? {
+    guard let head = head(address.head), head.version <= Self.versionsMax, let json = json(address.body),
+      json["resourceType"]?.string == address.type
+    else { return nil }
+    return Resource(address: address, head: head, json: json)
+  }
+
+  /// The copy of a patient has no head, so it is not among them.
+  var addresses: [ResourceAddress] { addresses(under: "v/") }
+  var resources: [Resource] { addresses.compactMap(resource) }
+  var patients: [ResourceAddress] { addresses(under: "r/\(R4.Patient.type)/") }
+
+  func request(_ address: RowAddress) -> StoredRequest? {
+    guard let bytes = self[address], let id = Identifier(address.key.parts[1]),
+      let record = RequestRecord(bytes, request: id, home: address.nation)
+    else { return nil }
+    return StoredRequest(nation: address.nation, record: record)
+  }
+
+  var requests: [StoredRequest] {
+    rows.keys.filter { Keys.requests.contains($0.key) }.sorted { $0.key < $1.key }.compactMap(request)
+  }
+
+  /// The keys of the records of the requests that wrote the resource's versions.
+  func requestRows(of resource: Resource) -> [RowAddress] {
+    (resource.oldHeads.compactMap(head) + [resource.head]).map {
+      RowAddress(resource.address.nation, Keys.request($0.request))
+    }
+  }
+
+  /// The places that operations made for these calls. An imported place may be shared, like a care home.
+  var places: [ResourceAddress] {
+    requests.filter { $0.record.operation != StoreResources.name }.flatMap(\.written).filter {
+      $0.type == R4.Location.type
+    }
+  }
+
+  private func addresses(under prefix: String) -> [ResourceAddress] {
+    let range: KeyRange = KeyRange(prefix: Key(prefix))
+    return rows.keys.filter { range.contains($0.key) }.compactMap { ResourceAddress(endOf: $0.key, in: $0.nation) }
+      .sorted()
+  }
+}

@@ -1,0 +1,136 @@
+import QuartetArchive
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+import QuartetNetwork
+import QuartetRig
+import QuartetTesting
+import Testing
+
+@testable import QuartetEncounters
+@testable import QuartetRetention
+
+@Suite("Nothing that goes wrong during archiving loses a call")
+struct ArchiveFaultTests {
+  private let archive: TestArchive
+  private let patient: ResourceID
+  private let call: ResourceID
+  private let before: Set<String>
+  private var ward: Ward { archive.ward }
+
+  init() async throws {
+    archive = try TestArchive()
+    patient = try await archive.ward.register(.england, "9434765919")
+    call = try await archive.ward.fullCall(of: patient)
+    before = try await archive.snapshot()
+  }
+
+  private func expectWhole(_ comment: Comment? = nil) async throws {
+    #expect(try await archive.snapshot().symmetricDifference(before) == [], comment)
+  }
+
+  @Test("A kill after any transaction leaves no fault, and a run or a recall goes on", arguments: [false, true])
+  func kills(isRunAgain: Bool) async throws {
+    // Only the first run marks the nations, which would shift the kills.
+    try await archive.run()
+    try await archive.recall(call)
+    var halfMoved = 0
+    for commits in 5... {
+      try await archive.compact()
+      let hasRun = try await archive.killed(after: commits) { try await archive.run(compacting: false) }
+      halfMoved += ward.count("quartet/archiving/")
+      #expect(try await archive.faults() == [], "run, \(commits)")
+      if isRunAgain {
+        try await archive.run()
+        #expect(ward.count("h/") + ward.count("r/Slot/") + ward.count("quartet/archiving/") == 0)
+        _ = try await archive.killed(after: commits) { try await archive.recall(call) }
+        #expect(try await archive.faults() == [], "recall, \(commits)")
+      }
+      try await archive.recall(call)
+      try await expectWhole("\(commits)")
+      if hasRun { break }
+    }
+    #expect(halfMoved >= 3)
+  }
+
+  @Test("A run that was paused deletes nothing after another has finished its work and a recall has undone it")
+  func twoJobs() async throws {
+    ward.beforeDeleting("r/Task/", in: .wales) {
+      try await archive.run()
+      try await archive.recall(call)
+    }
+    let interruption = await #expect(throws: JobInterruption.self) { try await archive.run() }
+    #expect((interruption?.cause as? EncounterError)?.code == .leaseLost)
+    try await expectWhole()
+  }
+
+  @Test("A call stays if it gains or changes a part during its move", arguments: [Nation.england, .scotland])
+  func lateChange(in nation: Nation) async throws {
+    let booking = try #require(try await ward.store.everything(of: call).first { $0.type == "Appointment" }).id
+    ward.beforeDeleting("r/", in: nation) {
+      if nation == .england { try await ward.run(ward.finding(of: patient, in: call)) }
+      if nation == .scotland { try await ward.run(MarkAttendance(booking, .arrived)) }
+    }
+    #expect(try await archive.run().kept[.recentChange]?.count == 1)
+    #expect(try await before.subtracting(archive.snapshot()).filter { !$0.contains("/Appointment/\(booking) ") } == [])
+    #expect(try await archive.faults() == [])
+  }
+
+  @Test("Nothing is deleted if a nation is silent, the storage is full, a directory is empty or the key is another")
+  func refusals() async throws {
+    try await archive.run(compacting: false)
+    try await archive.compact()
+    ward.silence(.scotland)
+    await #expect(throws: (any Error).self) { try await archive.run(compacting: false) }
+    ward.keyspace(.scotland).intercept(nil)
+
+    archive.files.fillUp(atWrite: 2)
+    await #expect(throws: JobInterruption.self) { try await archive.run() }
+    archive.files.makeRoom()
+
+    try archive.files.createDirectory("/unmounted")
+    let otherKey = try ArchiveStorage(["/a", "/b"], keys: [PrivateKey()], secrets: .development, files: archive.files)
+    for storage in [try archive.storage(["/a", "/unmounted"]), otherKey] {
+      await #expect(throws: ArchiveError.self) {
+        try await archive.cluster.archive(into: storage, ArchiveOptions(age: ArchiveOptions.ageMin))
+      }
+    }
+    try await expectWhole()
+  }
+
+  @Test("A corrupt, swapped or missing file is reported, and the other copy serves")
+  func badFiles() async throws {
+    try await archive.run()
+    let path = try await archive.copies(of: call)[0].path
+    func expectLoss() async throws {
+      #expect(try await archive.cluster.verify(archive.storage(["/a"])).problems.contains { $0.contains("\(call)") })
+      #expect(try await archive.cluster.recall(encounter: call, from: archive.storage(["/a"])).problems.count == 1)
+    }
+    _ = archive.files.flipBit(4_000, of: path)
+    try await expectLoss()
+    try archive.files.delete(path)
+    try await expectLoss()
+    let folder = parentDirectory(of: path)
+    try archive.files.rename("\(folder)/\(archive.files.list(folder)[0])", to: path)
+    try await expectLoss()
+    try await archive.recall(call)
+    try await expectWhole()
+  }
+
+  @Test("If only the call's own nation goes back to before the move, verification says how to get the rest")
+  func nationsApart() async throws {
+    let england = ward.keyspace(.england)
+    let earlier = england.rows
+    try await archive.run()
+    let file = try await archive.copies(of: call)[0].name
+    england.damage([.delete(.all, wantsPrevious: false)])
+    for row in earlier { england.damage([.put(key: row.key, value: try #require(row.value), wantsPrevious: false)]) }
+    #expect(
+      try await archive.cluster.verify(archive.storage(["/a"])).problems.map { $0.hasSuffix("--file \(file)") } == [
+        true
+      ])
+    _ = try await archive.cluster.recall(encounter: call, file: file, from: archive.storage())
+    try await expectWhole()
+  }
+}

@@ -1,0 +1,149 @@
+import QuartetArchive
+import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+import QuartetNetwork
+import QuartetRig
+import QuartetTesting
+import Testing
+
+@testable import QuartetEncounters
+@testable import QuartetRetention
+
+@Suite("Erasing a patient")
+struct ErasureTests {
+  private let archive: TestArchive
+  private let patient: ResourceID
+  private let merged: ResourceID
+  private let archivedCall: ResourceID
+  private let neighbour: ResourceID
+  private let neighboursCall: ResourceID
+  private var ward: Ward { archive.ward }
+
+  init() async throws {
+    archive = try TestArchive()
+    let ward = archive.ward
+    patient = try await ward.register(.england, "9434765919", with: ["name": [["family": "Quillfeather"]]])
+    merged = try await ward.register(.wales, with: ["name": [["family": "Quillfeather"]]])
+    _ = try await ward.endedCall(of: merged)
+    _ = try await ward.store.merge(MergePatients(merged, into: patient), as: ward.request())
+    archivedCall = try await ward.fullCall(of: patient)
+    neighbour = try await ward.register(.england, "9434765870")
+    neighboursCall = try await ward.endedCall(of: neighbour)
+    try await archive.run()
+  }
+
+  private func expectOnlyProof(_ report: ErasureReport) async throws {
+    #expect(
+      try await archive.traces(of: "Quillfeather", "9434765919", "bandstand", merged.text, archivedCall.text) == [])
+    #expect(try await archive.traces(of: patient.text) == ["rq/\(report.request.hex)"])
+    #expect(try await archive.faults(withNotes: true) == [])
+    #expect(try await archive.cluster.verify(archive.storage()).problems == [])
+  }
+
+  @Test("Only the proof is left, also of files that no stub names, and other people keep everything")
+  func everything() async throws {
+    try await archive.recall(archivedCall)
+    let reopening = ReopenEncounter(archivedCall, status: .inProgress)
+    let request = Identifier.random()
+    let next = try await ward.perform(reopening, id: request).result.encounter.id
+    try await ward.end(next)
+    try await archive.run()
+    _ = try await ward.fullCall(of: patient, serial: "77")
+    let source = SourceID(source: "hospital", type: "Patient", id: "55")
+    try await ward.run(StoreResources(at: .england, [], links: [SourceLink(source, to: patient)]))
+
+    let report = try await archive.erase(patient)
+    #expect(report.files == 2 && report.problems == [])
+    try await expectOnlyProof(report)
+    let proof = try await ward.store.access(report.request, timeout: TestArchive.patience)
+    #expect(proof?.subjects == ["Patient/\(patient)"] && proof?.purpose == "review 17")
+    await #expect(throws: EncounterError.self) { try await archive.recall(archivedCall) }
+    await #expect(throws: EncounterError.archivedRequest) {
+      try await ward.perform(reopening, id: request)
+    }
+    #expect(try await archive.recall(neighboursCall).calls.count == 1)
+    _ = try await ward.register(.england, "9434765919")
+    #expect(try await archive.faults(withNotes: true) == [])
+  }
+
+  @Test("An erasure that is killed after each transaction still comes to its end")
+  func kills() async throws {
+    _ = try await ward.fullCall(of: patient, serial: "77")
+    // Four transactions take over from the last job.
+    var rounds = 0
+    while try await !archive.cluster.isErased(ResourceAddress("Patient", patient, in: .england)), rounds < 60 {
+      _ = try await archive.killed(after: 5) { try await archive.erase(patient) }
+      rounds += 1
+    }
+    #expect((5..<60).contains(rounds))
+    #expect(try await archive.traces(of: "Quillfeather", "bandstand", merged.text, archivedCall.text) == [])
+    #expect(try await archive.faults(withNotes: true) == [])
+  }
+
+  @Test("Holds, open work, silence, a missing archive and a record that was merged away all refuse it")
+  func refusals() async throws {
+    func refusal(_ id: ResourceID) async -> EncounterError.Code? {
+      await #expect(throws: EncounterError.self) { try await archive.erase(id) }?.code
+    }
+    let before = try await archive.snapshot()
+    let plan = try await archive.plan(erasing: patient)
+    #expect(await refusal(merged) == .conflict)
+    await #expect(throws: EncounterError.self) {
+      try await archive.cluster.erase(plan, reason: "r", from: archive.storage([]), holds: archive.holds)
+    }
+    for keyspace in [archive.system, ward.keyspace(.northernIreland)] {
+      keyspace.intercept { _ in .refused }
+      await #expect(throws: (any Error).self) { try await archive.erase(patient) }
+      keyspace.intercept(nil)
+    }
+    let hold = LegalHold(ResourceAddress("Patient", merged, in: .wales), reason: "inquest", user: "", time: Ward.now)
+    try await archive.holds.place(hold)
+    #expect(await refusal(patient) == .legalHold)
+    await #expect(throws: JobInterruption.self) {
+      try await archive.cluster.erase(plan, reason: "r", from: archive.storage(), holds: archive.holds)
+    }
+    try await archive.holds.release(hold)
+    #expect(try await archive.snapshot() == before)
+
+    let call = try await ward.call(of: patient)
+    #expect(await refusal(patient) == .conflict)
+    try await ward.end(call)
+    await #expect(throws: JobInterruption.self, "the plan did not show this call") {
+      try await archive.cluster.erase(plan, reason: "r", from: archive.storage(), holds: archive.holds)
+    }
+    try await expectOnlyProof(archive.erase(patient))
+  }
+
+  @Test("A similar record is only listed, and a call that was linked away keeps its log", arguments: [false, true])
+  func otherPeople(isArchived: Bool) async throws {
+    let twin = try await ward.run(RegisterPatient(at: .scotland, R4.Patient(number("9434765919"), isVerified: false)))
+      .id
+    let call = try await ward.call(of: patient)
+    try await ward.run(LinkPatient(neighbour, to: call, reason: "wrong record"))
+    try await ward.end(call)
+    let log = try await ward.store.accesses(to: neighbour).map(\.request)
+    if isArchived { try await archive.run() }
+    #expect(try await archive.plan(erasing: patient).similar == ["Patient/\(twin)"])
+    try await archive.erase(patient)
+    try await archive.recall(call)
+    #expect(try await ward.store.accesses(to: neighbour).map(\.request) == log)
+    #expect(try await ward.alerts(twin) == [] && ward.count("ix/au/pat/\(patient)") == 0)
+    #expect(try await archive.faults() == [])
+  }
+
+  @Test("An old copy of a file brings nobody back, is reported, and is erased again")
+  func oldCopy() async throws {
+    let path = try await archive.copies(of: archivedCall)[1].path
+    let bytes = try #require(archive.files.contents(path))
+    try await archive.erase(patient)
+    try archive.files.open(path, .create).write(bytes, at: 0)
+    await #expect(throws: EncounterError.self) {
+      try await archive.cluster.recall(patient: patient, from: archive.storage())
+    }
+    #expect(try await archive.cluster.verify(archive.storage()).problems.count == 2)
+    try await archive.erase(patient)
+    #expect(try await archive.traces(of: "Quillfeather") == [])
+  }
+}
