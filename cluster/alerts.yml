@@ -243,3 +243,13 @@ groups:
         annotations:
           summary: At {{ $labels.instance }}, the timer's job {{ $labels.name }} has failed or cannot be watched.
           runbook: RECOVERY.md#a-timer-fails
+
+      - alert: QuartetArchivingIsBehind
+        # FHIR servers have this metric once the cluster has an archive. One missed night alerts on the next afternoon.
+        expr: time() - max by (job) (quartet_archive_last_run_timestamp_seconds) > 36 * 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: No archiving run has finished for 36 hours.
+          runbook: RECOVERY.md#archiving-is-behind

@@ -260,3 +260,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetTimerFails", instance="m"}', value: 1}
           - {labels: '{alertname="QuartetTimerFails", instance="o"}', value: 1}
+
+  - name: archiving misses a night and catches up, one server has an old value, and another cluster has no archive
+    interval: 5m
+    input_series:
+      # Runs end after 0, 24 and 72 hours.
+      - series: 'quartet_archive_last_run_timestamp_seconds{job="s", instance="c"}'
+        values: 0x287 86400x575 259200x12
+      - {series: 'quartet_archive_last_run_timestamp_seconds{job="s", instance="d"}', values: 0x876}
+      - {series: 'quartet_serve_boards_open{job="t", instance="e"}', values: 0x876}
+    alert_rule_test:
+      - {eval_time: 60h10m, alertname: QuartetArchivingIsBehind}
+      - eval_time: 60h20m
+        alertname: QuartetArchivingIsBehind
+        exp_alerts:
+          - exp_labels: {job: s, severity: warning}
+            exp_annotations:
+              summary: No archiving run has finished for 36 hours.
+              runbook: RECOVERY.md#archiving-is-behind
+      - {eval_time: 72h5m, alertname: QuartetArchivingIsBehind}

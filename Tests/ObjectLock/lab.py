@@ -56,6 +56,14 @@ def s3_client_of(rclone_conf):
     return s3_client(settings["s3"]["access_key_id"], settings["s3"]["secret_access_key"])
 
 
+def is_refused(request, bucket, **arguments):
+    try:
+        request(Bucket=bucket, **arguments)
+    except botocore.exceptions.ClientError as error:
+        return error.response["Error"]["Code"] == "AccessDenied"
+    return False
+
+
 class Storage:
     """SeaweedFS, with one user: its administrator, whose credentials the AWS CLI gets."""
 
@@ -111,17 +119,22 @@ class Machines:
         Path("nodes.topology").write_text(topology)
         shell(script)
 
+    def boot(self, name, user):
+        machine = WORK / name
+        for directory in ["etc/quartet/tls", "lib/quartet", "mnt"]:
+            (machine / directory).mkdir(parents=True)
+        shutil.copy("/etc/ld.so.cache", machine / "etc")
+        (machine / "etc/passwd").write_text(f"root:x:0:0::/:/bin/sh\n{user}:x:999:999::/:/bin/false\n")
+        (machine / "etc/group").write_text(f"root:x:0:\n{user}:x:999:\n")
+        script = """mount --bind etc /etc; mount --bind lib /var/lib; mount --bind mnt /mnt
+            echo $$ > namespace; exec sleep infinity"""
+        self.namespaces.append(subprocess.Popen(["unshare", "--mount", "sh", "-ec", script], cwd=machine))
+        eventually("the machine is up", (machine / "namespace").exists)
+        return machine
+
     def prepare(self):
         for node in NODES:
-            machine = WORK / node
-            for directory in ["etc/quartet/tls", "lib/quartet"]:
-                (machine / directory).mkdir(parents=True)
-            shutil.copy("/etc/ld.so.cache", machine / "etc")
-            (machine / "etc/passwd").write_text("root:x:0:0::/:/bin/sh\nquartet:x:999:999::/:/bin/false\n")
-            (machine / "etc/group").write_text("root:x:0:\nquartet:x:999:\n")
-            script = "mount --bind etc /etc; mount --bind lib /var/lib; echo $$ > namespace; exec sleep infinity"
-            self.namespaces.append(subprocess.Popen(["unshare", "--mount", "sh", "-ec", script], cwd=machine))
-            eventually("the machine is up", (machine / "namespace").exists)
+            machine = self.boot(node, "quartet")
             shell(f"""quartet cluster settings {node} --topology nodes.topology > {machine}/etc/quartet/node.conf
                 cp pki/*/{node}/* {machine}/etc/quartet/tls
                 ssh {node} chown -R quartet: /etc/quartet/tls /var/lib/quartet""")

@@ -9,9 +9,9 @@ import signal
 import time
 from pathlib import Path
 
-import botocore.exceptions
-
-from lab import ENDPOINT, NODES, REGION, WORK, Callers, Machines, Storage, blocks, eventually, s3_client_of, shell
+import archive
+from lab import (
+    ENDPOINT, NODES, REGION, WORK, Callers, Machines, Storage, blocks, eventually, is_refused, s3_client_of, shell)
 
 # There is no second writer, which could make up for a loss in this bucket.
 WRITER = "wales-2"
@@ -24,7 +24,8 @@ RANSOM = b"pay us"
 def follow(block):
     """Runs a block of the page with the test's settings."""
     settings = f"node={WRITER} region={REGION} s3={ENDPOINT} iam={ENDPOINT} bucket={BUCKET}\n"
-    return shell(settings + blocks("S3.md", "Download the backups")[0] + block)
+    functions = blocks("S3.md", "Define the functions")[0] + blocks("S3.md", "Download the backups")[0]
+    return shell(settings + functions + block)
 
 
 def utc(seconds):
@@ -158,14 +159,6 @@ def overwrite(thief, keys):
         thief.put_object(Bucket=BUCKET, Key=key, Body=RANSOM)
 
 
-def is_refused(request, **arguments):
-    try:
-        request(Bucket=BUCKET, **arguments)
-    except botocore.exceptions.ClientError as error:
-        return error.response["Error"]["Code"] == "AccessDenied"
-    return False
-
-
 def the_lock_holds(thief, operator):
     victim = row_files()[-1]
     version = {"Key": victim["Key"], "VersionId": victim["VersionId"]}
@@ -175,18 +168,18 @@ def the_lock_holds(thief, operator):
     # The administrator has every permission, so only the lock can refuse these.
     soon = victim["LastModified"] + datetime.timedelta(hours=1)
     for user in [thief, operator, storage.administrator]:
-        assert is_refused(user.delete_object, **version, BypassGovernanceRetention=True)
+        assert is_refused(user.delete_object, BUCKET, **version, BypassGovernanceRetention=True)
         shorter = {"Mode": retention["Mode"], "RetainUntilDate": soon}
-        assert is_refused(user.put_object_retention, **version, Retention=shorter, BypassGovernanceRetention=True)
+        assert is_refused(user.put_object_retention, BUCKET, **version, Retention=shorter, BypassGovernanceRetention=True)
     weak = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}}
     expiry = {"Rules": [{"Status": "Enabled", "Filter": {"Prefix": ""}, "Expiration": {"Days": 1}}]}
     for user in [thief, operator]:
-        assert is_refused(user.put_object_lock_configuration, ObjectLockConfiguration=weak)
-        assert is_refused(user.put_bucket_versioning, VersioningConfiguration={"Status": "Suspended"})
-        assert is_refused(user.put_bucket_lifecycle_configuration, LifecycleConfiguration=expiry)
-        assert is_refused(user.delete_bucket)
-    assert is_refused(thief.delete_object, Key=victim["Key"])
-    assert is_refused(operator.put_object, Key=victim["Key"], Body=b"")
+        assert is_refused(user.put_object_lock_configuration, BUCKET, ObjectLockConfiguration=weak)
+        assert is_refused(user.put_bucket_versioning, BUCKET, VersioningConfiguration={"Status": "Suspended"})
+        assert is_refused(user.put_bucket_lifecycle_configuration, BUCKET, LifecycleConfiguration=expiry)
+        assert is_refused(user.delete_bucket, BUCKET)
+    assert is_refused(thief.delete_object, BUCKET, Key=victim["Key"])
+    assert is_refused(operator.put_object, BUCKET, Key=victim["Key"], Body=b"")
 
 
 def attack_and_restore():
@@ -240,6 +233,10 @@ def attack_and_restore():
     print(f"  all {len(backed_up)} backed-up calls are restored, of {len(callers.calls)} acknowledged")
 
 
+def archive_and_erase():
+    archive.run(storage, machines)
+
+
 (WORK / "administrator").mkdir()
 os.chdir(WORK / "administrator")
 shell("ip link set lo up")
@@ -247,7 +244,8 @@ storage, machines, callers = Storage(), Machines(), Callers()
 try:
     storage.start()
     for step in [set_up, calls_reach_the_bucket_in_time, the_mount_is_killed, the_mount_hangs, the_server_hangs,
-                 the_server_is_down, a_read_only_mount_shows_the_plan, verify_and_prune, attack_and_restore]:
+                 the_server_is_down, a_read_only_mount_shows_the_plan, verify_and_prune, attack_and_restore,
+                 archive_and_erase]:
         print(utc(time.time()), step.__name__.replace("_", " "))
         step()
 except BaseException:

@@ -19,6 +19,15 @@ struct UnitFileTests {
     }
   }
 
+  @Test("The archiving job may write its files, is retried after a takeover, and cannot begin an archive")
+  func archiving() throws {
+    #expect(try values(of: "ProtectSystem", in: "quartet-archive") == ["full"])
+    #expect(try values(of: "RestartForceExitStatus", in: "quartet-archive") == ["75"])
+    // With 'oneshot', systemd refuses that setting and ignores the time limit.
+    #expect(try values(of: "Type", in: "quartet-archive") == ["exec"])
+    #expect(try values(of: "ExecStart", in: "quartet-archive") == ["/usr/bin/quartet archive run $OPTIONS"])
+  }
+
   @Test("The server may listen on port 443")
   func lowPort() throws {
     for setting in ["AmbientCapabilities", "CapabilityBoundingSet"] {
