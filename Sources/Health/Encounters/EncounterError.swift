@@ -6,7 +6,7 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
   public struct Code: Hashable, Sendable, CustomStringConvertible {
     /// As over HTTP and in metrics.
     public let name: String
-    init(_ name: String) { self.name = name }
+    package init(_ name: String) { self.name = name }
 
     /// There is no such resource.
     public static let notFound = Code("not-found")
@@ -32,8 +32,6 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let undone = Code("undone")
     /// The call is archived. Once it is recalled, the request can be sent again.
     public static let archived = Code("archived")
-    /// A legal hold forbids erasing the patient.
-    public static let legalHold = Code("legal-hold")
     /// What was given is wrong: ``EncounterError/path`` says where.
     public static let invalid = Code("invalid")
     /// The request's time is ahead of the clock: ``Request/at`` says when it happened.

@@ -69,6 +69,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
       guard range.count > 1 else {
         let item = batch.items[range.lowerBound]
         let isKept = error.code == .duplicate && error.rule == nil
+        // The stub is still there for what refers to it, such as a new allergy.
+        if error.code == .archived, item.type == R4.Encounter.type { done.kept.insert(range.lowerBound) }
         if item.isConditional, isKept { return }
         if isKept { done.kept.insert(range.lowerBound) }
         done.refusals[range.lowerBound] = ImportRefusal(

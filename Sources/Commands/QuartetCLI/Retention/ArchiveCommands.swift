@@ -117,7 +117,7 @@ extension EncounterDesk {
     let lines: [String] =
       report.calls.map { "\($0) is recalled" } + report.problems
       + report.differing.map {
-        "\($0) has changed since it was archived, and stays so: its earlier versions are only in the file"
+        "\($0) has changed since it was archived, and stays so: what was archived of it can only be read in the file"
       }
     _ = invocation.report(
       [

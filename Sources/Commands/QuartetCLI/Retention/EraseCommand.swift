@@ -128,7 +128,7 @@ extension ErasurePlan {
       JSONMember("resources", .object(counts.map { JSONMember($0.type, .integer($0.count)) })),
       JSONMember("archived_calls", .integer(archivedCalls)),
       JSONMember("last_call", lastCall.map { .string("\($0)") } ?? .null),
-      JSONMember("similar", similar.jsonTexts), JSONMember("shared_places", sharedPlaces.jsonTexts),
+      JSONMember("similar", similar.jsonTexts), JSONMember("shared", shared.jsonTexts),
       JSONMember("open_work", .array(work)), JSONMember("holds", .array(holds.map(\.json))),
     ]
   }
@@ -147,7 +147,7 @@ extension ErasurePlan {
       ("With the merged records", records.dropFirst().map(\.description)),
       ("In the cluster", counts.map { "\($0.count) \($0.type)" }), ("Archived calls", ["\(archivedCalls)"]),
       ("Last call", [lastCall?.shown ?? "none"]), ("Not erased, but may be the same person's", similar),
-      ("Not erased, because others may use these imported places", sharedPlaces.map(\.description)),
+      ("Not erased, because other patients may use them", shared.map(\.description)),
       ("Legal holds", holds.map(\.reason)),
     ]
     return facts.filter { !$0.texts.isEmpty }.map { "\($0.label): \($0.texts.joined(separator: ", "))" }

@@ -5,10 +5,11 @@ import QuartetModel
 
 extension EncounterError {
   package static func archived(_ about: [String]) -> EncounterError {
-    EncounterError(.archived, "the call is archived: have it recalled with 'quartet archive recall'", about: about)
+    EncounterError(
+      .archived, "the call is archived: leave it out, or have it recalled with 'quartet archive recall'", about: about)
   }
 
-  static let archivedRequest: EncounterError = EncounterError(
+  package static let archivedRequest: EncounterError = EncounterError(
     .archived, "the request was carried out before, and what it wrote is archived or erased: do not send it again")
 }
 
@@ -112,6 +113,18 @@ extension StoreResources: CheckedFirst {
   /// of the archiving stays in the cluster.
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
   {
+    let ids: [Key] = resources.compactMap { json in
+      guard let type = json.resourceType, ArchivedParts.types.contains(type),
+        let id = ResourceID(json["id"]?.string ?? "")
+      else { return nil }
+      return id.isMadeHere ? nil : Keys.archivedID(type, id)
+    }
+    let reserved: [KeyValue?] = (try? await RecordReader(store) { clock.rest / 4 }.rows(ids, of: nation)) ?? []
+    if let name = reserved.compactMap({ $0?.key.resource(at: nation) }).first {
+      throw EncounterError(
+        .archived, "an archived resource has this id: leave it out, or give another resource another id",
+        about: ["\(name)"])
+    }
     let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
     let calls: [ResourceID] = resources.filter { ArchivedParts.includes($0, isImported: true) }
       .compactMap(\.encounterReferred).filter { !given.contains($0.text) }

@@ -15,9 +15,11 @@ package enum ArchivedParts {
       let statuses: Set<String> = resource["clinicalStatus"]?.codes ?? []
       let isLasting: Bool = !statuses.isDisjoint(with: ["active", "recurrence", "relapse"])
       return !categories.contains("problem-list-item") && (!isLasting || categories.contains("encounter-diagnosis"))
-    // A call's own advice and requests stay active for ever, but another system's plan or referral is still in force.
-    case "CarePlan", "ServiceRequest":
-      return !isImported || !["active", "on-hold"].contains(resource["status"]?.string)
+    case "CarePlan", "MedicationRequest", "ServiceRequest":
+      // A call's own stay active for ever, but another system's are still in force. Its places stay too, and only the
+      // request tells the guard whose they are.
+      let isInForce: Bool = ["active", "on-hold"].contains(resource["status"]?.string)
+      return !isImported || !isInForce && resource.patientPlaces.isEmpty
     case let type: return types.contains(type ?? "")
     }
   }

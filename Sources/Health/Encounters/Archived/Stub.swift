@@ -25,6 +25,7 @@ extension R4.Encounter {
     stub.json.setMember("meta", to: .object(present: ["security": json["meta"]?["security"], "tag": tags]))
     let patients: [JSONValue] = json.elements("contained").filter { $0.resourceType == R4.Patient.type }
     if !patients.isEmpty { stub.json.setMember("contained", to: .array(patients)) }
+    if !duplicateMarks.isEmpty { stub.json.setMember("extension", to: .array(duplicateMarks)) }
     if let record = callerRecord ?? caller, record != patient { stub.setCallerRecord(record) }
     return stub
   }

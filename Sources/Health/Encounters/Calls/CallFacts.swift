@@ -63,9 +63,14 @@ extension R4.Encounter {
   /// The record that was made with the call, if a link has left it unmerged.
   package var callerRecord: ResourceID? { records(Self.callerURL).first }
   /// The other patients of the calls that were cancelled as this one's duplicates.
-  var duplicatePatients: [ResourceID] { records(Self.duplicatePatientURL) }
+  package var duplicatePatients: [ResourceID] { records(Self.duplicatePatientURL) }
   /// The call that was kept in place of this one.
-  var duplicateOf: ResourceID? { json.extension(Self.duplicateURL)?["valueReference"]?.referenced(Self.type) }
+  package var duplicateOf: ResourceID? { json.extension(Self.duplicateURL)?["valueReference"]?.referenced(Self.type) }
+
+  /// The extensions by which a reopened call finds a duplicate, and the allergies on its record.
+  var duplicateMarks: [JSONValue] {
+    json.elements("extension").filter { [Self.duplicatePatientURL, Self.duplicateURL].contains($0["url"]?.string) }
+  }
 
   private func records(_ url: String) -> [ResourceID] {
     json.elements("extension").filter { $0["url"]?.string == url }.compactMap { $0["valueId"]?.string }

@@ -26,7 +26,8 @@ extension RowCheck {
       report(
         9, "a record tells of version \(write.version), which another request wrote or none", [label, write.reference])
     }
-    if owesMessage(record), !record.writes.contains(where: { $0.type == R4.Communication.type }) {
+    if !record.writes.isEmpty, owesMessage(record), !record.writes.contains(where: { $0.type == R4.Communication.type })
+    {
       report(12, "a message is owed and there is none", [label])
     }
     if let patient = record.patient {

@@ -62,7 +62,8 @@ package struct UndoneOperation {
     let stored = RequestRecord(row.value?.bytes ?? [], request: id, home: nation)
     guard let record = isUnreadable ? Self.unreadable(id, row) : stored else { return nil }
     // Nobody has acted on a read, or on a move into or out of the archive.
-    guard ![Access.operation, RetentionOperation.archive].contains(record.operation), !record.isRecalled else {
+    let unseen = [Access.operation, RetentionOperation.archive, RetentionOperation.tombstone]
+    guard !unseen.contains(record.operation), !record.isRecalled else {
       return nil
     }
 

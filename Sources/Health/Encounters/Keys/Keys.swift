@@ -47,6 +47,10 @@ package enum Keys {
   /// Exists while a call moves into or out of the archive.
   package static func archiving(_ encounter: ResourceID) -> Key { Key("quartet/archiving/\(encounter)") }
   package static let archiving = KeyRange(prefix: Key("quartet/archiving/"))
+  /// Keeps the imported id of an archived resource from being given to another.
+  package static func archivedID(_ type: String, _ id: ResourceID) -> Key { Key("quartet/archived/\(type)/\(id)") }
+  /// A job's transaction without a request record puts a row here, so that a revert takes it for an operation.
+  package static let jobSteps = KeyRange(prefix: Key("quartet-retention/steps/"))
   /// The certificate that first wrote a recalled request record. Desks cannot write here, so they cannot forge it.
   package static func firstWriter(of request: Identifier) -> Key { Key("quartet/writers/\(request.hex)") }
   /// Says that a resource was erased. An imported id may be a patient's number, so the key has a hash.

@@ -7,6 +7,8 @@ package enum OperationTrace: Hashable {
   case request(String)
   /// The rows are claims, fences or markers, which an operation puts in transactions of their own.
   case beside
+  /// The rows are one step of archiving, recalling or erasing.
+  case jobStep
 
   /// Returns nil if no operation has written the rows.
   package init?(_ rows: [StateRow]) {
@@ -17,6 +19,10 @@ package enum OperationTrace: Hashable {
         self = .request(id)
         return
       }
+    }
+    if rows.contains(where: { $0.version == 1 && Keys.jobSteps.contains($0.key) }) {
+      self = .jobStep
+      return
     }
     let ranges =
       ["un/pid/", "un/rx/", "un/fence/", "quartet/"].map { KeyRange(prefix: Key($0)) } + [

@@ -68,6 +68,10 @@ public struct StoreResources: EncounterOperation {
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }
     for link in links ?? [] { try store(&view, link) }
     for addition in additions ?? [] { try addition.apply(&view) }
+    // An export brings the stubs of another cluster.
+    if view.staged.contains(where: { R4.Encounter(json: $0.body)?.archiveFile != nil }) {
+      view.put(Keys.archiveHorizon, Array("\(view.now)".utf8))
+    }
     try requireRules(&view)
     try countCalls(&view)
     return written

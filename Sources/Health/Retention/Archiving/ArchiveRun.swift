@@ -114,6 +114,12 @@ final class ArchiveRun<Store: ChangeSource> {
     report.problems = try await job?.finishMoves(from: storage) ?? []
     for nation in Nation.allCases { try await CallSweep(self, nation).run() }
     for nation in Nation.allCases { try await AgeSweep(self, nation).run() }
+    for (nation, compacted) in limit.compacted {
+      try await cluster.scan(Keys.jobSteps, of: nation) { steps in
+        try await job?.apply(
+          steps.filter { $0.modRevision <= compacted }.map { [.set(RowAddress(nation, $0.key), nil)] })
+      }
+    }
     if report.problems.isEmpty { try await noteRun() }
     return report
   }

@@ -62,12 +62,19 @@ struct CallMove {
   /// What follows the stub. A part's history goes after the part, which may turn out to have changed.
   var removal: [[RowEdit]] {
     let leaving: Set<ResourceAddress> = Set(addresses)
+    let own: [ResourceID?] = [nil, R4.Encounter(json: call.json)?.patient] + rows.patients.map(\.id)
     var groups: [[RowEdit]] = []
     for nation in nations {
-      groups += parts.filter { $0.address.nation == nation }.map(edits.removal)
+      groups += parts.filter { $0.address.nation == nation }.map {
+        edits.removal(of: $0) + $0.address.reservingID(true)
+      }
       groups += ([call] + parts).filter { $0.address.nation == nation }.flatMap(edits.historyRemoval).map { [$0] }
       groups += requests.filter { $0.nation == nation }.map {
-        [.request(RequestEdit(kind: .archive, request: $0, resources: leaving))]
+        [
+          .request(
+            RequestEdit(kind: .archive, request: $0, resources: leaving, isInOtherLog: !own.contains($0.record.patient))
+          )
+        ]
       }
     }
     for part in parts {
@@ -106,7 +113,9 @@ struct CallMove {
       groups += requests.filter { $0.nation == nation }.map {
         [.request(RequestEdit(kind: .recall(writer: firstWriter(of: $0)), request: $0, resources: names))]
       }
-      groups += own.filter { current[$0.address.head] == nil }.map { edits.restoration(of: $0, over: RowSet()) }
+      groups += own.filter { current[$0.address.head] == nil }.map {
+        edits.restoration(of: $0, over: RowSet()) + $0.address.reservingID(false)
+      }
     }
     groups.append((stub.map { unstubbing($0, in: current) } ?? []) + [.set(marker, nil)])
     return (groups, addresses.filter { !names.contains($0) && current[$0.body] != rows[$0.body] })

@@ -95,7 +95,7 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     var rows: RowSet = current.only(leaving.flatMap { [$0.address.head, $0.address.body] })
     try await cluster.addHistory(of: leaving, to: &rows)
     // The call that continues this one has its address.
-    let places: [ResourceAddress] = listed.count == names.count ? rows.places : []
+    let places: [ResourceAddress] = listed.count == names.count ? rows.places() : []
     let held: RowSet = try await cluster.read(resources: places + cluster.slots(heldBy: leaving))
     guard held.resources.count * 2 == held.rows.count else { throw KeptReason.corrupt }
     rows.add(held)
@@ -129,18 +129,21 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     }
   }
 
-  /// Adds a copy of the patient, and the old log entries that wrote nothing: the call's, and those about no call.
+  /// Adds copies of the person's records that the call has named, with their old log entries that wrote nothing: the
+  /// call's, and those about no call.
   private func addPatient(of call: Resource, to rows: inout RowSet) async throws {
-    let subjects: [ResourceID?] = (call.oldBodies + [call.address.body]).map {
-      rows.json($0)?["subject"]?.referenced(R4.Patient.type)
-    }
-    for case let id? in Set(subjects) {
-      guard let patient = try await locate(id, near: call.address.nation) else { continue }
-      let isPresent: Bool = id == subjects.last
-      if isPresent { rows.add(try await cluster.read([patient.body])) }
+    guard let encounter = R4.Encounter(json: call.json) else { throw KeptReason.corrupt }
+    let home: Nation = call.address.nation
+    let versions: [JSONValue] = call.oldBodies.compactMap(rows.json) + [call.json]
+    for case (let id?, let naming) in Dictionary(grouping: versions, by: { R4.Encounter(json: $0)?.patient }) {
+      guard
+        try await cluster.store.namesPatient(of: encounter, in: home, naming[0], in: home, timeout: cluster.timeout),
+        let patient = try await locate(id, near: home)
+      else { continue }
+      rows.add(try await cluster.read([patient.body]))
       let log: RowSet = try await accessLog(of: patient)
       for entry in log.requests
-      where entry.record.encounter == call.address.id || isPresent && entry.record.encounter == nil {
+      where entry.record.encounter == call.address.id || entry.record.encounter == nil {
         if takenReads.withLock({ $0.insert(entry.row).inserted }) { rows.add(log.only([entry.row])) }
       }
     }

@@ -6,11 +6,10 @@ import QuartetWire
 
 /// Archives the calls of one nation.
 ///
-/// It reads encounters in the order of their last change, from the oldest that the run before had to keep. So it does
-/// not pass over years of stubs each night.
+/// It reads encounters in the order of their last change, from where the run before has stopped, and then those that
+/// earlier runs had to keep. So it does not pass over years of stubs each night.
 final class CallSweep<Store: ChangeSource> {
   private typealias Call = CallSurvey<Store>.Call
-  private typealias Candidate = (address: ResourceAddress, revision: Revision)
 
   private static var pageSize: Int { 100 }
 
@@ -19,7 +18,6 @@ final class CallSweep<Store: ChangeSource> {
   private var survey: CallSurvey<Store>
   private var collected: [Call] = []
   private var collectedBytes: Int = 0
-  private var oldestKept: Revision = Revision(.max)
 
   init(_ owner: ArchiveRun<Store>, _ nation: Nation) {
     self.owner = owner
@@ -30,69 +28,83 @@ final class CallSweep<Store: ChangeSource> {
   private var cluster: Cluster<Store> { owner.cluster }
 
   func run() async throws {
+    let start: Origin = try await cluster.firstChange(in: nation, after: .zero).origin
     // A restored cluster has another id, and may use the same revisions again.
-    let history: String = try await cluster.firstChange(in: nation, after: .zero).origin.cluster.hex + " "
+    let history: String = start.cluster.hex + " "
     let cursor: String = try await cluster.text(JobRows.cursor(of: nation)) ?? ""
+    let next: Revision = try await sweepChanges(after: Revision(UInt64(cursor.trimmingPrefix(history)) ?? 0))
+    try await cluster.scan(JobRows.kept, of: nation, pageSize: Self.pageSize) { rows in
+      let calls: [ResourceAddress] = rows.filter { $0.modRevision <= start.revision }.compactMap {
+        ResourceAddress(endOf: $0.key, in: nation)
+      }
+      let current: RowSet = try await cluster.read(resources: calls)
+      try await owner.job?.apply(calls.filter { !current.hasEnded($0) }.map { [.set(JobRows.kept($0), nil)] })
+      try await collect(calls.filter(current.hasEnded))
+    }
+    try await moveCollected()
+    try await owner.job?.set(JobRows.cursor(of: nation), to: "\(history)\(next.rawValue)")
+  }
+
+  /// Returns the revision after which the next run begins. A call that changes again comes up at its later revision.
+  private func sweepChanges(after start: Revision) async throws -> Revision {
     var query: ChangeQuery = ChangeQuery(
-      range: KeyRange(prefix: Key("v/\(R4.Encounter.type)/")),
-      after: Revision(UInt64(cursor.trimmingPrefix(history)) ?? 0),
+      range: KeyRange(prefix: Key("v/\(R4.Encounter.type)/")), after: start,
       through: owner.limit.compacted[nation] ?? .zero)
     query.keysOnly = true
     query.takesCompacted = true
+    query.limit = Self.pageSize
+    var next: Revision = query.through
     while query.after < query.through {
-      query.limit = min(Self.pageSize, owner.options.callsPerFile - collected.count)
       let page: ChangePage = try await cluster.store.store(of: nation).changes(query, options: cluster.options).page
       query.after = page.through
       query.skip = page.skip
-      try await collect(candidates(among: page.rows))
-      let isFull: Bool = collected.count >= owner.options.callsPerFile || collectedBytes >= ArchiveRun<Store>.fileBytes
-      guard isFull || query.after >= query.through else { continue }
-      try await moveCollected()
-      try await owner.job?.set(
-        JobRows.cursor(of: nation), to: "\(history)\(min(query.after.rawValue, oldestKept.rawValue - 1))")
+      let listed: [(call: ResourceAddress, revision: Revision)] = page.rows.compactMap { row in
+        ResourceAddress(endOf: row.key, in: nation).map { ($0, row.revision) }
+      }
+      let current: RowSet = try await cluster.read(
+        listed.flatMap { [$0.call.head, $0.call.body, JobRows.kept($0.call)] })
+      var old: [ResourceAddress] = []
+      for (call, revision) in listed where current.rows[call.head]?.revision == revision && current.hasEnded(call) {
+        if let changed = current.resource(call)?.changed, changed > owner.limit.cutoff {
+          next = min(next, Revision(revision.rawValue - 1))
+        } else if current[JobRows.kept(call)] == nil {
+          old.append(call)
+        }
+      }
+      owner.report.examined += listed.count
+      try await collect(old)
     }
+    return next
   }
 
-  /// A call that has not ended, or has changed again, comes up at its later revision.
-  private func candidates(among heads: [StateRow]) async throws -> [Candidate] {
-    let listed: [Candidate] = heads.compactMap { row in
-      ResourceAddress(endOf: row.key, in: nation).map { ($0, row.revision) }
-    }
-    let current: RowSet = try await cluster.read(resources: listed.map(\.address))
-    owner.report.examined += listed.count
-    return listed.filter { address, revision in
-      guard current.rows[address.head]?.revision == revision else { return false }
-      // The survey reports it as corrupt.
-      guard let call = current.resource(address) else { return true }
-      guard R4.Encounter(json: call.json)?.status?.isTerminal == true, call.archiveFile == nil else { return false }
-      if call.changed > owner.limit.cutoff { oldestKept = min(oldestKept, revision) }
-      return call.changed <= owner.limit.cutoff
-    }
-  }
-
-  private func collect(_ candidates: [Candidate]) async throws {
+  private func collect(_ calls: [ResourceAddress]) async throws {
     let isPlan: Bool = owner.options.isPlan
-    try await owner.pace.run(candidates) { [survey, cluster] candidate -> Result<Call, KeptReason> in
+    let room: Int = owner.options.callsPerFile - collected.count
+    try await owner.pace.run(Array(calls.prefix(room))) { [survey, cluster] address -> Result<Call, KeptReason> in
       do {
-        var call: Call = try await survey.collect(candidate.address)
+        var call: Call = try await survey.collect(address)
         if !isPlan { try await cluster.addWriters(to: &call.rows) }
         return .success(call)
       } catch let reason as KeptReason {
         return .failure(reason)
       }
-    } take: { candidate, result in
+    } take: { address, result in
       switch result {
       case .success(let call):
         collected.append(call)
         collectedBytes += call.rows.byteCount
-      case .failure(let reason): keep(candidate, reason)
+      case .failure(let reason): try await keep(address, reason)
       }
     }
+    if collected.count == owner.options.callsPerFile || collectedBytes >= ArchiveRun<Store>.fileBytes {
+      try await moveCollected()
+    }
+    if calls.count > room { try await collect(Array(calls.dropFirst(room))) }
   }
 
-  private func keep(_ call: Candidate, _ reason: KeptReason) {
-    oldestKept = min(oldestKept, call.revision)
-    owner.report.keep(call.address, reason)
+  private func keep(_ call: ResourceAddress, _ reason: KeptReason) async throws {
+    try await owner.job?.set(JobRows.kept(call), to: "")
+    owner.report.keep(call, reason)
   }
 
   private func moveCollected() async throws {
@@ -100,14 +112,20 @@ final class CallSweep<Store: ChangeSource> {
     collectedBytes = 0
     survey = CallSurvey(cluster, owner.limit)
     guard let job = owner.job, !calls.isEmpty else { return owner.report.calls += calls.count }
-    let contents: ArchiveContents = ArchiveContents(
-      calls: Dictionary(uniqueKeysWithValues: calls.map { ($0.address, $0.rows) }))
-    let file: String = try await owner.write(contents, job)
+    let file: String = try await owner.write(
+      ArchiveContents(calls: calls.reduce(into: [:]) { $0[$1.address] = $1.rows }), job)
     try await owner.pace.run(calls) { call in
       try await job.archive(call, in: file)
     } take: { call, hasLeft in
-      guard !hasLeft else { return owner.report.calls += 1 }
-      keep((call.address, call.rows.rows[call.address.head]?.revision ?? Revision(1)), .recentChange)
+      if hasLeft { owner.report.calls += 1 } else { try await keep(call.address, .recentChange) }
     }
+  }
+}
+
+extension RowSet {
+  /// Whether the call has ended and is not archived. A corrupt one counts, so that the survey reports it.
+  fileprivate func hasEnded(_ address: ResourceAddress) -> Bool {
+    guard let call = resource(address) else { return self[address.head] != nil }
+    return R4.Encounter(json: call.json)?.status?.isTerminal == true && call.archiveFile == nil
   }
 }

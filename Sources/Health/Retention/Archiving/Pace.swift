@@ -15,15 +15,16 @@ struct Pace {
 
   /// Passes each result to `take`, in any order.
   mutating func run<Item: Sendable, Result: Sendable>(
-    _ items: [Item], _ work: @escaping @Sendable (Item) async throws -> Result, take: (Item, Result) -> Void
+    _ items: [Item], _ work: @escaping @Sendable (Item) async throws -> Result,
+    take: (Item, Result) async throws -> Void
   ) async throws {
     try await withThrowingTaskGroup(of: Finished<Item, Result>.self) { group in
       for (count, item) in items.enumerated() {
-        if count >= Self.concurrencyMax, let done = try await group.next() { take(done.item, done.result) }
+        if count >= Self.concurrencyMax, let done = try await group.next() { try await take(done.item, done.result) }
         try await wait()
         group.addTask { Finished(item: item, result: try await work(item)) }
       }
-      for try await done in group { take(done.item, done.result) }
+      for try await done in group { try await take(done.item, done.result) }
     }
   }
 }

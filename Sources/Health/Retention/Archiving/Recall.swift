@@ -45,7 +45,7 @@ extension Cluster {
         for call in group.map(\.address) {
           do {
             report.differing += try await job.recall(contents.get().move(of: call, in: name, secrets: secrets))
-            report.calls.append(call)
+            if !report.differing.contains(call) { report.calls.append(call) }
           } catch let error as ArchiveError {
             report.problems.append("\(call) was not recalled: \(error)")
           }

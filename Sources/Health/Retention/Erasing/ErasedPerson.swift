@@ -20,7 +20,8 @@ struct ErasedPerson {
   func edit(of request: StoredRequest, patients: [ResourceID: ResourceID]) -> RequestEdit {
     let patient: ResourceID? =
       isSubject(of: request) ? request.record.encounter.flatMap { patients[$0] } : request.record.patient
-    return RequestEdit(kind: .erase(patient: patient), request: request, resources: resources)
+    return RequestEdit(
+      kind: .erase(patient: patient), request: request, resources: resources, isInOtherLog: patient != nil)
   }
 
   /// Returns a file's contents without these calls, and without the person in the records of the others.

@@ -61,15 +61,17 @@ private struct Erasure<Store: ChangeSource> {
         try await cluster.nations(meaning: record).map { ResourceAddress(record.type, record.id, in: $0) })
     }
     let (files, archived): ([[ArchiveFile]], RowSet) = try await findFiles()
-    // A call that was continued has left its places in the cluster. Slots are judged by who holds them now.
-    person.resources.formUnion(archived.addresses.filter { $0.type != R4.Slot.type } + archived.places)
+    // A call that was continued has left its places in the cluster.
+    let places: [ResourceAddress] = archived.places(exceptOf: plan.sharedCalls)
+    // Slots are judged by who holds them now.
+    person.resources.formUnion(archived.addresses.filter { $0.type != R4.Slot.type } + places)
     let claims: [RowEdit] = try await findClaims()
 
     // The searches take long, so this looks again before anything is destroyed.
     try await replan()
-    try await cluster.add(archived.places, to: &plan.rows)
-    try await job.apply((claims + prescriptionEdits(archived) + prescriptionEdits(plan.rows)).map { [$0] })
-    let linked: Set<String> = [R4.Location.type, R4.Slot.type]
+    try await cluster.add(places, to: &plan.rows)
+    try await job.apply((claims + remainsEdits(archived) + prescriptionEdits(plan.rows)).map { [$0] })
+    let linked: Set<String> = [R4.Location.type, R4.Slot.type, "Binary"]
     let last: Set<String> = [R4.Encounter.type, R4.Patient.type]
     try await job.apply(removals { linked.contains($0.type) } + removals { !linked.union(last).contains($0.type) })
     for copies in files { try await rewrite(copies) }
@@ -158,6 +160,13 @@ private struct Erasure<Store: ChangeSource> {
     return edits
   }
 
+  /// Without the stubs, only tombstones refuse the repeats of archived requests.
+  private func remainsEdits(_ archived: RowSet) -> [RowEdit] {
+    let writes: [StoredRequest] = archived.requests.filter { $0.record.operation != Access.operation }
+    return writes.map { .replaceIfUnchanged($0.row, old: nil, new: $0.tombstone) } + prescriptionEdits(archived)
+      + archived.addresses.flatMap { $0.reservingID(false) }
+  }
+
   /// The numbers stay used, but lead nowhere.
   private func prescriptionEdits(_ rows: RowSet) -> [RowEdit] {
     rows.resources.flatMap { item -> [RowEdit] in
@@ -173,7 +182,10 @@ private struct Erasure<Store: ChangeSource> {
     let edits: ResourceEdits = ResourceEdits(rows: rows, secrets: cluster.secrets)
     return rows.resources.filter { isChosen($0.address) }.map { resource in
       let records: [RowEdit] = rows.requestRows(of: resource).compactMap(rows.request).map {
-        .request(RequestEdit(kind: .erase(patient: $0.record.patient), request: $0, resources: [resource.address]))
+        .request(
+          RequestEdit(
+            kind: .erase(patient: $0.record.patient), request: $0, resources: [resource.address],
+            isInOtherLog: $0.record.patient != nil && !person.isSubject(of: $0)))
       }
       return records + edits.historyRemoval(of: resource) + [.set(cluster.tombstone(of: resource.address), [])]
         + edits.removal(of: resource)

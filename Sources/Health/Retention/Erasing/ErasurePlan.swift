@@ -6,8 +6,10 @@ package struct ErasurePlan: Sendable {
   package let patient: ResourceAddress
   /// Records and resources that may be the person's too. They are not erased.
   package var similar: [String] = []
-  /// Imported places that the person's calls name. Others may use them, so they are not erased.
-  package var sharedPlaces: [ResourceAddress] = []
+  /// Places and resources that other patients use or may use. They are not erased.
+  package var shared: [ResourceAddress] = []
+  /// The person's calls that go on as somebody else's, at the same place.
+  var sharedCalls: Set<ResourceID> = []
   package var openWork: [(resource: ResourceAddress, work: OpenWork)] = []
   package var holds: [LegalHold] = []
   /// How far back the longest history reaches, in seconds. It is nil if a nation was never compacted.
@@ -31,6 +33,18 @@ package struct ErasurePlan: Sendable {
     return EncounterError(
       .conflict, "work for the patient is open: finish or cancel it first",
       about: openWork.map { "\($0.resource): \($0.work.rawValue)" })
+  }
+}
+
+extension EncounterError.Code {
+  package static let legalHold: Self = Self("legal-hold")
+}
+
+extension Resource {
+  /// A resource without a subject, such as a group, is in the record of the first patient whom it mentions.
+  fileprivate func isShared(beyond records: [ResourceID]) -> Bool {
+    address.type != R4.Patient.type && PatientReference.members.allSatisfy { json[$0] == nil }
+      && Set(mentions(R4.Patient.type)).count > 1 && mentions(R4.Patient.type).contains { !records.contains($0.id) }
   }
 }
 
@@ -85,15 +99,40 @@ extension Cluster {
     let found: [ResourceAddress] = record.resources.map(\.address)
     // An erased patient's imported id may by now mean another nation's patient.
     guard found.contains(plan.patient) || plan.patient.id.isMadeHere else { return }
-    try await add(found.filter { $0.type != R4.Location.type }, to: &plan.rows)
-    try await add(ownPlaces(in: plan.rows) + slots(heldBy: plan.rows.resources), to: &plan.rows)
-    plan.similar = record.doubtful
-    plan.sharedPlaces = found.filter { plan.rows[$0.head] == nil }
+    let records: [ResourceID] = found.filter { $0.type == R4.Patient.type }.map(\.id)
+    let joint: [ResourceAddress] = try await read(resources: found).resources.filter { $0.isShared(beyond: records) }
+      .map(\.address)
+    try await add(found.filter { $0.type != R4.Location.type && !joint.contains($0) }, to: &plan.rows)
+    let own: [Resource] = plan.rows.resources
+    plan.sharedCalls = try await callsContinuedForOthers(in: plan.rows)
+    // The request that made a patient's record may have made a call that is now somebody else's, with its place.
+    let requests: RowSet = plan.rows.only(
+      own.filter { $0.address.type != R4.Patient.type }.flatMap(plan.rows.requestRows))
+    let attachments: [Resource] = try await read(resources: own.flatMap { $0.mentions("Binary") }).resources
+    let unowned: [ResourceAddress] = attachments.filter { PatientReference(in: $0.json) == nil }.map(\.address)
+    try await add(requests.places(exceptOf: plan.sharedCalls) + slots(heldBy: own) + unowned, to: &plan.rows)
+
+    let places: RowSet = try await read(own.flatMap { $0.mentions(R4.Location.type) }.map(\.head))
+    plan.shared = joint + places.addresses.filter { plan.rows[$0.head] == nil }
+    let duplicates: [String] =
+      plan.calls.flatMap(\.duplicatePatients).map { "\(R4.Patient.type)/\($0)" }
+      + plan.calls.compactMap(\.duplicateOf).map { "\(R4.Encounter.type)/\($0)" }
+    plan.similar = Set(record.doubtful + duplicates).subtracting(found.map(\.description)).sorted()
   }
 
-  /// The request that made a patient's record may have made a call that is now somebody else's, with its place.
-  private func ownPlaces(in rows: RowSet) -> [ResourceAddress] {
-    rows.only(rows.resources.filter { $0.address.type != R4.Patient.type }.flatMap(rows.requestRows)).places
+  private func callsContinuedForOthers(in rows: RowSet) async throws -> Set<ResourceID> {
+    var calls: Set<ResourceID> = []
+    for call in rows.addresses where call.type == R4.Encounter.type {
+      guard try await parts(of: call).contains(where: { $0.type == call.type && rows[$0.head] == nil }) else {
+        continue
+      }
+      var next: ResourceID? = call.id
+      while let id = next, calls.insert(id).inserted {
+        next =
+          rows.json(ResourceAddress(call.type, id, in: call.nation).body).flatMap { R4.Encounter(json: $0) }?.partOf
+      }
+    }
+    return calls
   }
 
   func add(_ addresses: [ResourceAddress], to rows: inout RowSet) async throws {

@@ -124,7 +124,11 @@ package struct ArchiveStorage: Sendable {
   func requireDeletion(beside file: ArchiveFile) throws {
     let probe: String = "\(parentDirectory(of: file.path))/.erase-\(Identifier.random().hex)"
     do throws(StorageError) {
-      try files.open(probe, .create).close()
+      // On object storage, deleting an empty file seems to succeed whatever the credentials.
+      let handle: any File = try files.open(probe, .create)
+      defer { handle.close() }
+      try handle.write([0], at: 0)
+      try handle.closeAndCheck()
       try files.delete(probe)
     } catch {
       throw ArchiveError(

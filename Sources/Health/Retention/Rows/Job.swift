@@ -3,10 +3,15 @@ import QuartetClient
 import QuartetEncounters
 import QuartetModel
 
-/// The jobs' own rows. They hold no patient data, and are not encrypted, so a key rotation leaves them alone.
+/// The jobs' own rows. They hold only ids, and are not encrypted, so a key rotation leaves them alone.
 enum JobRows {
   static func fence(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/job")) }
   static func cursor(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/cursor")) }
+  /// The calls before the cursor that could not leave yet.
+  static let kept: KeyRange = KeyRange(prefix: Key("quartet-retention/kept/"))
+  static func kept(_ call: ResourceAddress) -> RowAddress {
+    RowAddress(call.nation, Key(kept.start.bytes + call.description.utf8))
+  }
   static let lastFile: RowAddress = RowAddress(.england, Key("quartet-retention/last-file"))
   static let lastRun: RowAddress = RowAddress(.england, Keys.lastArchiveRun)
 }
@@ -75,6 +80,11 @@ struct Job<Store: ChangeSource>: Sendable {
         }
       }
       guard !transaction.success.isEmpty else { return }
+      let hasNewRecord: Bool = after.rows.keys.contains { Keys.requests.contains($0.key) && before[$0] == nil }
+      if !hasNewRecord, batch.rows.contains(where: { RowCipher.covers($0.key) }) {
+        let step: Key = Key(Keys.jobSteps.start.bytes + Identifier.random().hex.utf8)
+        transaction.success.append(.put(key: step, value: Value([]), wantsPrevious: false))
+      }
       let options: WriteOptions = WriteOptions(keepFor: .zero, timeout: cluster.timeout)
       if try await cluster.store.store(of: nation).transaction(transaction, options: options).value.succeeded { return }
       try await requireFence()

@@ -20,6 +20,8 @@ struct RequestEdit: Sendable {
   let request: StoredRequest
   /// The resources that leave or come back.
   let resources: Set<ResourceAddress>
+  /// Whether the record stays even without writes, because it shows who saw another person.
+  var isInOtherLog: Bool = false
 
   var rows: [RowAddress] {
     var rows: [RowAddress?] = [request.row, request.auditRow]
@@ -52,7 +54,7 @@ struct RequestEdit: Sendable {
   private func archive(_ current: StoredRequest, _ set: inout RowSet) {
     var record: RequestRecord = current.record
     record.writes.removeAll(where: isMoved)
-    guard record.writes.isEmpty else { return set[request.row] = record.bytes }
+    guard record.writes.isEmpty, !isInOtherLog else { return set[request.row] = record.bytes }
     let isRepeatable: Bool = current.record.writes.contains {
       $0.version == 1 && Self.independentTypes.contains($0.type)
     }
@@ -76,7 +78,7 @@ struct RequestEdit: Sendable {
   private func erase(_ current: StoredRequest, leaving patient: ResourceID?, _ set: inout RowSet) {
     var changed: StoredRequest = current
     changed.record.writes.removeAll(where: isMoved)
-    guard !changed.record.writes.isEmpty || current.record.writes.isEmpty && patient != nil else {
+    guard !changed.record.writes.isEmpty || isInOtherLog else {
       return remove(from: &set, leavingTombstone: current.record.operation != Access.operation)
     }
     changed.record.result = withoutErasedIDs(changed.record.result)
@@ -97,10 +99,7 @@ struct RequestEdit: Sendable {
 
   private func remove(from set: inout RowSet, leavingTombstone: Bool) {
     for row in rows { set[row] = nil }
-    guard leavingTombstone else { return }
-    let nobody: Agent = Agent(user: "", role: "", organisation: "", software: "")
-    set[request.row] =
-      RequestRecord(RetentionOperation.tombstone, id: request.record.request, by: nobody, at: request.time).bytes
+    if leavingTombstone { set[request.row] = request.tombstone }
   }
 }
 
@@ -114,5 +113,10 @@ extension RequestRecord {
 }
 
 extension StoredRequest {
+  var tombstone: [UInt8] {
+    let nobody: Agent = Agent(user: "", role: "", organisation: "", software: "")
+    return RequestRecord(RetentionOperation.tombstone, id: record.request, by: nobody, at: time).bytes
+  }
+
   var creation: [RowEdit] { [.set(row, record.bytes)] + (auditRow.map { [.set($0, [])] } ?? []) }
 }

@@ -64,6 +64,13 @@ struct ResourceEdits {
   }
 }
 
+extension ResourceAddress {
+  /// What stays may refer to this id, and other files may use it for other patients. A generated id is never used twice.
+  func reservingID(_ isReserved: Bool) -> [RowEdit] {
+    id.isMadeHere ? [] : [.set(RowAddress(nation, Keys.archivedID(type, id)), isReserved ? [] : nil)]
+  }
+}
+
 extension Nation {
   /// Owns the number of a prescription that has left, so that it is never used again.
   var archiveOwner: String { "\(self)/archive" }

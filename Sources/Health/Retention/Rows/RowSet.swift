@@ -49,6 +49,16 @@ struct Resource: Sendable {
     return keys[address.type].map { [RowAddress(address.nation, $0(address.id))] } ?? []
   }
 
+  /// Returns the resources of one type that its references and attachments name.
+  func mentions(_ type: String) -> [ResourceAddress] {
+    func links(in value: JSONValue) -> [String] {
+      [value["reference"], value["url"]].compactMap { $0?.string }
+        + (value.array ?? value.members?.map(\.value) ?? []).flatMap(links)
+    }
+    return links(in: json).compactMap { JSONValue.object([JSONMember("reference", .string($0))]).referenced(type) }
+      .map { ResourceAddress(type, $0, in: $0.home ?? address.nation) }
+  }
+
   private func history(_ key: (String, ResourceID, UInt64) -> Key) -> [RowAddress] {
     (1..<head.version).map { RowAddress(address.nation, key(address.type, address.id, $0)) }
   }
@@ -132,10 +142,9 @@ struct RowSet: Equatable, Sendable {
   }
 
   /// The places that operations made for these calls. An imported place may be shared, like a care home.
-  var places: [ResourceAddress] {
-    requests.filter { $0.record.operation != StoreResources.name }.flatMap(\.written).filter {
-      $0.type == R4.Location.type
-    }
+  func places(exceptOf calls: Set<ResourceID> = []) -> [ResourceAddress] {
+    requests.filter { $0.record.operation != StoreResources.name && $0.record.encounter.map(calls.contains) != true }
+      .flatMap(\.written).filter { $0.type == R4.Location.type }
   }
 
   private func addresses(under prefix: String) -> [ResourceAddress] {

@@ -133,7 +133,11 @@ extension Writer {
 
   /// A record that this very request has made is the right one, whatever has been corrected in it since.
   func hasMade(_ record: VersionedID) async throws -> Bool {
-    try await store.history(record.type, record.id, timeout: call.timeout).last?.request == request.id
+    do {
+      return try await store.history(record.type, record.id, timeout: call.timeout).last?.request == request.id
+    } catch {
+      throw error.code == .notFound ? EncounterError.archivedRequest : error
+    }
   }
 
   // MARK: Saving

@@ -42,7 +42,7 @@ struct ArchiveTests {
     #expect(try await archive.run().calls == 0)
     #expect(try await archive.run().examined == 0)
 
-    archive.secrets = try .numbered(nil, 1)
+    archive.secrets = try .numbered(1, clear: true)
     _ = try await ward.desk(archive.secrets).encrypt(timeout: TestArchive.patience) { _ in }
     #expect(try await archive.cluster.recall(patient: patient, from: archive.storage()).calls.map(\.id) == [call])
     #expect(try await archive.snapshot().symmetricDifference(before) == [])
@@ -78,6 +78,9 @@ struct ArchiveTests {
     let report = try await archive.run()
     #expect(report.calls == 1)
     #expect(Set(report.kept.keys) == [.work(.item), .work(.booking), .work(.message), .otherPatient, .recentChange])
+    try await archive.run()
+    let again = try await archive.run()
+    #expect(again.examined == 0 && again.kept.mapValues(\.count) == report.kept.mapValues(\.count))
     try await ward.deliverMessages()
     try await ward.run(FinishLink(of: linked))
     archive.days = 101

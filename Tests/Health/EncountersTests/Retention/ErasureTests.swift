@@ -38,7 +38,8 @@ struct ErasureTests {
     #expect(
       try await archive.traces(of: "Quillfeather", "9434765919", "bandstand", merged.text, archivedCall.text) == [])
     #expect(try await archive.traces(of: patient.text) == ["rq/\(report.request.hex)"])
-    #expect(try await archive.faults(withNotes: true) == [])
+    let faults = try await archive.faults(withNotes: true)
+    #expect(faults == [])
     #expect(try await archive.cluster.verify(archive.storage()).problems == [])
   }
 

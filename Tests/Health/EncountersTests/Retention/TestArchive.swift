@@ -74,7 +74,7 @@ struct TestArchive {
 
   /// The rows that a recall must restore, as text.
   func snapshot() async throws -> Set<String> {
-    let passing = ["quartet-retention/", "quartet/indexed/", "quartet/writers/", "rc/", "ix/rc"]
+    let passing = ["quartet-retention/", "meta/", "quartet/indexed", "quartet/writers/", "rc/", "ix/rc"]
     var lines: Set<String> = []
     for nation in Nation.allCases {
       try await cluster.scan(.all, of: nation) { rows in
@@ -103,8 +103,10 @@ struct TestArchive {
       .map { String(decoding: $0.0.bytes, as: UTF8.self) }
   }
 
+  /// The notes of rule 9 only say that the ward's clock is behind the jobs'.
   func faults(withNotes: Bool = false) async throws -> [String] {
-    try await ward.desk(secrets).check(timeout: Self.patience).faults.filter { withNotes || !$0.isNote }.map { "\($0)" }
+    let found = try await ward.desk(secrets).check(timeout: Self.patience).faults
+    return found.filter { !$0.isNote || withNotes && $0.rule != 9 }.map { "\($0)" }
   }
 
   /// Returns whether the job came to its end before it had made so many transactions.
