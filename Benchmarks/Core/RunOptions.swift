@@ -235,9 +235,10 @@ public struct RunOptions: Hashable, Sendable {
           + "no --target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
     }
     guard !usesTLS else { throw UsageError("'strain' uses TLS only where the strain needs it: no --tls") }
-    guard workload != "calls" || strain == .largeStore || strain == .upkeep else {
-      throw UsageError("of the strains only large-store and upkeep take --workload calls")
+    guard workload != "calls" || [.largeStore, .upkeep, .archive, .archiveGrowth].contains(strain) else {
+      throw UsageError("of the strains only large-store, upkeep, archive and archive-growth take --workload calls")
     }
+    guard strain != .archiveGrowth || rounds >= 4 else { throw UsageError("archive-growth needs --rounds 4 or more") }
     return strain
   }
 

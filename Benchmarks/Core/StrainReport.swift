@@ -24,6 +24,10 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case stolenKey = "stolen-key"
   /// Every call that is opened over FHIR leaves a record of who has looked.
   case recordedReads = "recorded-reads"
+  /// Four desks work on calls while `--keys` old calls are archived.
+  case archive
+  /// The same patients make `--keys` calls in each of `--rounds` rounds, and these are archived. It has no windows.
+  case archiveGrowth = "archive-growth"
 
   /// At worst, of strained over quiet windows; nil: nothing is promised.
   var throughputMin: Double? {
@@ -31,16 +35,16 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stalledClients, .watchers, .recordedReads: 0.9
     case .overload: 0.8
     case .largeStore: 0.8
-    case .compaction, .backup, .oldQueue, .stolenKey, .upkeep: nil
+    case .compaction, .backup, .oldQueue, .stolenKey, .upkeep, .archive, .archiveGrowth: nil
     }
   }
 
   var p99Max: Double? {
     switch self {
-    case .missingNode, .stolenKey: 2
+    case .missingNode, .stolenKey, .archive: 2
     case .compaction: 3
     case .backup: 1.5
-    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep: nil
+    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep, .archiveGrowth: nil
     }
   }
 
@@ -58,6 +62,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .backup: "with backups"
     case .stolenKey: "beside a stolen key"
     case .recordedReads: "each read recorded"
+    case .archive, .archiveGrowth: "while archiving"
     }
   }
 }
@@ -121,7 +126,7 @@ public struct StrainReport: Sendable {
       }
   }
 
-  public var holds: Bool { ratios != nil && goals.allSatisfy(\.holds) }
+  public var holds: Bool { (ratios != nil || strain == .archiveGrowth) && goals.allSatisfy(\.holds) }
 
   /// Why operations failed in the strained windows, and how often.
   public var failures: [(reason: String, count: Int)] {
@@ -169,7 +174,8 @@ public struct StrainReport: Sendable {
     row(strain.text, strained)
     let verdicts = goals.map { "\($0.holds ? "holds" : "FAILS"): \($0.text) \(fixed($0.limit, 2)): \(fixed($0.measured, 2))" }
     let others = figures.map { "\($0.name): \(fixed($0.value, 1))" }
-    return table.lines + [""] + verdicts + others
+    let windows: [String] = strain == .archiveGrowth ? [] : table.lines + [""]
+    return windows + verdicts + others
       + failures.map { "failed \(grouped(Double($0.count))) times: \($0.reason)" } + warnings.map { "warning: \($0)" }
   }
 }

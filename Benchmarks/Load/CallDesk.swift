@@ -57,19 +57,23 @@ struct CallDesk: Sendable {
   private let dispatcher: EncounterStore<CountedKeyspace>
   private let counter = WaitCounter()
   private let service: Service
+  private let clockBehind: Interval
   private let record: @Sendable (Step) -> Void
 
-  init(_ client: QuartetClient, of service: Service, record: @escaping @Sendable (Step) -> Void) {
+  init(_ client: QuartetClient, of service: Service, clockBehind: Interval = .zero, record: @escaping @Sendable (Step) -> Void) {
     handler = EncounterStore { [counter] in CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter) }
     dispatcher = EncounterStore { [counter] in CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter) }
     self.service = service
+    self.clockBehind = clockBehind
     self.record = record
   }
 
   private func perform<Work: EncounterOperation>(
     _ kind: OperationKind, _ work: Work, at store: EncounterStore<CountedKeyspace>
   ) async throws -> Work.Result {
-    guard let now = Instant(milliseconds: Clock.wall().milliseconds) else { throw Problem("the clock is not set") }
+    guard let now = Instant(milliseconds: Clock.wall().milliseconds - clockBehind.milliseconds) else {
+      throw Problem("the clock is not set")
+    }
     let (begun, before) = (Clock.now(), counter.waits)
     var failure: String?
     defer { record(Step(kind: kind, begun: begun, waits: counter.waits - before, failure: failure)) }
@@ -95,9 +99,14 @@ struct CallDesk: Sendable {
     }
   }
 
-  /// Works on a call until it waits in the queue.
-  func take() async throws -> (encounter: ResourceID, task: ResourceID) {
-    let opening = OpenEncounter(at: service, for: .new(Self.newPatient()), R4.Encounter(.emergency))
+  func registerPatient() async throws -> ResourceID {
+    try await perform(.open, RegisterPatient(at: .england, Self.newPatient()), at: handler).id
+  }
+
+  /// Works on a call until it waits in the queue. Without a patient, it registers one.
+  func take(of patient: ResourceID? = nil) async throws -> (encounter: ResourceID, task: ResourceID) {
+    let opening = OpenEncounter(
+      at: service, for: patient.map { .patient($0) } ?? .new(Self.newPatient()), R4.Encounter(.emergency))
     let encounter = try await perform(.open, opening, at: handler).encounter.id
     let answers = R4.QuestionnaireResponse([
       ("Is the person awake?", "yes"), ("Is the person breathing normally?", "no"),
@@ -110,8 +119,8 @@ struct CallDesk: Sendable {
   }
 
   /// A whole call has nine operations.
-  func workOnCall() async throws {
-    let (encounter, task) = try await take()
+  func workOnCall(of patient: ResourceID? = nil, sendsMessage: Bool = true) async throws {
+    let (encounter, task) = try await take(of: patient)
     guard let unit = Unit("A\(Self.calls.add(1, ordering: .relaxed).newValue)", of: service) else {
       throw Problem("a callsign is refused")
     }
@@ -121,7 +130,8 @@ struct CallDesk: Sendable {
       _ = try await perform(.dispatchStatus, UpdateUnitStatus(unit, on: task, status), at: dispatcher)
     }
     let outcome = Coding(system: Vocabulary.pathwaysDisposition, code: "Dx012")
-    _ = try await perform(
-      .close, CloseEncounter(encounter, outcome: outcome, message: .send(to: ["A83008"])), at: handler)
+    let closing: CloseEncounter = CloseEncounter(
+      encounter, outcome: outcome, message: sendsMessage ? .send(to: ["A83008"]) : .suppressed(reason: "no practice"))
+    _ = try await perform(.close, closing, at: handler)
   }
 }

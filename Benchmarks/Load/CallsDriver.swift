@@ -27,10 +27,15 @@ final class CallsDriver: QuartetLoad {
 
   var waits: [OperationKind: Double] { waitSums.withLock { $0.mapValues { Double($0.waits) / Double($0.operations) } } }
 
-  /// Seals the keyspaces, as an installation does. One call shows early that the cluster takes them.
-  func fill(since origin: Moment) async throws -> [HistoryEvent] {
+  /// Seals the keyspaces, as an installation does.
+  func seal() async throws {
     if encrypts { _ = try await EncounterStore(clients[0]).encrypt(timeout: .seconds(30)) }
     _ = try await EncounterStore(clients[0]).sealIndexKeys(timeout: .seconds(30))
+  }
+
+  /// One call shows early that the cluster takes them.
+  func fill(since origin: Moment) async throws -> [HistoryEvent] {
+    try await seal()
     try await CallDesk(clients[0], of: service) { _ in }.workOnCall()
     return []
   }

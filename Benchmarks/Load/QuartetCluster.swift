@@ -26,6 +26,7 @@ struct QuartetCluster {
   var tls: TLSFiles?
   /// `quartet dev`, when this run started it.
   private var dev: Int32?
+  private var devArguments: [String] = []
   let directory: String
   /// Of a cluster file whose owner keeps its data beside it.
   private let isOwn: Bool
@@ -33,17 +34,14 @@ struct QuartetCluster {
   static let keyspaces = ["england", "scotland", "wales", "northern-ireland"]
 
   /// Starts a cluster with nothing in it, its data under `root`.
-  static func start(nodes count: Int, usesTLS: Bool = false, writesBackups: Bool = false, under root: String)
-    async throws -> QuartetCluster {
+  static func start(
+    nodes count: Int, usesTLS: Bool = false, writesBackups: Bool = false, clockBehind: Interval = .zero, under root: String
+  ) async throws -> QuartetCluster {
     let directory = "\(root)/quartet-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
     try LocalFiles.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
-    let executable = try System.ownDirectory + "/quartet"
-    guard access(executable, X_OK) == 0 else {
-      throw Problem("\(executable) is missing: build it with 'swift build -c release --product quartet'")
-    }
-    try BuildCheck.warnUnlessOptimised(executable, log: "\(directory)/version.log")
-    var words = [executable, "dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls"] : [])
+    try BuildCheck.warnUnlessOptimised(program("quartet"), log: "\(directory)/version.log")
+    var words = ["dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls"] : [])
     if writesBackups { words += ["--backup", "\(directory)/backups"] }
     if count == 3 {
       let topology = "\(directory)/three.topology"
@@ -53,10 +51,33 @@ struct QuartetCluster {
       words += ["--nodes", "\(count)"]
     }
     words += ["--base-port", "\(try Ports.free(count * 10))"]
-    let (dev, _) = try Children.all.start(words, log: "\(directory)/dev.log")
+    return try await launch(words, nodes: count, clockBehind: clockBehind, in: directory)
+  }
+
+  static func program(_ name: String) throws -> String {
+    let path: String = try System.ownDirectory + "/" + name
+    guard access(path, X_OK) == 0 else {
+      throw Problem("\(path) is missing: build it with 'swift build -c release --product \(name)'")
+    }
+    return path
+  }
+
+  /// Stops all nodes, and starts them with another clock.
+  mutating func restartAll(clockBehind: Interval) async throws {
+    if let dev = dev.take() { try await onItsOwnThread { Children.all.stop(dev) } }
+    self = try await Self.launch(devArguments, nodes: nodes.count, clockBehind: clockBehind, in: directory)
+  }
+
+  private static func launch(
+    _ arguments: [String], nodes count: Int, clockBehind: Interval, in directory: String
+  ) async throws -> QuartetCluster {
+    let clock: String = "QUARTET_CLOCK_AHEAD=\(-clockBehind.milliseconds / 1_000)"
+    let command: [String] = try clockBehind == .zero ? [program("quartet")] : ["env", clock, program("quartet-drill")]
+    let (dev, _) = try Children.all.start(command + arguments, log: "\(directory)/dev.log")
     do {
       var cluster = try await reading("\(directory)/cluster.json", nodes: count, dev: dev, directory)
       cluster.dev = dev
+      cluster.devArguments = arguments
       return cluster
     } catch {
       Children.all.stop(dev)

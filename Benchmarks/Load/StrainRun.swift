@@ -19,6 +19,7 @@ struct StrainRun {
   private static let overloadClients = 20_000
 
   static func measure(_ strain: Strain, _ options: RunOptions) async throws -> StrainReport {
+    if [.archive, .archiveGrowth].contains(strain) { return try await ArchiveStrain.measure(strain, options) }
     let root = try Run.dataRoot(options)
     let cluster = try await QuartetCluster.start(
       nodes: options.nodes, usesTLS: strain == .stolenKey, writesBackups: [.backup, .upkeep].contains(strain),
@@ -56,7 +57,8 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep: preconditionFailure("this strain has windows of its own")
+      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth:
+        preconditionFailure("this strain has windows of its own")
       }
     }
     if strain == .watchers { try await measureDelays() }

@@ -80,7 +80,7 @@ struct Upkeep {
 }
 
 extension QuartetCluster {
-  fileprivate func command(_ words: String...) throws {
+  func command(_ words: String...) throws {
     let line = [try System.ownDirectory + "/quartet"] + words + ["--cluster", "\(directory)/cluster.json"]
     _ = try Children.all.output(line, log: "\(directory)/command.log")
   }
