@@ -24,7 +24,7 @@ public final class SQLiteLogStore: LogStore {
   public struct Options: Hashable, Sendable {
     /// WAL pages that make a checkpoint worth it. A WAL that is used again and not grown halves the time of an fsync.
     public var checkpointPages: Int
-    /// Bytes that the WAL's file keeps when it starts anew.
+    /// Bytes that the WAL's file keeps at most when it starts anew.
     public var walBytesKept: Int64
     /// Rows of a cut log that one transaction removes, at least.
     public var sweepRows: Int
@@ -44,6 +44,8 @@ public final class SQLiteLogStore: LogStore {
   private static let pagesShrunk = 256
   /// A row takes no further entry beyond this size, because a reader of one entry checks all of its row.
   private static let rowBytesMax = 32 << 10
+  /// A frame that so many checkpoints have not reached is cut off the WAL.
+  private static let walLengthsKept: Int = 8
 
   let path: String
   let vfs: VFS
@@ -72,6 +74,8 @@ public final class SQLiteLogStore: LogStore {
   private var checkpointDue: Int
   private var generator: SplitMix64
   private var walPagesHighest = 0
+  /// The WAL's frames at the latest checkpoints.
+  private var walLengths: [Int] = []
   private var isOpen = true
 
   init(
@@ -409,6 +413,7 @@ public final class SQLiteLogStore: LogStore {
   private func checkpoint() throws(StorageError) {
     checkpointDue = Self.drawDue(options, &generator)
     do throws(SQLiteError) {
+      try limitWAL()
       let result = try connection.checkpoint(.passive)
       // A reader stands in the way: try again when the WAL has grown by as much again.
       let left = (result.logFrames ?? 0) - (result.backfilledFrames ?? 0)
@@ -423,6 +428,14 @@ public final class SQLiteLogStore: LogStore {
       failure = stored
       throw stored
     }
+  }
+
+  /// The frames of a burst may hold an erased record, and ordinary writes never reach them. The part in use stays, because
+  /// a WAL that must grow slows every fsync.
+  private func limitWAL() throws(SQLiteError) {
+    walLengths = (walLengths + [connection.walFrames]).suffix(Self.walLengthsKept)
+    let used: Int64 = Int64(WALScanner.headerBytes + (walLengths.max() ?? 0) * WALScanner.frameBytes)
+    try connection.execute("PRAGMA journal_size_limit=\(min(used, options.walBytesKept))")
   }
 
   public var bytesOnDisk: UInt64 {

@@ -45,7 +45,7 @@ public final class SQLiteStateStore: StateStore {
   private var snapshot: StateSnapshotCopy?
   /// The disk is short of space, so the present vacuum keeps no free pages for later writes.
   private var releasesAllPages = false
-  /// A vacuum has removed pages that the file still holds.
+  /// A sweep or a vacuum has removed what the file or its WAL still holds.
   private var awaitsTruncation = false
   /// No compacted row through this revision is left.
   private var sweptThrough = Revision.zero
@@ -200,6 +200,8 @@ public final class SQLiteStateStore: StateStore {
     let bound = RowID(lastOf: end)
     let isMore = try guarded("deleting compacted rows") { (tables) throws(SQLiteError) in
       guard end > .zero, try tables.meta.swept() < bound else {
+        // Old frames may hold an erased record. This also covers a sweep that ended just before a crash.
+        if end > sweptThrough { awaitsTruncation = true }
         sweptThrough = max(sweptThrough, end)
         return try vacuum(tables)
       }
