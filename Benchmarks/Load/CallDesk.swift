@@ -60,7 +60,10 @@ struct CallDesk: Sendable {
   private let clockBehind: Interval
   private let record: @Sendable (Step) -> Void
 
-  init(_ client: QuartetClient, of service: Service, clockBehind: Interval = .zero, record: @escaping @Sendable (Step) -> Void) {
+  init(
+    _ client: QuartetClient, of service: Service, clockBehind: Interval = .zero,
+    record: @escaping @Sendable (Step) -> Void
+  ) {
     handler = EncounterStore { [counter] in CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter) }
     dispatcher = EncounterStore { [counter] in CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter) }
     self.service = service

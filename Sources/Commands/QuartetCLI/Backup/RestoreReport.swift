@@ -70,6 +70,7 @@ struct RestoreReport {
       lines.append("\(report.keyspace) begins empty, and its requests would run again")
     }
     lines += undone.erased.sorted().map { "the erasure of \($0) is undone: run 'quartet patient erase' again" }
+    lines += undone.holds.values.map { "a legal hold on \($0) is undone: run 'quartet patient hold' again" }.sorted()
     if undone.unreadable > 0 {
       lines.append(
         "\(undone.unreadable) undone requests do not open with the key file, so their lines say 'unreadable' and may hide "

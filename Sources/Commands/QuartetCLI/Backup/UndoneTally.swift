@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetModel
+import QuartetRetention
 
 /// Counts the requests that were carried out after the point of a restore, and passes them on to the list.
 final class UndoneTally {
@@ -14,6 +15,8 @@ final class UndoneTally {
   private(set) var unreadable: Int = 0
   /// The patients who were erased after the point, and are back.
   private(set) var erased: Set<String> = []
+  /// The legal holds that were placed after the point, and not released.
+  private(set) var holds: [Key: ResourceAddress] = [:]
   private let keys: IndexKeys
   private let hasKeyFile: Bool
 
@@ -30,7 +33,10 @@ final class UndoneTally {
 
   /// Takes the rows of one revision. Returns the row that keeps their operation from running again.
   func add(_ keyspace: String, _ stored: [StateRow]) throws -> (key: Key, value: Value)? {
-    guard let nation = Nation(keyspace) else { return nil }
+    guard let nation = Nation(keyspace) else {
+      for row in stored { holds[row.key] = row.value == nil ? nil : LegalHolds.patient(heldBy: row.key) }
+      return nil
+    }
     var rows = stored
     for (place, row) in stored.enumerated() {
       rows[place].value = row.value.map { opened($0, at: row.key, of: nation) }

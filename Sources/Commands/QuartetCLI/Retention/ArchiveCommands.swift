@@ -50,7 +50,8 @@ enum ArchiveCommands {
     options: [
       RetentionWords.key, OptionSpec("--patient", "ID", "All calls of this patient and of merged records."),
       OptionSpec("--encounter", "ID", "This call."),
-      OptionSpec("--file", "NAME", "The call's file, if 'archive verify' says to give it."),
+      OptionSpec("--file", "NAME", "The call's file, if 'archive verify' says to give it."), DeskWords.purpose,
+      DeskWords.reader,
     ] + DeskWords.reading,
     examples: [.init("quartet archive recall /mnt/a --key archive.key --encounter ID", "To read or correct one call.")],
     work: { try await $0.recallFromArchive() })
@@ -113,6 +114,11 @@ extension EncounterDesk {
       let call: ResourceID = try await resource(
         R4.Encounter.type, need("--encounter", "the call"), called: "--encounter")
       return try await retention().recall(encounter: call, file: invocation.text("--file"), from: storage)
+    }
+    for call in report.calls {
+      var access: Access = try invocation.access(to: .everybody(call.nation))
+      access.shown += " of \(call)"
+      accesses.note(access)
     }
     let lines: [String] =
       report.calls.map { "\($0) is recalled" } + report.problems

@@ -17,11 +17,12 @@ extension ArchiveReport {
   private var sortedKept: [(key: KeptReason, value: Kept)] { kept.sorted { $0.key.name < $1.key.name } }
 
   private var warnings: [String] {
-    Nation.allCases.compactMap { nation in
-      longHistories[nation].map {
-        "\(nation) keeps its history since \($0.shown), and later calls wait for its compaction: see [retention] history"
+    restoredCopies.map { "'\($0)' was missing, and was copied from the other directory" }
+      + Nation.allCases.compactMap { nation in
+        longHistories[nation].map {
+          "\(nation) keeps its history since \($0.shown), and later calls wait for its compaction: see [retention] history"
+        }
       }
-    }
   }
 
   func json(isPlan: Bool) -> JSONValue {

@@ -11,7 +11,8 @@ enum RetentionWords {
     "--key", "FILE[,FILE]", "The archive's private key. Earlier keys follow it after commas.")
   static let plan: OptionSpec = OptionSpec("--plan", nil, "Show what it would do, and change nothing.")
   static let yes: OptionSpec = OptionSpec("--yes", nil, "Do not ask for confirmation.")
-  static let user: OptionSpec = OptionSpec("--user", "ID", "The user, for the audit trail. Default: the current user.")
+  static let user: OptionSpec = OptionSpec(
+    "--user", "ID", "The user, for the audit trail. Default: the certificate's name.")
 
   static func directories(_ count: ArgumentSpec.Count) -> [ArgumentSpec] {
     [
@@ -22,7 +23,18 @@ enum RetentionWords {
 }
 
 extension EncounterDesk {
-  func retention() throws -> Cluster<AnyKeyspace> { Cluster(store, as: try agent(), timeout: try invocation.timeout()) }
+  /// A key rotation replaces the rows' stamps, so the records themselves name the certificate.
+  func retentionAgent() throws -> Agent {
+    var agent: Agent = try agent()
+    guard let principal = (try? invocation.credentials())?.name.principal.description else { return agent }
+    agent.user = invocation.text("--user") ?? principal
+    agent.software = principal
+    return agent
+  }
+
+  func retention() throws -> Cluster<AnyKeyspace> {
+    Cluster(store, as: try retentionAgent(), timeout: try invocation.timeout())
+  }
 
   func archiveStorage(_ directories: [String]) throws -> ArchiveStorage {
     CoreDumps.forbid()

@@ -85,13 +85,17 @@ extension EncounterDesk {
 private struct Remains {
   /// A series of backups runs for 30 days, and is kept for 35 more.
   private static let backupSeconds: Int64 = 65 * 86_400
+  /// Just after a compaction by hand, the history is shorter than it will be.
+  private static let standardHistorySeconds: Int64 = 35 * 86_400
 
   let historySeconds: Int64?
   let now: Instant
 
   private var days: (history: String, backups: String)? {
     func day(after seconds: Int64) -> String { String("\(now.adding(seconds: seconds))".prefix(10)) }
-    return historySeconds.map { (day(after: $0), day(after: $0 + Self.backupSeconds)) }
+    return historySeconds.map { max($0, Self.standardHistorySeconds) }.map {
+      (day(after: $0), day(after: $0 + Self.backupSeconds))
+    }
   }
 
   var members: [JSONMember] {
@@ -105,7 +109,7 @@ private struct Remains {
       return ["A nation's history was never compacted. It holds erased data until it is, and backups for 65 days more."]
     }
     return [
-      "At its present length, the history holds erased data until about \(days.history).",
+      "The history holds erased data until about \(days.history), going by 35 days or its present length if that is more.",
       "Backups hold it until about \(days.backups) if they are pruned with --keep 35d, and longer under an object lock.",
     ]
   }

@@ -58,8 +58,10 @@ extension EncounterDesk {
         throw EncounterError(.notFound, "the patient has no hold with this reason: see 'quartet patient holds'")
       }
       for hold in same { try await holds.release(hold) }
+      if !invocation.isJSON { console.line("The hold is released.") }
     } else if !same.contains(where: { $0.patient == patient }) {
-      try await holds.place(LegalHold(patient, reason: reason, user: agent().user, time: clusterTime(patient.nation)))
+      try await holds.place(
+        LegalHold(patient, reason: reason, user: retentionAgent().user, time: clusterTime(patient.nation)))
     }
     return print(try await holds.list(of: records))
   }
@@ -74,7 +76,10 @@ extension EncounterDesk {
     var table: TextTable = TextTable(["HELD", "SINCE", "BY", "REASON"])
     for hold in holds { table.add(["\(hold.patient)", hold.time.shown, hold.user, hold.reason]) }
     return invocation.report(
-      ["holds": .array(holds.map(\.json))], holds.isEmpty ? ["There is no legal hold."] : table.lines)
+      ["holds": .array(holds.map(\.json))],
+      holds.isEmpty
+        ? [invocation.command.arguments.isEmpty ? "There is no legal hold." : "No legal hold covers this patient."]
+        : table.lines)
   }
 }
 

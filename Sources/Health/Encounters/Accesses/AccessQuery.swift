@@ -45,4 +45,6 @@ package struct AccessPage: Sendable {
   package var possible: [ResourceID] = []
   /// They say which entries are archived.
   package var warnings: [EncounterWarning] = []
+  /// The same for an answer that has no place for warnings: one entry for each archived call.
+  var archivings: [RecordedAccess] = []
 }

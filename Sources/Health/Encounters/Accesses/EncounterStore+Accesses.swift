@@ -24,10 +24,11 @@ extension EncounterStore {
     while all.accesses.count < limit {
       let page = try await accesses(
         matching: query, after: all.next, limit: limit - all.accesses.count, timeout: timeout)
-      all = AccessPage(accesses: all.accesses + page.accesses, next: page.next)
+      all = AccessPage(accesses: all.accesses + page.accesses, next: page.next, archivings: page.archivings)
       if page.next == nil { break }
     }
-    return all.accesses
+    guard !all.archivings.isEmpty else { return all.accesses }
+    return Array((all.accesses + all.archivings).sorted { $0.at > $1.at }.prefix(limit))
   }
 
   /// Returns a patient's entries latest first. Without a patient they come nation by nation, as they were stored.
@@ -71,7 +72,7 @@ extension EncounterStore {
     var records: Set<ResourceID> = []
     var possible: [ResourceID] = []
     var calls: Set<ResourceID> = []
-    var archived: Set<ResourceID> = []
+    var archived: [ResourceID: RecordedAccess] = [:]
     /// Those to whom the person's calls belonged before a link. The entries of that time stand under them.
     var formerPatients: Set<ResourceID> = []
 
@@ -92,7 +93,7 @@ extension EncounterStore {
       person.records.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
       person.calls.formUnion(calls)
       for call in try await current(calls.map { (R4.Encounter.type, $0) }, timeout: timeout) {
-        if R4.Encounter(json: call.json)?.archiveFile != nil { person.archived.insert(call.name.id) }
+        person.archived[call.name.id] = RecordedAccess(archivingOf: call, patient: id)
         let earlier = try await versions(Array(1..<max(call.name.version, 1)), upTo: call, timeout: timeout)
         person.formerPatients.formUnion(earlier.compactMap { R4.Encounter(json: $0.json)?.patient })
       }
@@ -108,7 +109,8 @@ extension EncounterStore {
     let person = try await loggedPerson(patient, timeout)
     let clock = Deadline(timeout / 2)
     var page = AccessPage(
-      next: cursor, possible: person.possible, warnings: EncounterWarning.archived(Array(person.archived)))
+      next: cursor, possible: person.possible, warnings: EncounterWarning.archived(Array(person.archived.keys)),
+      archivings: Array(person.archived.values))
     repeat {
       let lines = try await auditLines(of: person.records.union(person.formerPatients), before: page.next, timeout)
       var found: [Key: RecordedAccess] = [:]

@@ -35,6 +35,17 @@ public struct RecordedAccess: Hashable, Sendable {
   public var isRead: Bool { operation == Access.operation }
   public var isRefused: Bool { operation == Self.refusal }
 
+  /// Returns nil unless the call is a stub.
+  init?(archivingOf call: StoredVersion, patient: ResourceID) {
+    guard R4.Encounter(json: call.json)?.archiveFile != nil, let nation = call.name.id.home else { return nil }
+    let record: RequestRecord = RequestRecord(
+      request: .zero, operation: RetentionOperation.archive, arguments: .zero, result: .null, writes: [call.name],
+      agent: Agent(user: "", role: "", organisation: "", software: ""), correlation: .zero, at: call.at,
+      patient: patient,
+      encounter: call.name.id)
+    self.init(record, in: nation)
+  }
+
   init?(_ record: RequestRecord, in nation: Nation) {
     guard let patient = record.patient else { return nil }
     let isRead = record.operation == Access.operation

@@ -6,7 +6,7 @@ import QuartetModel
 extension EncounterError {
   package static func archived(_ about: [String]) -> EncounterError {
     EncounterError(
-      .archived, "the call is archived: leave it out, or have it recalled with 'quartet archive recall'", about: about)
+      .archived, "the call is archived: have it recalled with 'quartet archive recall'", about: about)
   }
 
   package static let archivedRequest: EncounterError = EncounterError(
@@ -61,17 +61,21 @@ extension EncounterStore {
   private func archiveHorizons(of nations: Set<Nation>, _ timeout: Interval) async throws(EncounterError) -> [Nation:
     Instant]
   {
-    var horizons: [Nation: Instant] = [:]
-    for nation in nations {
-      do {
-        guard let row = try await RecordReader(self, timeout: { timeout }).rows([Keys.archiveHorizon], of: nation)[0]
-        else { continue }
-        horizons[nation] = Instant(String(decoding: row.value?.bytes ?? [], as: UTF8.self)) ?? clock()
-      } catch  where error.code == .unauthorised {
+    let answers: Answers<KeyValue?> = try await inEachNation { (nation) async throws(QuartetError) in
+      guard nations.contains(nation) else { return nil }
+      do throws(QuartetError) {
+        return try await store(of: nation).get([Keys.archiveHorizon], options: ReadOptions(timeout: timeout)).value[0]
+      } catch {
         // A custom role that was made for an earlier release must keep its lists.
+        guard error.code == .unauthorised else { throw error }
+        return nil
       }
     }
-    return horizons
+    return try answers.all().reduce(into: [:]) { horizons, answer in
+      horizons[answer.nation] = answer.value.map {
+        Instant(String(decoding: $0.value?.bytes ?? [], as: UTF8.self)) ?? clock()
+      }
+    }
   }
 
   /// Names those of the calls that are archived. Their ids must tell their homes.

@@ -42,7 +42,7 @@ package enum OpenWork: String, Sendable {
     func isAhead(_ time: JSONValue?) -> Bool { PartialDateTime(time?.string).latest ?? now > now }
     if R4.Task(json: resource)?.intent ?? resource.ownIntent != nil {
       self = .move
-    } else if let call = R4.Encounter(json: resource), call.status?.isTerminal == false {
+    } else if let call = R4.Encounter(json: resource), call.status?.isTerminal == false, call.status != .unknown {
       self = .call
     } else if R4.Task(json: resource)?.status?.isOpen == true {
       self = .task

@@ -45,6 +45,9 @@ public struct TakeCall: EncounterOperation {
     if let certain {
       view.warnings += details.warnings(beside: try view.activePatient(certain), certain)
     } else {
+      // An archived copy of this request may have found the patient, and so have given its call another id.
+      let earlier = ResourceID(home: view.home, inMinuteOf: view.request.id, role: "encounter")
+      guard try view.fresh(Keys.head(R4.Encounter.type, earlier)) == nil else { throw .refused(.archivedRequest) }
       if view.request.isMinimal || found.isNumberTaken || !found.isWhole { details.dropVerification() }
       if PersonIdentity(patient: patient.json).isKnown || !details.warnings.isEmpty {
         let cause =

@@ -161,6 +161,7 @@ extension DecisionView {
     _ resource: Resource, id: ResourceID
   ) throws(DecisionStop) -> VersionedID {
     guard try fresh(Keys.head(Resource.type, id)) == nil else {
+      if try load(Resource.self, id)?.resource.json.archiveTags.isEmpty == false { throw .refused(.archivedRequest) }
       throw .refused(.damaged("a new resource is there before its request", ["\(Resource.type)/\(id)"]))
     }
     var body = resource.json

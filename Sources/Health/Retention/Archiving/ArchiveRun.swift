@@ -19,6 +19,8 @@ package struct ArchiveReport: Sendable {
   package var kept: [KeptReason: Kept] = [:]
   /// The nations whose history is longer than the age that was asked for, with its beginning. Later calls wait.
   package var longHistories: [Nation: Instant] = [:]
+  /// The paths of files that one directory lacked.
+  package var restoredCopies: [String] = []
   package var problems: [String] = []
 
   mutating func keep(_ call: ResourceAddress, _ reason: KeptReason) {
@@ -111,6 +113,7 @@ final class ArchiveRun<Store: ChangeSource> {
       _ = try await write(ArchiveContents(), job)
       try await noteRun()
     }
+    if let job { report.restoredCopies = try await storage.restoreMissingCopies(after: job.requireFence) }
     report.problems = try await job?.finishMoves(from: storage) ?? []
     for nation in Nation.allCases { try await CallSweep(self, nation).run() }
     for nation in Nation.allCases { try await AgeSweep(self, nation).run() }
@@ -120,7 +123,9 @@ final class ArchiveRun<Store: ChangeSource> {
           steps.filter { $0.modRevision <= compacted }.map { [.set(RowAddress(nation, $0.key), nil)] })
       }
     }
-    if report.problems.isEmpty { try await noteRun() }
+    // Without any compaction nothing ever leaves, and the alert must say so.
+    let isBlocked: Bool = !report.longHistories.isEmpty && limit.compacted.values.allSatisfy { $0 == .zero }
+    if report.problems.isEmpty, !isBlocked { try await noteRun() }
     return report
   }
 

@@ -37,7 +37,7 @@ struct CallMove {
 
   // MARK: Archiving
 
-  /// - Parameter record: that of the operation `archive`, without its subjects.
+  /// - Parameter record: that of the operation `archive`, without its write. It gets no line in the access log, to save space.
   func stubbing(as record: RequestRecord) -> [RowEdit] {
     let address: ResourceAddress = call.address
     guard let encounter = R4.Encounter(json: call.json) else { preconditionFailure("a call is an encounter") }
@@ -53,7 +53,6 @@ struct CallMove {
 
     var request: StoredRequest = StoredRequest(nation: home, record: record)
     request.record.writes = [VersionedID(type: address.type, id: address.id, version: 1)]
-    request.record.patient = encounter.patient
     let replacement: [RowEdit] = ResourceEdits(rows: stub, secrets: edits.secrets)
       .restoration(of: Resource(address: address, head: head, json: json), over: rows)
     return [marking] + replacement + request.creation + edits.sideRowRemoval(of: call)
@@ -125,7 +124,7 @@ struct CallMove {
     var group: [RowEdit] = edits.restoration(of: call, over: current)
     for request in current.requestRows(of: stub).compactMap(current.request) {
       if request.record.operation == RetentionOperation.archive {
-        group += [request.row, request.auditRow].compactMap(\.self).map { .set($0, nil) }
+        group.append(.set(request.row, nil))
       } else {
         // The stub came with an import, whose record has other resources too.
         group.append(.request(RequestEdit(kind: .archive, request: request, resources: [stub.address])))

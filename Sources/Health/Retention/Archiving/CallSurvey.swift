@@ -3,7 +3,7 @@ package import QuartetEncounters
 import QuartetJSON
 import Synchronization
 
-/// Why an old call that has ended stays in the cluster.
+/// Why an old call stays in the cluster.
 package enum KeptReason: Error, Hashable, Sendable {
   case work(OpenWork)
   case recentChange
@@ -121,7 +121,9 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
         throw KeptReason.recentChange
       }
     }
-    guard let encounter = R4.Encounter(json: call.json) else { throw KeptReason.corrupt }
+    guard let encounter = R4.Encounter(json: call.json), encounter.status?.isTerminal == true else {
+      throw KeptReason.work(.call)
+    }
     for part in parts {
       let isOwn: Bool = try await cluster.store.namesPatient(
         of: encounter, in: call.address.nation, part.json, in: part.address.nation, timeout: cluster.timeout)

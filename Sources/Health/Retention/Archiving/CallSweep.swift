@@ -38,8 +38,8 @@ final class CallSweep<Store: ChangeSource> {
         ResourceAddress(endOf: $0.key, in: nation)
       }
       let current: RowSet = try await cluster.read(resources: calls)
-      try await owner.job?.apply(calls.filter { !current.hasEnded($0) }.map { [.set(JobRows.kept($0), nil)] })
-      try await collect(calls.filter(current.hasEnded))
+      try await owner.job?.apply(calls.filter { !current.isUnarchived($0) }.map { [.set(JobRows.kept($0), nil)] })
+      try await collect(calls.filter(current.isUnarchived))
     }
     try await moveCollected()
     try await owner.job?.set(JobRows.cursor(of: nation), to: "\(history)\(next.rawValue)")
@@ -64,7 +64,7 @@ final class CallSweep<Store: ChangeSource> {
       let current: RowSet = try await cluster.read(
         listed.flatMap { [$0.call.head, $0.call.body, JobRows.kept($0.call)] })
       var old: [ResourceAddress] = []
-      for (call, revision) in listed where current.rows[call.head]?.revision == revision && current.hasEnded(call) {
+      for (call, revision) in listed where current.rows[call.head]?.revision == revision && current.isUnarchived(call) {
         if let changed = current.resource(call)?.changed, changed > owner.limit.cutoff {
           next = min(next, Revision(revision.rawValue - 1))
         } else if current[JobRows.kept(call)] == nil {
@@ -123,9 +123,9 @@ final class CallSweep<Store: ChangeSource> {
 }
 
 extension RowSet {
-  /// Whether the call has ended and is not archived. A corrupt one counts, so that the survey reports it.
-  fileprivate func hasEnded(_ address: ResourceAddress) -> Bool {
+  /// A corrupt call counts, so that the survey reports it.
+  fileprivate func isUnarchived(_ address: ResourceAddress) -> Bool {
     guard let call = resource(address) else { return self[address.head] != nil }
-    return R4.Encounter(json: call.json)?.status?.isTerminal == true && call.archiveFile == nil
+    return call.archiveFile == nil
   }
 }

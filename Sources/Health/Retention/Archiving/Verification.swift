@@ -37,6 +37,8 @@ extension Cluster {
         } catch let error as ArchiveError where error.code == .unfinished && unmatched[file.name] == nil {
           report.leftovers.append(file.path)
         } catch let error as ArchiveError {
+          // Another copy would not help.
+          if error.code == .wrongKey { unmatched[file.name] = nil }
           report.problems.append("\(error)")
         }
       }

@@ -56,11 +56,11 @@ private struct Erasure<Store: ChangeSource> {
 
   mutating func run(reason: String) async throws -> ErasureReport {
     report.problems = try await job.finishMoves(from: storage)
-    for record in plan.records {
+    let (files, archived): ([[ArchiveFile]], RowSet) = try await findFiles()
+    for record in person.resources where record.type == R4.Patient.type {
       person.recordNames.formUnion(
         try await cluster.nations(meaning: record).map { ResourceAddress(record.type, record.id, in: $0) })
     }
-    let (files, archived): ([[ArchiveFile]], RowSet) = try await findFiles()
     // A call that was continued has left its places in the cluster.
     let places: [ResourceAddress] = archived.places(exceptOf: plan.sharedCalls)
     // Slots are judged by who holds them now.
@@ -95,13 +95,20 @@ private struct Erasure<Store: ChangeSource> {
 
   // MARK: Files
 
+  private func hash(_ address: ResourceAddress) -> UInt64 {
+    ArchiveLabel.hash(ofSubject: "\(address)", cluster.secrets)
+  }
+
   /// Stubs do not lead to the files of recalled calls and interrupted runs, so this reads every label.
   private mutating func findFiles() async throws -> (files: [[ArchiveFile]], rows: RowSet) {
-    let wanted: Set<UInt64> = Set(person.resources.map { ArchiveLabel.hash(ofSubject: "\($0)", cluster.secrets) })
+    // After an earlier erasure, only the tombstone knows which records were merged.
+    let tombstone: RowAddress = cluster.tombstone(of: plan.patient)
+    let earlier: [UInt64] = try await cluster.read([tombstone]).json(tombstone)?.array?.compactMap(\.uint64) ?? []
+    let wanted: Set<UInt64> = Set(person.resources.map(hash) + earlier)
     var found: (files: [[ArchiveFile]], rows: RowSet) = ([], RowSet())
     var missing: Set<String> = Set(plan.calls.compactMap(\.archiveFile).filter(ArchiveFile.isName))
     var problems: [String] = []
-    try await storage.forEachName { [self] copies in
+    try await storage.forEachName { copies in
       progress("searching the archive: \(copies[0].name.prefix(10))")
       let isNamed: Bool = missing.remove(copies[0].name) != nil
       let labels: [ArchiveLabel] = copies.compactMap { try? storage.label(of: $0) }
@@ -110,6 +117,9 @@ private struct Erasure<Store: ChangeSource> {
       }
       guard isNamed || labels.contains(where: { !wanted.isDisjoint(with: $0.subjects) }) else { return }
       let contents: ArchiveContents = try storage.read(copies[0].name, from: copies)
+      for record in contents.calls.values.flatMap(\.patients) where earlier.contains(hash(record)) {
+        if try await cluster.isErased(record) { person.resources.insert(record) }
+      }
       for call in try await ownCalls(in: contents) { found.rows.add(contents.calls[call] ?? RowSet()) }
       for copy in copies { try storage.requireDeletion(beside: copy) }
       found.files.append(copies)
@@ -179,6 +189,7 @@ private struct Erasure<Store: ChangeSource> {
 
   private func removals(where isChosen: (ResourceAddress) -> Bool) -> [[RowEdit]] {
     let rows: RowSet = plan.rows
+    let hashes: [UInt8] = JSONValue.array(Set(person.recordNames.map(hash)).sorted().map { .integer($0) }).serialized()
     let edits: ResourceEdits = ResourceEdits(rows: rows, secrets: cluster.secrets)
     return rows.resources.filter { isChosen($0.address) }.map { resource in
       let records: [RowEdit] = rows.requestRows(of: resource).compactMap(rows.request).map {
@@ -187,7 +198,9 @@ private struct Erasure<Store: ChangeSource> {
             kind: .erase(patient: $0.record.patient), request: $0, resources: [resource.address],
             isInOtherLog: $0.record.patient != nil && !person.isSubject(of: $0)))
       }
-      return records + edits.historyRemoval(of: resource) + [.set(cluster.tombstone(of: resource.address), [])]
+      return records + edits.historyRemoval(of: resource) + [
+        .set(cluster.tombstone(of: resource.address), resource.address == plan.patient ? hashes : [])
+      ]
         + edits.removal(of: resource)
     }
   }

@@ -20,12 +20,11 @@ package struct LegalHold: Sendable {
   }
 
   fileprivate init(_ row: KeyValue) throws {
-    let parts: [String] = row.key.parts
-    guard parts.count == 5, let nation = Nation(parts[2]), let id = ResourceID(parts[3]), let json = row.json,
+    guard let patient = LegalHolds.patient(heldBy: row.key), let json = row.json,
       let reason = json["reason"]?.string, let time = Instant(json["at"]?.string ?? "")
     else { throw EncounterError(.damaged, "a legal hold under '\(LegalHolds.prefix)' in 'system' cannot be read") }
     self.init(
-      ResourceAddress(R4.Patient.type, id, in: nation), reason: reason, user: json["user"]?.string ?? "", time: time)
+      patient, reason: reason, user: json["user"]?.string ?? "", time: time)
   }
 
   fileprivate var key: Key { Key(LegalHolds.prefix(of: patient) + "\(Digest(of: Array(reason.utf8)))".prefix(16)) }
@@ -44,6 +43,13 @@ package struct LegalHolds: Sendable {
   }
 
   fileprivate static func prefix(of patient: ResourceAddress) -> String { "\(prefix)\(patient.nation)/\(patient.id)/" }
+
+  /// Returns whom a row of `system` holds, if it is a hold.
+  package static func patient(heldBy key: Key) -> ResourceAddress? {
+    let parts: [String] = key.parts
+    guard key.bytes.starts(with: prefix.utf8), parts.count == 5, let nation = Nation(parts[2]) else { return nil }
+    return ResourceID(parts[3]).map { ResourceAddress(R4.Patient.type, $0, in: nation) }
+  }
 
   /// - Parameter records: nil for everybody's holds.
   package func list(of records: [ResourceAddress]?) async throws -> [LegalHold] {

@@ -51,19 +51,25 @@ package struct ArchiveStorage: Sendable {
     try LabelledFile(file.path, files).label { try ArchiveLabel(from: &$0, as: file, secrets) }.label
   }
 
-  func read(_ file: ArchiveFile) throws(ArchiveError) -> ArchiveContents {
+  private func labelAndBody(of file: ArchiveFile) throws(ArchiveError) -> (ArchiveLabel, [UInt8]) {
     let stored: LabelledFile = LabelledFile(file.path, files)
     let (label, body): (ArchiveLabel, [UInt8]) = try stored.labelAndBody {
       try ArchiveLabel(from: &$0, as: file, secrets)
     }
+    guard Digest(of: body) == label.bodyDigest else { throw stored.damaged }
+    return (label, body)
+  }
+
+  func read(_ file: ArchiveFile) throws(ArchiveError) -> ArchiveContents {
+    let (label, body): (ArchiveLabel, [UInt8]) = try labelAndBody(of: file)
     guard let key = keys.first(where: { $0.keyHash == label.keyHash }) else {
       throw ArchiveError(
         .wrongKey, "'\(file.path)' is encrypted to another key (\(label.keyHash.short)): add it to --key")
     }
-    guard Digest(of: body) == label.bodyDigest, let packed = key.decrypt(body),
+    guard let packed = key.decrypt(body),
       let image = Gzip.expand(packed, bytes: Int(label.imageBytes)),
       let contents = try? ArchiveContents(image: image, using: files)
-    else { throw stored.damaged }
+    else { throw LabelledFile(file.path, files).damaged }
     return contents
   }
 
@@ -105,14 +111,34 @@ package struct ArchiveStorage: Sendable {
       subjects: contents.subjects.map { ArchiveLabel.hash(ofSubject: $0, secrets) }.sorted())
     let copies: [ArchiveFile] = directories.map { ArchiveFile(directory: $0, name: name, generation: generation) }
     for copy in copies {
-      try naming(copy.directory) {
-        guard try copy == copies[0] || !files.exists(copy.path) else {
-          throw ArchiveError(.refused, "the two directories are the same storage: give one of each of two suppliers")
-        }
-        try LabelledFile(copy.path, files).write(body, in: copy.directory) { $0.raw(label.bytes(as: copy, secrets)) }
+      guard copy == copies[0] || (try? files.exists(copy.path)) != true else {
+        throw ArchiveError(.refused, "the two directories are the same storage: give one of each of two suppliers")
       }
+      try write(body, label, to: copy)
     }
     for copy in copies where try read(copy) != contents { throw LabelledFile(copy.path, files).damaged }
+  }
+
+  /// Copies intact files that only one directory has, and returns the new paths. Only verification finds corrupt ones.
+  func restoreMissingCopies(after check: () async throws -> Void) async throws -> [String] {
+    var paths: [String] = []
+    try await forEachName { copies in
+      let source: ArchiveFile = copies[0]
+      for directory in directories where !copies.contains(where: { $0.directory == directory }) {
+        guard let (label, body) = try? labelAndBody(of: source) else { continue }
+        try await check()
+        let copy: ArchiveFile = ArchiveFile(directory: directory, name: source.name, generation: source.generation)
+        try write(body, label, to: copy)
+        paths.append(copy.path)
+      }
+    }
+    return paths
+  }
+
+  private func write(_ body: [UInt8], _ label: ArchiveLabel, to file: ArchiveFile) throws {
+    _ = try naming(file.path) {
+      try LabelledFile(file.path, files).write(body, in: file.directory) { $0.raw(label.bytes(as: file, secrets)) }
+    }
   }
 
   private func encrypt(_ contents: ArchiveContents, to key: PrivateKey) throws -> (body: [UInt8], imageBytes: Int) {

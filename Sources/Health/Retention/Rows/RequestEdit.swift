@@ -14,6 +14,8 @@ struct RequestEdit: Sendable {
 
   /// Every other resource needs an existing call, whose stub refuses the repeat.
   private static let independentTypes: Set<String> = [R4.Encounter.type, R4.Slot.type]
+  /// A repeat of these computes the stub's id again. A tombstone would add a sixth to what each call leaves behind.
+  private static let openings: Set<String> = [OpenEncounter.name, ReopenEncounter.name, TakeCall.name]
 
   let kind: Kind
   /// The record as the job has read it.
@@ -58,7 +60,7 @@ struct RequestEdit: Sendable {
     let isRepeatable: Bool = current.record.writes.contains {
       $0.version == 1 && Self.independentTypes.contains($0.type)
     }
-    remove(from: &set, leavingTombstone: isRepeatable)
+    remove(from: &set, leavingTombstone: isRepeatable && !Self.openings.contains(record.operation))
   }
 
   private func recall(into current: StoredRequest?, writer: [UInt8], _ set: inout RowSet) {

@@ -118,6 +118,17 @@ struct ArchiveFaultTests {
     try await expectWhole()
   }
 
+  @Test("A run copies a file that one directory has lost")
+  func lostCopy() async throws {
+    try await archive.run()
+    _ = try await ward.endedCall(of: patient)
+    try await archive.run()
+    let path = try await archive.copies(of: call)[0].path
+    try archive.files.delete(path)
+    #expect(try await archive.run().restoredCopies == [path])
+    #expect(try await archive.cluster.verify(archive.storage(["/a"])).problems == [])
+  }
+
   @Test("If only the call's own nation goes back to before the move, verification says how to get the rest")
   func nationsApart() async throws {
     let england = ward.keyspace(.england)

@@ -77,7 +77,10 @@ struct ArchiveTests {
     archive.days = 40
     let report = try await archive.run()
     #expect(report.calls == 1)
-    #expect(Set(report.kept.keys) == [.work(.item), .work(.booking), .work(.message), .otherPatient, .recentChange])
+    #expect(
+      Set(report.kept.keys) == [
+        .work(.call), .work(.item), .work(.booking), .work(.message), .otherPatient, .recentChange,
+      ])
     try await archive.run()
     let again = try await archive.run()
     #expect(again.examined == 0 && again.kept.mapValues(\.count) == report.kept.mapValues(\.count))
@@ -135,6 +138,7 @@ struct ArchiveTests {
     #expect(try await store.record(of: patient, only: "AllergyIntolerance").warnings == [])
     #expect(try await store.archiveWarnings(in: [.scotland], since: Ward.morning).count == 1)
     #expect(try await store.archiveWarnings(in: [.scotland], since: Ward.now) == [])
+    #expect(try await store.accesses(to: patient).first?.operation == "archive")
     for serial in ["ab 123", "AB-123"] {
       await #expect(throws: EncounterError.archived(["Encounter/\(call)"])) {
         try await store.prescription(serial, .paper)
@@ -172,6 +176,22 @@ struct ArchiveTests {
     let forged = R4.Encounter(.virtual).with(["meta": try #require(try await ward.encounter(call).json["meta"])])
     #expect(
       try await ward.refusal(of: OpenEncounter(at: Ward.service111, for: .patient(patient), forged)).code == .invalid)
+  }
+
+  @Test("A call that found its patient is not taken again when its repeat finds nobody")
+  func repeatedCall() async throws {
+    let details = Demographics(given: "Ada", family: "Quillfeather", birthDate: "1961-04-23", gender: "female")
+    let described = R4.Patient(number("9434765870"), isVerified: true, details)
+    let known = try await ward.run(RegisterPatient(at: .england, described)).id
+    let taking = TakeCall(at: Ward.service111, about: described, R4.Encounter(.virtual))
+    var request = ward.request()
+    let opened = try await ward.store.perform(taking, as: request).result
+    try await ward.end(opened.encounter.id)
+    #expect(try await archive.run().calls == 1 && opened.patient == known)
+    for findsNobody in [false, true] {
+      request.isMinimal = findsNobody
+      await #expect(throws: EncounterError.archivedRequest) { try await ward.store.perform(taking, as: request) }
+    }
   }
 
   @Test("A recall accepts what an earlier release has stored again, and names what differs")

@@ -134,6 +134,22 @@ struct ErasureTests {
     #expect(try await archive.faults() == [])
   }
 
+  @Test("A file that was missing is erased later, also if it has only a merged record's call")
+  func missingFile() async throws {
+    let late = try await ward.register()
+    let call = try await ward.endedCall(of: late)
+    try await archive.run()
+    try await ward.run(MergePatients(late, into: patient))
+    _ = try await ward.endedCall(of: neighbour)
+    try await archive.run()
+    let paths = try await archive.copies(of: call).map(\.path)
+    for path in paths { try archive.files.rename(path, to: path + ".away") }
+    #expect(try await archive.erase(patient).problems.count == 1)
+    for path in paths { try archive.files.rename(path + ".away", to: path) }
+    #expect(try await archive.erase(patient).problems == [])
+    #expect(try await archive.traces(of: late.text, call.text) == [])
+  }
+
   @Test("An old copy of a file brings nobody back, is reported, and is erased again")
   func oldCopy() async throws {
     let path = try await archive.copies(of: archivedCall)[1].path
