@@ -1,6 +1,7 @@
 /// Starts work at a steady rate, and only a little at once, so that services keep their share of the nodes.
 struct Pace {
-  private static let concurrencyMax: Int = 4
+  /// A call takes about 40 round trips, of some milliseconds each between nations.
+  private static let concurrencyMax: Int = 8
 
   private let interval: Duration
   private var next: ContinuousClock.Instant = .now
