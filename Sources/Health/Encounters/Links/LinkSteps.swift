@@ -144,9 +144,18 @@ struct LinkSteps<Store: KeyValueStore> {
     guard link != nil else { return }
     let now = await store.now(orElse: request.at, of: encounter.home, within: clock) ?? request.at
     let found = await store.recheckPrescriptions(in: encounter, at: now, Deadline(clock.rest * 2 / 3))
-    let isConcerned = parts.has(R4.MedicationRequest.type) || parts.has(R4.AllergyIntolerance.type)
-    // The record that was made with the call may bring an allergy that names no encounter.
+    var isConcerned = parts.has(R4.MedicationRequest.type) || parts.has(R4.AllergyIntolerance.type)
+    if !isConcerned, !found.isEmpty { isConcerned = (try? await callerHasAllergy()) != false }
     warnings += found.filter { isConcerned || $0.code == .allergyToItem }
+  }
+
+  /// The record that was made with the call may bring an allergy that names no encounter.
+  private func callerHasAllergy() async throws(EncounterError) -> Bool {
+    var reader: RecordReader = RecordReader(store.without(parts.silent)) { [clock] in clock.rest / 2 }
+    let ranges: [KeyRange] = try await reader.callers(of: [encounter]).map {
+      KeyRange(prefix: Key("\(Keys.filing($0))\(R4.AllergyIntolerance.type)/"))
+    }
+    return try await !reader.rows(ranges).isEmpty
   }
 
   /// Names what was probably recorded about this call's patient, but stays with the earlier one.
