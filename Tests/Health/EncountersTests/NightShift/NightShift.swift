@@ -78,7 +78,9 @@ final class NightShift {
     case .unknownCaller: try await answer(pick(model.people), as: R4.Patient(unknown: nil))
     case .close: try await close(pickWithOrder(idle))
     case .archive:
-      try await archiveEndedCalls(closing: [pick(model.calls.filter { !model.hasJob($0) && !model.hasItem($0) })])
+      // A correction needs a call that is still open.
+      let spare = model.calls.filter { call in live.contains { $0 !== call } }
+      try await archiveEndedCalls(closing: [pick(spare.filter { !model.hasJob($0) && !model.hasItem($0) })])
     case .recall: try await recall(pick(model.archived).call)
     case .allergyInCall: try await learnAllergy(in: pick(live), namingCall: true)
     case .allergyWithoutCall: try await learnAllergy(in: pick(live), namingCall: false)
