@@ -6,7 +6,7 @@ import QuartetJSON
 import QuartetModel
 
 package struct ErasureReport: Sendable {
-  /// Of the record that proves the erasure.
+  /// The id of the erasure's entry in the access log.
   package let request: Identifier = .random()
   package var resources: Int = 0
   package var files: Int = 0
