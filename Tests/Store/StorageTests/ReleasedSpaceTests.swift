@@ -57,6 +57,47 @@ struct ReleasedSpaceTests {
     #expect(state.bytes < 2 * Self.valueBytes)
   }
 
+  @Test("A state gives back more space than the disk has left")
+  func stateOnLowDisk() throws {
+    let state = try CompactedState(values: 32)
+    // This removes the write-ahead log, whose space the sweep could use.
+    state.store.close()
+    let store = try state.setup.open()
+    try #require(state.bytes < 36 * Self.valueBytes)
+    try state.setup.files.leaveFree(bytes: 3 << 20)
+    store.releaseFreePages()
+    while try store.deleteCompacted() {}
+    #expect(state.bytes < 2 * Self.valueBytes)
+  }
+
+  @Test("A log is cut and gives back more space than the disk has left")
+  func logOnLowDisk() throws {
+    let disk = try SQLiteLogUnderTest(options: .init(checkpointPages: 100))
+    let store = try #require(disk.store)
+    try store.perform([.genesis(LogScript.genesis)])
+    var script = LogScript()
+    let group = LogScript.group1
+    for _ in 0..<32 { try store.perform([.write([script.append(group, term: 2, count: 1, bytes: Self.valueBytes)])]) }
+    try disk.files.leaveFree(bytes: 3 << 20)
+    try store.perform([.cut(group, through: script.last(group).index)])
+    while try store.releaseSpace() {}
+    #expect(try disk.files.freeSpace("/") > 8 << 20)
+  }
+
+  @Test("Deletes keep up with a log that is cut as fast as it grows")
+  func busyLog() throws {
+    let disk = try SQLiteLogUnderTest(options: .init(checkpointPages: 100))
+    let store = try #require(disk.store)
+    try store.perform([.genesis(LogScript.genesis)])
+    var script = LogScript()
+    let group = LogScript.group1
+    for _ in 0..<5 {
+      let cut = LogOperation.cut(group, through: script.last(group).index)
+      try store.perform([cut, .write([script.append(group, term: 2, count: 8, bytes: Self.valueBytes)])])
+    }
+    #expect(try #require(disk.files.contents(SQLiteLogUnderTest.directory + "/raft.db")).count < 18 * Self.valueBytes)
+  }
+
   @Test("A reader only postpones the shrinking")
   func reader() throws {
     let state = try CompactedState(values: 6)
@@ -112,4 +153,8 @@ struct ReleasedSpaceTests {
     let kept = try disk.log.makeReader().entries(group, from: last, through: last, bytesMax: .max)
     #expect(kept.map(\.mark) == [script.last(group)])
   }
+}
+
+extension MemoryFiles {
+  fileprivate func leaveFree(bytes: Int64) throws { options.capacity -= try freeSpace("/") - bytes }
 }

@@ -11,7 +11,7 @@ final class GroupTable {
   private let deleteFrom: Statement
   private let deleteThrough: Statement
   private let selectRow: Statement
-  private let lowestRow: Statement
+  private let rowSizes: Statement
   /// The lowest index that may have a row; nil when the table must be asked.
   private var sweptFrom: LogIndex?
 
@@ -24,7 +24,7 @@ final class GroupTable {
     deleteFrom = try connection.prepare("DELETE FROM \(name) WHERE idx >= ?1")
     deleteThrough = try connection.prepare("DELETE FROM \(name) WHERE idx <= ?1")
     selectRow = try connection.prepare("SELECT entry FROM \(name) WHERE idx >= ?1 ORDER BY idx LIMIT 1")
-    lowestRow = try connection.prepare("SELECT idx FROM \(name) ORDER BY idx LIMIT 1")
+    rowSizes = try connection.prepare("SELECT idx, length(entry) FROM \(name) WHERE idx <= ?1 ORDER BY idx")
     self.sweptFrom = sweptFrom
   }
 
@@ -75,24 +75,23 @@ final class GroupTable {
     return try selectRow.step() ? selectRow.bytes(0) : nil
   }
 
-  /// Removes up to `rows` rows at or below `last`; returns how many indexes it went over.
-  func sweep(through last: LogIndex, rows: Int) throws(SQLiteError) -> Int {
-    let from: LogIndex
-    if let sweptFrom {
-      from = sweptFrom
-    } else {
-      let isThere = try lowestRow.step()
-      let lowest = isThere ? LogIndex(UInt64(bitPattern: lowestRow.int64(0))) : last + 1
-      lowestRow.reset()
-      from = min(lowest, last + 1)
-    }
-    sweptFrom = from
-    guard from <= last else { return 0 }
-    let end = min(last, from + UInt64(rows - 1))
+  /// Removes the oldest rows at or below `last`, until the budget is spent.
+  func sweep(through last: LogIndex, _ budget: inout SweepBudget) throws(SQLiteError) {
+    if let sweptFrom, sweptFrom > last { return }
+    let end: LogIndex = try sliceEnd(through: last, &budget)
     try deleteThrough.bind(1, Int64(end.rawValue))
     try deleteThrough.run()
     sweptFrom = end + 1
-    return Int(end - from) + 1
+  }
+
+  private func sliceEnd(through last: LogIndex, _ budget: inout SweepBudget) throws(SQLiteError) -> LogIndex {
+    try rowSizes.bind(1, Int64(last.rawValue))
+    defer { rowSizes.reset() }
+    while try rowSizes.step() {
+      budget.spend(rowOf: Int(rowSizes.int64(1)))
+      if budget.isSpent { return min(last, LogIndex(UInt64(bitPattern: rowSizes.int64(0)))) }
+    }
+    return last
   }
 
   /// After a rollback: rows may be there again.

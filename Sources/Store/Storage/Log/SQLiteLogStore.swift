@@ -26,7 +26,7 @@ public final class SQLiteLogStore: LogStore {
     public var checkpointPages: Int
     /// Bytes that the WAL's file keeps at most when it starts anew.
     public var walBytesKept: Int64
-    /// Rows of a cut log that one transaction removes, at least.
+    /// Rows of a cut log that one transaction removes, unless they are large or it appends more.
     public var sweepRows: Int
     /// Whether a WAL for whose second copy there is no space is written over itself (``SettledWAL``).
     var settlesInPlace = false
@@ -131,7 +131,7 @@ public final class SQLiteLogStore: LogStore {
       for operation in operations { try carryOut(operation) }
       try closeRow()
       try savePeers()
-      _ = try sweep(appended: appendedRows(operations))
+      _ = try sweep(after: operations)
       try storing("commit a write of the log") { () throws(SQLiteError) in try connection.commit() }
     } catch {
       connection.rollback()
@@ -172,14 +172,6 @@ public final class SQLiteLogStore: LogStore {
     for operation in operations { guard case .peers = operation else { return false } }
     for case .peers(let records) in operations { peersDue += records }
     return true
-  }
-
-  private func appendedRows(_ operations: [LogOperation]) -> Int {
-    var count = 0
-    for case .write(let writes) in operations {
-      for write in writes { count += write.persist.entries.count }
-    }
-    return count
   }
 
   private func carryOut(_ operation: LogOperation) throws(StorageError) {
@@ -342,14 +334,20 @@ public final class SQLiteLogStore: LogStore {
 
   /// Removes rows that a cut or a snapshot left, some at a time: more than were appended meanwhile, so that it ends.
   /// - Returns: whether rows may be left.
-  private func sweep(appended: Int) throws(StorageError) -> Bool {
-    var budget = max(options.sweepRows, 2 * appended)
-    for slot in shapes.indices where budget > 0 {
-      budget -= try storing("remove entries that were cut") { () throws(SQLiteError) in
-        try tables[slot].sweep(through: shapes[slot].snapshot.mark.index, rows: budget)
+  private func sweep(after operations: [LogOperation]) throws(StorageError) -> Bool {
+    var budget: SweepBudget = SweepBudget(rows: options.sweepRows)
+    for case .write(let writes) in operations {
+      for write in writes {
+        budget.rows += write.persist.entries.count
+        for entry in write.persist.entries { budget.bytes += 2 * entry.payload.count }
       }
     }
-    return budget <= 0
+    for slot in shapes.indices where !budget.isSpent {
+      try storing("remove entries that were cut") { () throws(SQLiteError) in
+        try tables[slot].sweep(through: shapes[slot].snapshot.mark.index, &budget)
+      }
+    }
+    return budget.isSpent
   }
 
   // MARK: between writes
@@ -389,7 +387,7 @@ public final class SQLiteLogStore: LogStore {
     var isMore: Bool
     do throws(StorageError) {
       try storing("begin to shrink raft.db") { () throws(SQLiteError) in try connection.begin() }
-      isMore = try sweep(appended: 0)
+      isMore = try sweep(after: [])
       try storing("shrink raft.db") { () throws(SQLiteError) in
         if try connection.pragma("freelist_count") > Self.pagesShrunk {
           try connection.execute("PRAGMA incremental_vacuum(\(Self.pagesShrunk))")
@@ -404,8 +402,8 @@ public final class SQLiteLogStore: LogStore {
       failure = error
       throw error
     }
-    // SQLite shortens the file only at a complete checkpoint.
-    if !isMore || connection.walFrames >= checkpointDue { try checkpoint() }
+    // SQLite shortens the file only at a complete checkpoint, and the next slice can then reuse the WAL.
+    try checkpoint()
     return isMore
   }
 

@@ -35,7 +35,7 @@ final class RowTable {
     stamps = try StampTable(connection)
     index = try KeyIndex(connection, isWritable: isWritable)
     rowAt = try connection.prepare("SELECT \(Self.columns) FROM rows WHERE id = ?1")
-    keyOf = try connection.prepare("SELECT key FROM rows WHERE id = ?1")
+    keyOf = try connection.prepare("SELECT key, length(value) FROM rows WHERE id = ?1")
     headAt = try connection.prepare("SELECT id, created, version, size, digest FROM rows WHERE id = ?1")
     idsFrom = try connection.prepare("SELECT id, key FROM rows WHERE id > ?1 AND id <= ?2 ORDER BY id LIMIT ?3")
     rowsFrom = try connection.prepare(
@@ -161,10 +161,12 @@ final class RowTable {
   }
 
   /// The key that the row of that number has; nil when there is no such row.
-  func key(of id: RowID) throws(SQLiteError) -> Key? {
+  func key(of id: RowID) throws(SQLiteError) -> Key? { try keyAndSize(of: id)?.key }
+
+  private func keyAndSize(of id: RowID) throws(SQLiteError) -> (key: Key, valueBytes: Int)? {
     try keyOf.bind(1, id.rawValue)
     defer { keyOf.reset() }
-    return try keyOf.step() ? Key(keyOf.bytes(0)) : nil
+    return try keyOf.step() ? (Key(keyOf.bytes(0)), Int(keyOf.int64(1))) : nil
   }
 
   /// Numbers of `key`'s rows below `bound`, newest first, until `body` returns false.
@@ -240,17 +242,21 @@ final class RowTable {
   }
 
   /// Deletes the rows of `key` below `id`, and the row `id` itself when it is a deletion.
-  func sweep(_ key: Key, _ id: RowID) throws(SQLiteError) {
+  /// - Returns: the bytes of their values.
+  func sweep(_ key: Key, _ id: RowID) throws(SQLiteError) -> Int {
     guard let deletion else { preconditionFailure("a sweep of a table opened for reading") }
     var next = id.isDeletion ? id : try index.previous(key, before: id)
+    var bytes: Int = 0
     while let gone = next {
       // A link that leads astray must not cost another key its row.
-      guard try self.key(of: gone) == key else { throw .damaged }
+      guard let row = try keyAndSize(of: gone), row.key == key else { throw .damaged }
+      bytes += row.valueBytes
       next = try index.previous(key, before: gone)
       try index.remove(key, gone)
       try deletion.bind(1, gone.rawValue)
       try deletion.run()
     }
     try index.unlink(id)
+    return bytes
   }
 }

@@ -197,6 +197,9 @@ public final class SQLiteStateStore: StateStore {
     let mayNeedVacuum = tables.alone { !$0.isHolding && $0.commitCount != commitsVacuumed }
     guard end > sweptThrough || releasesAllPages || awaitsTruncation || mayNeedVacuum else { return false }
     try commitHeld()
+    // On a low disk, slices reuse the WAL instead of making it longer.
+    let isShrinking: Bool = releasesAllPages && (end > sweptThrough || awaitsTruncation)
+    if isShrinking, tables.frames.pending * Int(StateFile.pageBytes) >= SweepBudget.sliceBytes { try checkpoint(.passive) }
     let bound = RowID(lastOf: end)
     let isMore = try guarded("deleting compacted rows") { (tables) throws(SQLiteError) in
       guard end > .zero, try tables.meta.swept() < bound else {
@@ -227,9 +230,12 @@ public final class SQLiteStateStore: StateStore {
   private static func sweep(_ tables: StateWriter, through bound: RowID) throws(SQLiteError) {
     let found = try tables.rows.changes(
       after: try tables.meta.swept(), through: bound, limit: sweptRowsPerSlice)
-    for (id, key) in found { try tables.rows.sweep(key, id) }
-    let position = found.count < sweptRowsPerSlice ? bound : found.last?.id
-    try tables.meta.setSwept(position ?? bound)
+    var budget: SweepBudget = SweepBudget(rows: sweptRowsPerSlice)
+    for (id, key) in found {
+      budget.spend(rowOf: try tables.rows.sweep(key, id))
+      if budget.isSpent { return try tables.meta.setSwept(id) }
+    }
+    try tables.meta.setSwept(bound)
   }
 
   private func vacuum(_ tables: StateWriter) throws(SQLiteError) -> Bool {
