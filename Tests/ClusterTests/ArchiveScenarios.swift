@@ -130,6 +130,10 @@ private struct ArchivedCall {
       let answer = try await FHIRCaller(address: server.address, token: secret).send("GET", path)
       #expect(answer.text.contains(#""archived""#) == isArchived, "\(path): \(answer.text)")
     }
+    _ = try await eventually("the alert's gauge exists only with an archive") {
+      let metrics = try await FHIRCaller(address: server.address).send("GET", "/metrics").text
+      return metrics.contains(/\nquartet_archive_last_run_timestamp_seconds \d{10}\n/) == isArchived ? true : nil
+    }
   }
 
   func readWithoutQuartet() async throws {

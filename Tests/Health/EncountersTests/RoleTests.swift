@@ -36,6 +36,23 @@ struct RoleTests {
     return try await work(try store(role))
   }
 
+  @Test("A custom role that cannot read claims learns that a number is unused, until there is an archive")
+  func customRole() async throws {
+    let caller = Caller(try #require(Principal("a/service/pharmacy")))
+    let rights = ["r/", "v/", "ix/", "meta/", "quartet/"].map { Right(.read, $0) }
+    let rules = AccessRules(grants: ["\(caller.principal)": ["own"]], roles: [Role("own", rights)])
+    let store = EncounterStore {
+      CallersKeyspace(store: ward.keyspace($0), caller: caller, rules: rules, noteRefusal: { _ in })
+    }
+    _ = try await ward.endedCall(of: ward.register(.england, "9434765919"))
+    #expect(try await store.prescription("24F5DA-A83008-7EFE6Z", .electronic).isEmpty)
+    try await TestArchive(ward).run()
+    let error = await #expect(throws: EncounterError.self) {
+      try await store.prescription("24F5DA-A83008-7EFE6Z", .electronic)
+    }
+    #expect(error?.code == .unauthorised)
+  }
+
   @Test("They work together, and none can do another's work")
   func together() async throws {
     func calls(_ store: EncounterStore<CallersKeyspace>) -> Tutorial.UrgentCareService<CallersKeyspace> {

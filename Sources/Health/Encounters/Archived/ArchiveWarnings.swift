@@ -123,18 +123,24 @@ extension StoreResources: CheckedFirst {
       else { return nil }
       return id.isMadeHere ? nil : Keys.archivedID(type, id)
     }
-    let reserved: [KeyValue?] = (try? await RecordReader(store) { clock.rest / 4 }.rows(ids, of: nation)) ?? []
+    let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
+    let calls: [ResourceID] = resources.filter { ArchivedParts.includes($0, isImported: true) }
+      .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
+    let abroad: [ResourceID] = calls.filter { $0.home ?? nation != nation }
+    // Another nation's outage must not stop the import. Its call's part then stays in the cluster too.
+    if !abroad.isEmpty, let warning = try? await store.archiveWarnings(about: abroad, timeout: clock.rest / 4).first {
+      throw .archived(warning.about)
+    }
+    guard !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation], timeout: clock.rest).isEmpty
+    else { return }
+
+    let reserved: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids, of: nation)
     if let name = reserved.compactMap({ $0?.key.resource(at: nation) }).first {
       throw EncounterError(
         .archived, "an archived resource has this id: leave it out, or give another resource another id",
         about: ["\(name)"])
     }
-    let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
-    let calls: [ResourceID] = resources.filter { ArchivedParts.includes($0, isImported: true) }
-      .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
-    for (home, ids) in Dictionary(grouping: calls, by: { $0.home ?? nation }) {
-      guard let stubs = try? await store.stubs(among: ids, in: home, clock.rest / 4), !stubs.isEmpty else { continue }
-      throw .archived(stubs.sorted().map { "\(R4.Encounter.type)/\($0)" })
-    }
+    let stubs: [ResourceID] = try await store.stubs(among: calls, in: nation, clock.rest)
+    if let warning = EncounterWarning.archived(stubs).first { throw .archived(warning.about) }
   }
 }

@@ -147,7 +147,15 @@ extension EncounterStore {
   /// A number's claim outlives its items. One that an item owns is of a request that has not ended.
   private func requireNotArchived(_ claims: Set<RowAddress>, _ clock: Deadline) async throws(EncounterError) {
     for address in claims {
-      let row = try await RecordReader(self) { clock.rest }.rows([address.key], of: address.nation)[0]
+      let row: KeyValue?
+      do throws(EncounterError) {
+        row = try await RecordReader(self) { clock.rest }.rows([address.key], of: address.nation)[0]
+      } catch {
+        // A custom role needs the right to read claims only once there is an archive.
+        guard error.code == .unauthorised, try await archiveWarnings(in: Nation.allCases, timeout: clock.rest).isEmpty
+        else { throw error }
+        continue
+      }
       guard let claim = ClaimRow(row?.value?.bytes ?? []), LocalReference(claim.owner) == nil else { continue }
       if let call = keyPart(row?.json?["encounter"]?.string) { throw .archived(["\(R4.Encounter.type)/\(call)"]) }
       throw EncounterError(.archived, "the number was used, and its items are archived or erased")

@@ -113,8 +113,12 @@ final class ArchiveRun<Store: ChangeSource> {
       _ = try await write(ArchiveContents(), job)
       try await noteRun()
     }
-    if let job { report.restoredCopies = try await storage.restoreMissingCopies(after: job.requireFence) }
-    report.problems = try await job?.finishMoves(from: storage) ?? []
+    if let job {
+      let copied: (paths: [String], problems: [String]) = try await storage.restoreMissingCopies(
+        after: job.requireFence)
+      report.restoredCopies = copied.paths
+      report.problems = try await copied.problems + job.finishMoves(from: storage)
+    }
     for nation in Nation.allCases { try await CallSweep(self, nation).run() }
     for nation in Nation.allCases { try await AgeSweep(self, nation).run() }
     for (nation, compacted) in limit.compacted {

@@ -47,10 +47,12 @@ extension Job {
     for nation in Nation.allCases {
       try await cluster.scan(Keys.archiving, of: nation) { markers in
         for marker in markers {
-          guard let id = ResourceID(marker.key.parts[2]), let file = ArchiveMove(marker.value?.bytes ?? [])?.file else {
+          guard let id = ResourceID(marker.key.parts[2]) else { continue }
+          let call: ResourceAddress = ResourceAddress(R4.Encounter.type, id, in: nation)
+          guard let file = ArchiveMove(marker.value?.bytes ?? [])?.file else {
+            problems.append("\(call) is half archived, and the record of its move is corrupt: recall it")
             continue
           }
-          let call: ResourceAddress = ResourceAddress(R4.Encounter.type, id, in: nation)
           do { try await finishMove(of: call, file, storage) } catch let error as ArchiveError {
             problems.append("\(call) is half archived: \(error)")
           }

@@ -119,20 +119,28 @@ package struct ArchiveStorage: Sendable {
     for copy in copies where try read(copy) != contents { throw LabelledFile(copy.path, files).damaged }
   }
 
-  /// Copies intact files that only one directory has, and returns the new paths. Only verification finds corrupt ones.
-  func restoreMissingCopies(after check: () async throws -> Void) async throws -> [String] {
+  /// Copies the files that only one directory has. Returns the new paths, and why others could not be copied.
+  func restoreMissingCopies(after check: () async throws -> Void) async throws -> (paths: [String], problems: [String])
+  {
     var paths: [String] = []
+    var problems: [String] = []
     try await forEachName { copies in
       let source: ArchiveFile = copies[0]
       for directory in directories where !copies.contains(where: { $0.directory == directory }) {
-        guard let (label, body) = try? labelAndBody(of: source) else { continue }
+        let intact: (label: ArchiveLabel, body: [UInt8])
+        do throws(ArchiveError) { intact = try labelAndBody(of: source) } catch {
+          // An interrupted run leaves such a file, and has deleted none of its rows.
+          if error.code == .unfinished { continue }
+          problems.append("\(error), and '\(directory)' has no copy: run 'quartet archive verify'")
+          continue
+        }
         try await check()
         let copy: ArchiveFile = ArchiveFile(directory: directory, name: source.name, generation: source.generation)
-        try write(body, label, to: copy)
+        try write(intact.body, intact.label, to: copy)
         paths.append(copy.path)
       }
     }
-    return paths
+    return (paths, problems)
   }
 
   private func write(_ body: [UInt8], _ label: ArchiveLabel, to file: ArchiveFile) throws {

@@ -129,6 +129,40 @@ struct ArchiveFaultTests {
     #expect(try await archive.cluster.verify(archive.storage(["/a"])).problems == [])
   }
 
+  @Test("A run reports a file whose only copy is corrupt, but none that an interrupted run has cut off")
+  func lostFile() async throws {
+    try await archive.run()
+    _ = try await ward.endedCall(of: patient)
+    try await archive.run()
+    let paths = try await archive.copies(of: call).map(\.path)
+    try archive.files.delete(paths[0])
+    _ = archive.files.flipBit(4_000, of: paths[1])
+    let leftover = ArchiveFile(
+      directory: "/a", name: try await ArchiveFile.newName(at: archive.cluster.now()), generation: 1)
+    try archive.files.open(leftover.path, .create).close()
+    #expect(try await archive.run().problems.map { $0.contains(paths[1]) } == [true])
+  }
+
+  @Test("A run reports a move whose marker is corrupt, and a recall repairs it")
+  func corruptMarker() async throws {
+    try await archive.run()
+    ward.keyspace(.england).damage([.put(key: Keys.archiving(call), value: Value([1]), wantsPrevious: false)])
+    #expect(try await archive.run().problems.map { $0.contains("\(call)") } == [true])
+    try await archive.recall(call)
+    try await expectWhole()
+  }
+
+  @Test("An import stops if it cannot read what is archived", arguments: ["quartet/archived/", "r/Encounter/"])
+  func uncheckedImport(prefix: String) async throws {
+    try await archive.run()
+    ward.keyspace(.england).intercept { call in
+      guard case .read(.rows(let keys, _)) = call else { return .normal }
+      return keys.contains { $0.bytes.starts(with: prefix.utf8) } ? .refused : .normal
+    }
+    let finding: JSONValue = ["resourceType": "Observation", "id": "1", "encounter": .reference("Encounter", call)]
+    #expect(try await ward.refusal(of: StoreResources(at: .england, [finding])).code == .unavailable)
+  }
+
   @Test("If only the call's own nation goes back to before the move, verification says how to get the rest")
   func nationsApart() async throws {
     let england = ward.keyspace(.england)
