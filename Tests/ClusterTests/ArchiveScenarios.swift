@@ -91,6 +91,20 @@ private struct ArchivedCall {
     #expect(left.history != history && !accesses.allSatisfy(left.accesses.contains))
   }
 
+  /// The patient's next call changes rows that the run has changed, so the revert must leave the stub.
+  func revertAfterNextCall() async throws {
+    try await compact()
+    try await run("archive run \(bothCopies) --after 7d --yes \(asArchivist)")
+    try await run("encounter open --service england/X26 --patient \(patient)")
+    let revert = try await attempt("kv revert --by a/service/archivist --since 1h --operations all --yes")
+    #expect(revert.code == 1 && revert.text.contains("The call stays archived"), "\(revert.text)")
+    try await expectWarnings(true)
+    #expect(try await attempt("patient erase \(other) --plan").errors.contains("the cluster has an archive"))
+    try await run("archive recall \(oneCopy) --encounter \(call)")
+    #expect(try await Set(record().export.split(separator: "\n")).isSuperset(of: export.split(separator: "\n")))
+    try await run("encounters check")
+  }
+
   func expectLimitsOfRole() async throws {
     for line in [
       "kv delete r/Patient/\(patient)", "kv delete r/AllergyIntolerance/\(allergy)", "kv compact newest",
@@ -282,6 +296,9 @@ extension ClusterScenarios {
         if Lab.isLong { try await call.expectNoTrace() }
       }
     }
+
+    @Test("A call that a revert leaves archived is still named in answers, and can be recalled")
+    func partialRevert() async throws { try await withOldCall { try await $0.revertAfterNextCall() } }
 
     @Test("A restored cluster recalls a call as it was", .enabled(if: Lab.isLong))
     func recallAfterRestore() async throws {

@@ -34,7 +34,7 @@ extension ImportReport {
     if warnings > 0 { lines.append("\(warnings) warnings: read them, a person may have to decide") }
     if refused + refusedBefore > 0 {
       let before = refusedBefore > 0 ? " and \(refusedBefore) by an earlier run" : ""
-      lines.append("\(refused) were refused\(before): mend them and import again, what is in is left alone")
+      lines.append("\(refused) were refused\(before): fix them or leave them out. A repeat skips what is stored")
     }
     return lines.page
   }

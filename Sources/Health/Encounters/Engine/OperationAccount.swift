@@ -91,8 +91,11 @@ package struct OperationAccount: Sendable {
     return parts.compactMap(code).joined(separator: " ")
   }
 
-  /// Somebody waits in vain if an open task was ended, and no other took its place.
   private static func remedy(before: JSONValue?, after: JSONValue?) -> String? {
+    if after.flatMap({ R4.Encounter(json: $0) })?.archiveFile != nil {
+      return "The call stays archived. 'quartet archive recall' brings it back."
+    }
+    // Somebody waits in vain if an open task was ended, and no other took its place.
     guard let before, let open = R4.Task(json: before) else { return nil }
     guard open.status?.isOpen == true, let encounter = open.encounter else { return nil }
     let task = after.flatMap { R4.Task(json: $0) }

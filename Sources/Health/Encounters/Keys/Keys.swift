@@ -57,6 +57,8 @@ package enum Keys {
   package static func erased(_ type: String, _ id: ResourceID, _ secrets: IndexKeys) -> Key {
     Key("quartet/erased/\(secrets.code(ofID: id.text, type: "erased \(type)"))")
   }
+  /// The name of the latest file. It is in England's keyspace from the first run on, and not encrypted.
+  package static let lastArchiveFile = Key("quartet-retention/last-file")
   /// When archiving last ran to its end, in seconds since 1970. It is in England's keyspace, and not encrypted.
   package static let lastArchiveRun = Key("quartet-retention/last-run")
 

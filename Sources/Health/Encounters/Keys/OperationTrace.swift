@@ -20,14 +20,15 @@ package enum OperationTrace: Hashable {
         return
       }
     }
-    if rows.contains(where: { $0.version == 1 && Keys.jobSteps.contains($0.key) }) {
-      self = .jobStep
+    let others: [StateRow] = rows.filter { $0.version != 1 || !Keys.jobSteps.contains($0.key) }
+    if others.count < rows.count {
+      // A revert may leave calls archived, and then answers must still warn of them.
+      self = others.allSatisfy { $0.key == Keys.archiveHorizon && $0.value != nil } ? .beside : .jobStep
       return
     }
-    let ranges =
-      ["un/pid/", "un/rx/", "un/fence/", "quartet/"].map { KeyRange(prefix: Key($0)) } + [
-        KeyRange(only: Keys.indexKeys)
-      ]
+    let ranges: [KeyRange] =
+      ["un/pid/", "un/rx/", "un/fence/", "quartet/"].map { KeyRange(prefix: Key($0)) }
+      + [Keys.indexKeys, Keys.lastArchiveFile, Keys.lastArchiveRun].map { KeyRange(only: $0) }
     guard rows.allSatisfy({ row in row.version == 1 && ranges.contains { $0.contains(row.key) } }) else { return nil }
     self = .beside
   }

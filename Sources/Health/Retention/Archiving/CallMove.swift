@@ -63,6 +63,12 @@ struct CallMove {
     let leaving: Set<ResourceAddress> = Set(addresses)
     let own: [ResourceID?] = [nil, R4.Encounter(json: call.json)?.patient] + rows.patients.map(\.id)
     var groups: [[RowEdit]] = []
+    // While an item is away, only its claim says that the number was used.
+    for part in parts {
+      groups += edits.claims(of: part).map {
+        [.reassignClaim($0, from: "\(part.address)", to: part.address.nation.archiveOwner, call: call.address.id)]
+      }
+    }
     for nation in nations {
       groups += parts.filter { $0.address.nation == nation }.map {
         edits.removal(of: $0) + $0.address.reservingID(true)
@@ -74,11 +80,6 @@ struct CallMove {
             RequestEdit(kind: .archive, request: $0, resources: leaving, isInOtherLog: !own.contains($0.record.patient))
           )
         ]
-      }
-    }
-    for part in parts {
-      groups += edits.claims(of: part).map {
-        [.reassignClaim($0, from: "\(part.address)", to: part.address.nation.archiveOwner, call: call.address.id)]
       }
     }
     return groups + [[.set(marker, nil)]]
@@ -101,11 +102,6 @@ struct CallMove {
     let names: Set<ResourceAddress> = Set(returning.map(\.address))
 
     var groups: [[RowEdit]] = [[marking]]
-    for part in parts {
-      groups += edits.claims(of: part).map {
-        [.reassignClaim($0, from: part.address.nation.archiveOwner, to: "\(part.address)", call: nil)]
-      }
-    }
     for nation in nations.reversed() {
       let own: [Resource] = returning.filter { $0.address.nation == nation }
       groups += own.flatMap(edits.historyRestoration).map { [$0] }
@@ -114,6 +110,11 @@ struct CallMove {
       }
       groups += own.filter { current[$0.address.head] == nil }.map {
         edits.restoration(of: $0, over: RowSet()) + $0.address.reservingID(false)
+      }
+    }
+    for part in parts {
+      groups += edits.claims(of: part).map {
+        [.reassignClaim($0, from: part.address.nation.archiveOwner, to: "\(part.address)", call: nil)]
       }
     }
     groups.append((stub.map { unstubbing($0, in: current) } ?? []) + [.set(marker, nil)])

@@ -78,7 +78,8 @@ extension Job {
 extension ArchiveContents {
   func move(of call: ResourceAddress, in file: String, secrets: IndexKeys) throws(ArchiveError) -> CallMove {
     guard let move = CallMove(call, calls[call], in: file, secrets: secrets) else {
-      throw ArchiveError(.notThere, "the file '\(file)' does not have it. If its patient was erased, erase them again")
+      throw ArchiveError(
+        .notThere, "the file '\(file)' does not have it. If an erasure was undone, see cluster/ERASURE.md")
     }
     return move
   }

@@ -101,7 +101,7 @@ extension Cluster {
       let cause: String =
         present[file] == nil
         ? "is missing or unreadable: copy it from the other directory"
-        : "lacks them: if a restore has undone an erasure, erase the patient again"
+        : "lacks them: if an erasure was undone, see cluster/ERASURE.md"
       return "the file '\(file)' of \(calls.count) call(s), such as \(calls.example), \(cause)"
     }
   }

@@ -12,7 +12,7 @@ enum JobRows {
   static func kept(_ call: ResourceAddress) -> RowAddress {
     RowAddress(call.nation, Key(kept.start.bytes + call.description.utf8))
   }
-  static let lastFile: RowAddress = RowAddress(.england, Key("quartet-retention/last-file"))
+  static let lastFile: RowAddress = RowAddress(.england, Keys.lastArchiveFile)
   static let lastRun: RowAddress = RowAddress(.england, Keys.lastArchiveRun)
 }
 

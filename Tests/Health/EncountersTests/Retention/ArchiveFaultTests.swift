@@ -30,6 +30,15 @@ struct ArchiveFaultTests {
     #expect(try await archive.snapshot().symmetricDifference(before) == [], comment)
   }
 
+  private func expectUsedNumber(_ comment: Comment) async {
+    do throws(EncounterError) {
+      let items = try await ward.store.prescription("ab 123", .paper)
+      #expect(items.count == 1, comment)
+    } catch {
+      #expect(error.code == .archived, comment)
+    }
+  }
+
   @Test("A kill after any transaction leaves no fault, and a run or a recall goes on", arguments: [false, true])
   func kills(isRunAgain: Bool) async throws {
     // Only the first run marks the nations, which would shift the kills.
@@ -41,11 +50,13 @@ struct ArchiveFaultTests {
       let hasRun = try await archive.killed(after: commits) { try await archive.run(compacting: false) }
       halfMoved += ward.count("quartet/archiving/")
       #expect(try await archive.faults() == [], "run, \(commits)")
+      await expectUsedNumber("run, \(commits)")
       if isRunAgain {
         try await archive.run()
         #expect(ward.count("h/") + ward.count("r/Slot/") + ward.count("quartet/archiving/") == 0)
         _ = try await archive.killed(after: commits) { try await archive.recall(call) }
         #expect(try await archive.faults() == [], "recall, \(commits)")
+        await expectUsedNumber("recall, \(commits)")
       }
       try await archive.recall(call)
       try await expectWhole("\(commits)")

@@ -126,7 +126,8 @@ struct SharedRowTests {
       let page = try await ward.keyspace(nation).changes(query, options: ReadOptions()).page
       for rows in Dictionary(grouping: page.rows, by: \.revision).values
       where rows.contains(where: { RowCipher.covers($0.key) }) {
-        #expect(![nil, .beside].contains(OperationTrace(rows)))
+        let trace = try #require(OperationTrace(rows))
+        #expect((trace == .beside) == rows.contains { $0.key == Keys.archiveHorizon })
         if let operation = UndoneOperation(rows, in: nation) { undone.append(operation.erased) }
       }
     }
