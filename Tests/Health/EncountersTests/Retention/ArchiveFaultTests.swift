@@ -76,6 +76,32 @@ struct ArchiveFaultTests {
     try await expectWhole()
   }
 
+  @Test("A run deletes nothing once another job has begun, even if no row has changed")
+  func fence() async throws {
+    ward.beforeDeleting("r/") { try await Job.run(in: archive.cluster) { _ in } }
+    await #expect(throws: JobInterruption.self) { try await archive.run() }
+    try await expectWhole()
+  }
+
+  @Test("Nothing is deleted unless both new files can be read back")
+  func readBack() async throws {
+    var interruptions = 0
+    for read in 1...20 {
+      let fresh = try await Self()
+      try await fresh.archive.run(compacting: false)
+      fresh.archive.files.fail(.read, read, of: nil, with: .io(code: 5, what: "read"))
+      do {
+        try await fresh.archive.run()
+        break
+      } catch {
+        if error is JobInterruption { interruptions += 1 }
+        try await fresh.expectWhole()
+      }
+    }
+    // Each file is read to compare its bytes, and again to decrypt it.
+    #expect(interruptions >= 4)
+  }
+
   @Test("A call stays if it gains or changes a part during its move", arguments: [Nation.england, .scotland])
   func lateChange(in nation: Nation) async throws {
     let booking = try #require(try await ward.store.everything(of: call).first { $0.type == "Appointment" }).id
