@@ -12,6 +12,10 @@ final class CallSweep<Store: ChangeSource> {
   private typealias Call = CallSurvey<Store>.Call
 
   private static var pageSize: Int { 100 }
+  /// Reading a call takes about 30 round trips, of some milliseconds each between nations.
+  private static var concurrentReads: Int { 8 }
+  /// A move takes few round trips, but the desks' writes queue behind its large transaction on every node.
+  private static var concurrentMoves: Int { 3 }
 
   private let owner: ArchiveRun<Store>
   private let nation: Nation
@@ -80,7 +84,8 @@ final class CallSweep<Store: ChangeSource> {
   private func collect(_ calls: [ResourceAddress]) async throws {
     let isPlan: Bool = owner.options.isPlan
     let room: Int = owner.options.callsPerFile - collected.count
-    try await owner.pace.run(Array(calls.prefix(room))) { [survey, cluster] address -> Result<Call, KeptReason> in
+    try await owner.pace.run(Array(calls.prefix(room)), concurrency: Self.concurrentReads) {
+      [survey, cluster] address -> Result<Call, KeptReason> in
       do {
         var call: Call = try await survey.collect(address)
         if !isPlan { try await cluster.addWriters(to: &call.rows) }
@@ -114,7 +119,7 @@ final class CallSweep<Store: ChangeSource> {
     guard let job = owner.job, !calls.isEmpty else { return owner.report.calls += calls.count }
     let file: String = try await owner.write(
       ArchiveContents(calls: calls.reduce(into: [:]) { $0[$1.address] = $1.rows }), job)
-    try await owner.pace.run(calls) { call in
+    try await owner.pace.run(calls, concurrency: Self.concurrentMoves) { call in
       try await job.archive(call, in: file)
     } take: { call, hasLeft in
       if hasLeft { owner.report.calls += 1 } else { try await keep(call.address, .recentChange) }

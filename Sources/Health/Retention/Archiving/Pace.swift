@@ -1,8 +1,5 @@
 /// Starts work at a steady rate, and only a little at once, so that services keep their share of the nodes.
 struct Pace {
-  /// A call takes about 40 round trips, of some milliseconds each between nations.
-  private static let concurrencyMax: Int = 8
-
   private let interval: Duration
   private var next: ContinuousClock.Instant = .now
 
@@ -16,12 +13,12 @@ struct Pace {
 
   /// Passes each result to `take`, in any order.
   mutating func run<Item: Sendable, Result: Sendable>(
-    _ items: [Item], _ work: @escaping @Sendable (Item) async throws -> Result,
+    _ items: [Item], concurrency: Int, _ work: @escaping @Sendable (Item) async throws -> Result,
     take: (Item, Result) async throws -> Void
   ) async throws {
     try await withThrowingTaskGroup(of: Finished<Item, Result>.self) { group in
       for (count, item) in items.enumerated() {
-        if count >= Self.concurrencyMax, let done = try await group.next() { try await take(done.item, done.result) }
+        if count >= concurrency, let done = try await group.next() { try await take(done.item, done.result) }
         try await wait()
         group.addTask { Finished(item: item, result: try await work(item)) }
       }
