@@ -335,7 +335,8 @@ public final class SQLiteLogStore: LogStore {
   /// Removes rows that a cut or a snapshot left, some at a time: more than were appended meanwhile, so that it ends.
   /// - Returns: whether rows may be left.
   private func sweep(after operations: [LogOperation]) throws(StorageError) -> Bool {
-    var budget: SweepBudget = SweepBudget(rows: options.sweepRows)
+    // Writes wait for the fsync of what is overwritten, so the slice is smaller than a state's.
+    var budget: SweepBudget = SweepBudget(rows: options.sweepRows, bytes: SweepBudget.sliceBytes / 4)
     for case .write(let writes) in operations {
       for write in writes {
         budget.rows += write.persist.entries.count
