@@ -68,14 +68,13 @@ extension ClusterScenarios {
       guard Self.mount(volume, megabytes: 160) else { return print("skipped: \(Self.noMount)") }
       defer { try? LabFiles.run("umount", "-l", volume) }
       let crowded = ["england-1", "scotland-1", "wales-1"]
-      // The nodes share the disk, and all three may need room for a checkpoint at once.
       let options = LabCluster.Options(
-        settings: ["storage.reserve": "4MiB", "storage.low-space": "64MiB"],
+        settings: ["storage.reserve": "4MiB", "storage.low-space": "32MiB"],
         data: Dictionary(uniqueKeysWithValues: crowded.map { ($0, "\(volume)/\($0)") }))
       try await LabCluster.with(options) { lab in
         let england = lab.client.keyspace("england")
         let free = try #require(await lab.status(crowded[0])?.diskFree)
-        try LabFiles.run("fallocate", "-l", "\(free - 112 << 20)", volume + "/filler")
+        try LabFiles.run("fallocate", "-l", "\(free - 80 << 20)", volume + "/filler")
         // Each of the three nodes keeps some megabytes of write-ahead log, so the junk must take far more than that.
         for _ in 0..<3 { _ = try await england.put(Key("junk"), [UInt8](repeating: 7, count: 1_000_000)) }
         var measured = free

@@ -197,9 +197,8 @@ public final class SQLiteStateStore: StateStore {
     let mayNeedVacuum = tables.alone { !$0.isHolding && $0.commitCount != commitsVacuumed }
     guard end > sweptThrough || releasesAllPages || awaitsTruncation || mayNeedVacuum else { return false }
     try commitHeld()
-    // On a low disk, slices reuse the WAL instead of making it longer.
-    let isShrinking: Bool = releasesAllPages && (end > sweptThrough || awaitsTruncation)
-    if isShrinking, tables.frames.pending * Int(StateFile.pageBytes) >= SweepBudget.sliceBytes { try checkpoint(.passive) }
+    // On a low disk the WAL stays short, because a later checkpoint might find no room for it.
+    if releasesAllPages, tables.frames.pending * Int(StateFile.pageBytes) >= SweepBudget.sliceBytes { try checkpoint(.passive) }
     let bound = RowID(lastOf: end)
     let isMore = try guarded("deleting compacted rows") { (tables) throws(SQLiteError) in
       guard end > .zero, try tables.meta.swept() < bound else {
