@@ -1,5 +1,6 @@
 """What the board's tests share: headless Chromium, and a cluster with TLS and tokens."""
 
+import re
 import shutil
 import time
 import uuid
@@ -9,7 +10,15 @@ from cluster import ClusterTest, eventually
 from playwright.sync_api import expect, sync_playwright
 
 EMERGENCY = {"system": "http://terminology.hl7.org/CodeSystem/v3-ActCode", "code": "EMER"}
-KINDS = {"priority": "valueCode", "status": "valueCode", "lease": "valueInteger", "seconds": "valueInteger"}
+KINDS = {"priority": "valueCode", "due": "valueInstant", "form": "valueCode", "status": "valueCode", "lease": "valueInteger", "seconds": "valueInteger"}
+
+
+def parameter(name, value):
+    if isinstance(value, dict):
+        return {"name": name, "resource": value}
+    if name == "patient":
+        return {"name": name, "valueReference": {"reference": value}}
+    return {"name": name, KINDS.get(name, "valueString"): value}
 
 
 class DeskTest(ClusterTest):
@@ -61,10 +70,7 @@ class DeskTest(ClusterTest):
 
     def post(self, path, **values):
         """Runs an operation as another desk, and returns its results by name."""
-        parameters = [
-            {"name": name, "resource" if isinstance(value, dict) else KINDS.get(name, "valueString"): value}
-            for name, value in values.items()
-        ]
+        parameters = [parameter(name, value) for name, value in values.items()]
         body = {"resourceType": "Parameters", "parameter": parameters}
         answer = self.session.post(f"{self.fhir}/{path}", json=body, headers={"X-Request-ID": str(uuid.uuid4())})
         self.assertEqual(answer.status_code, 200, answer.text)
@@ -89,6 +95,25 @@ class DeskTest(ClusterTest):
         for status in statuses:
             self.post(f"{task}/$updateUnitStatus", unit=unit, status=status)
 
+    def open_call(self, page, text):
+        page.get_by_role("button", name=re.compile(f"^Open .*{re.escape(text)}")).first.click()
+        expect(page.locator("#call-facts")).to_contain_text("Joined the queue")
+
+    def answer(self, page, action, **fields):
+        page.locator("#call").get_by_role("button", name=action, exact=True).click()
+        for name, value in fields.items():
+            field = page.locator(f"#question [name={name}]")
+            field.select_option(value) if name in ("priority", "minutes", "kept") else field.fill(value)
+        page.locator("#question-confirm").click()
+
+    def take(self, page, priority, **fields):
+        page.keyboard.press("F2")
+        page.locator("[name=priority]").select_option(priority)
+        for name, value in fields.items():
+            page.locator(f"[name={name}]").fill(value)
+        page.keyboard.press("Enter")
+        expect(page.locator("#notice")).to_contain_text("is in the queue")
+
     def measure(self, what, page, selector, text):
         """Waits until an element has this text, and returns how many seconds that took."""
         begun = time.monotonic()
@@ -109,6 +134,7 @@ class DeskTest(ClusterTest):
         self.fail(f"the keyboard does not reach '{name}'")
 
     def press(self, page, name):
+        expect(page.get_by_role("button", name=name).first).to_be_enabled()
         self.tab_to(page, name)
         page.keyboard.press("Enter")
 

@@ -7,24 +7,13 @@ import re
 import zoneinfo
 
 from axe_playwright_python.sync_playwright import Axe
-from desk import DeskTest
+from desk import EMERGENCY, DeskTest
 from playwright.sync_api import expect
 
 NUMBER = [{"system": "https://fhir.nhs.uk/Id/nhs-number", "value": "9434765919"}]
 
 
 class Board(DeskTest):
-    def open_call(self, page, text):
-        page.get_by_role("button", name=re.compile(f"^Open .*{re.escape(text)}")).first.click()
-        expect(page.locator("#call-facts")).to_contain_text("Joined the queue")
-
-    def answer(self, page, action, **fields):
-        page.locator("#call").get_by_role("button", name=action, exact=True).click()
-        for name, value in fields.items():
-            field = page.locator(f"#question [name={name}]")
-            field.select_option(value) if name in ("priority", "minutes", "kept") else field.fill(value)
-        page.locator("#question-confirm").click()
-
     def test_markup_stays_text_and_patients_stay_in_memory(self):
         page = self.open()
         markup = "<img src=x onerror=alert(1)><b>Mill Lane</b>"
@@ -55,7 +44,7 @@ class Board(DeskTest):
         expect(page.locator("#call-facts")).to_contain_text(re.compile("Canal Walk.*Hidden, because the record is restricted"))
         self.assertNotIn("Secret", page.content())
         self.open_call(page, "Station Road")
-        expect(page.locator("#call-facts")).to_contain_text("Allergies⚠ Not known: the patient has no number")
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("Allergies[^⚠]*recorded here[^⚠]*The patient has no number"))
 
     def test_no_row_moves_under_the_pointer_or_the_focus(self):
         tasks = [self.call(place, "C2") for place in ("First Street", "Second Street", "Third Street")]
@@ -131,6 +120,8 @@ class Board(DeskTest):
         self.answer(page, "Second unit", callsign="r 2")
         expect(facts).to_contain_text("R2 was sent as support")
         self.answer(page, "Divert R2", reason="another call")
+        expect(page.locator("#question-title")).to_have_text("Queue backup")
+        page.keyboard.press("Escape")
         expect(facts).to_contain_text("R2 left: another call")
         expect(page.locator("#units tr")).to_have_count(1)
         self.answer(page, "Divert A1", reason="broken down")
@@ -281,7 +272,7 @@ class Board(DeskTest):
         for place in ("last known: Mill Lane", "Mill Lane", "last known: Mill Lane"):
             self.call(place, "C2", encounter)
             expect(page.locator("#units tr", has_text="last known")).to_have_count(place.count("last known"))
-            expect(page.locator("#alert-text")).to_contain_text("No alerts")
+            expect(page.locator("#alert.raised")).to_have_count(0)
         self.call("Canal Walk", "C2", encounter)
         expect(page.locator("#alert-text")).to_contain_text("New address for A1")
 
@@ -311,14 +302,6 @@ class Board(DeskTest):
         self.send("A1", task)
         expect(page.locator("#alert-text")).to_contain_text("A1 has since been sent to C2")
 
-    def take(self, page, priority, **fields):
-        page.keyboard.press("F2")
-        page.locator("[name=priority]").select_option(priority)
-        for name, value in fields.items():
-            page.locator(f"[name={name}]").fill(value)
-        page.keyboard.press("Enter")
-        expect(page.locator("#notice")).to_contain_text("is in the queue")
-
     def test_a_duplicate_is_hinted_at_and_joined(self):
         kept = self.call("17 Mill Lane, Mockton", "C3")
         self.send("A1", kept, "mobile")
@@ -327,7 +310,11 @@ class Board(DeskTest):
         page.keyboard.type("outside 17 mill ln")
         expect(page.locator("#new-hint")).to_contain_text("Already open: C3")
         self.take(page, "C2", danger="a loose dog")
+        operations = []
+        page.on("request", lambda request: request.method == "POST" and operations.append(request.url.split("$")[1]))
         self.answer(page, "Duplicate", kept=kept[5:])
+        expect(page.locator("#notice")).to_contain_text("is joined to")
+        self.assertEqual(operations, ["cancelEncounter"])
         expect(page.locator("#alert-text")).to_contain_text("Danger for A1: a loose dog")
         expect(page.locator("#units")).to_contain_text(re.compile("C2 · 17 Mill.*mobile\\d+.s.*UNSAFE"))
         self.assertEqual(self.get(f"Encounter?open-at={self.service}")["total"], 1)
@@ -340,20 +327,36 @@ class Board(DeskTest):
         self.quartet("encounter", "cancel", known["encounter"], "--reason", "one incident", "--duplicate-of", self.get(kept)["encounter"]["reference"])
         page = self.open()
         self.open_call(page, "Mill Lane")
-        expect(page.locator("#call-facts")).to_contain_text(re.compile("Test Joined, home ZZ99 3VZ.*Possibly allergic.*Latex"))
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("Possibly allergic.*Latex.*Test Joined, home ZZ99 3VZ"))
         page.get_by_role("button", name="It is Test Joined").click()
         expect(page.locator("#alert-text")).to_contain_text("New patient record for A1")
 
-    def test_a_call_that_cannot_be_joined_waits_again(self):
+    def test_a_call_that_cannot_be_joined_keeps_its_place(self):
         encounter = self.encounter()["encounter"]
         task, kept = self.call("Mill Lane", "C2", encounter), self.call("Canal Walk", "C2")
-        self.post(f"{encounter}/$requestCallback", provider=self.service, priority="callback-1h")
+        self.send("A1", self.post(f"{encounter}/$requestAmbulance", service=self.service, priority="C2", need="backup")["task"])
         page = self.open()
         self.open_call(page, "Mill Lane")
+        self.answer(page, "Duplicate", kept=kept[5:])
+        expect(page.locator("#notice")).to_contain_text("Refused")
+        self.assertEqual(self.get(task)["meta"]["versionId"], "1")
+        # A server of release 0.5.0 refuses the single request, so the page takes several steps.
+        page.route("**/$cancelEncounter", lambda route: route.fulfill(status=400, body="{}"), times=1)
         self.answer(page, "Duplicate", kept=kept[5:])
         expect(page.locator("#notice")).to_contain_text("waits again as")
         first = self.get(f"Task?dispatch-queue={self.service}")["entry"][0]["resource"]
         self.assertEqual(first["executionPeriod"], self.get(task)["executionPeriod"])
+
+    def test_a_duplicate_is_joined_to_a_call_of_another_nation(self):
+        details = {"newPatient": {"resourceType": "Patient"}, "encounter": {"resourceType": "Encounter", "class": EMERGENCY}}
+        welsh = self.post("Encounter/$openEncounter", service="wales/ZW1", **details)["encounter"]
+        kept = self.call("Canal Walk", "C2")
+        self.call("Mill Lane", "C2", welsh)
+        page = self.open()
+        self.open_call(page, "Mill Lane")
+        with page.expect_request("**/$standDown"):
+            self.answer(page, "Duplicate", kept=kept[5:])
+        expect(page.locator("#notice")).to_contain_text("is joined to")
 
     def test_a_callback_is_taken_and_gets_an_ambulance(self):
         page = self.open(self.token("call-handling")[1])

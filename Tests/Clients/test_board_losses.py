@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 
 import requests
@@ -123,6 +124,24 @@ class Losses(DeskTest):
         for supplier in "BC":
             self.quartet("dev", "restart", "--supplier", supplier)
         expect(page.locator("#banner")).to_be_hidden(timeout=20000)
+
+    def test_a_call_stays_readable_without_a_quorum(self):
+        for place, name in [("Mill Lane", "Opened"), ("Canal Walk", "Unopened")]:
+            opened = self.encounter(name=[{"family": name}], telecom=[{"system": "phone", "value": "07700 900123"}])
+            self.post(f"{opened['patient']}/$recordAllergy", allergy={"resourceType": "AllergyIntolerance", "code": {"text": "Latex"}})
+            self.call(place, encounter=opened["encounter"])
+        page = self.open()
+        facts = page.locator("#call-facts")
+        self.open_call(page, "Mill Lane")
+        self.kill("B")
+        self.kill("C")
+        expect(facts).to_contain_text(re.compile("These details are .* old.*Opened.*Latex.*07700 900123"), timeout=20000)
+        page.get_by_role("button", name=re.compile("^Open .*Canal Walk")).click()
+        expect(facts).to_contain_text(re.compile("These details are .* old.*Unopened.*Latex.*07700 900123"), timeout=20000)
+        self.assertNotIn("X-Max-Age", page.content())
+        for supplier in "BC":
+            self.quartet("dev", "restart", "--supplier", supplier)
+        expect(facts).not_to_contain_text("Not live", timeout=30000)
 
 
 class Isolation(DeskTest):

@@ -46,6 +46,9 @@ static const struct {
   {"ending.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/ending.js" suffix(, 0)
   }},
+  {"facts.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/facts.js" suffix(, 0)
+  }},
   {"history.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/history.js" suffix(, 0)
   }},

@@ -4,9 +4,12 @@ import { ask, currentServer, leave, reason } from "./servers.js";
 import { reference, state } from "./state.js";
 
 const RESEND_MAX_MS = 30000;
+// These warnings are about keeping records tidy. Every other code is prominent, including one that this page does not know.
+const HOUSEKEEPING = ["first-task", "new-record", "possible-record", "also-changed", "not-merged", "facts-left-out", "doubtful-code"];
 let underWay = 0;
 
 export const isSending = () => underWay > 0;
+export const isHousekeeping = ({ code }) => HOUSEKEEPING.includes(code);
 
 async function codesOf(answer) {
   const outcome = await answer.clone().json().catch(() => null);
@@ -14,7 +17,16 @@ async function codesOf(answer) {
 }
 
 const withReferences = (text) => text.replace(/Task\/([\w.-]+)/g, (_, task) => `call ${reference(task)}`);
-const warningText = ({ display, extension }) => `${extension ? `${extension[0].valueString}: ` : ""}${withReferences(display)}`;
+
+// A warning ends with the ids that it is about, in brackets. Only those of tasks mean something to a dispatcher.
+function readWarning({ code, display, extension }) {
+  const message = display.replace(/ \(([A-Z]\w+\/[^\s,)]+(, )?)+\)$/, (ids) => {
+    const tasks = ids.match(/Task\/[\w.-]+/g);
+    return tasks ? ` (${tasks.join(", ")})` : "";
+  });
+  const substance = extension ? `${extension[0].valueString}: ` : "";
+  return { code, text: substance + withReferences(message) };
+}
 
 export const text = (valueString) => ({ valueString });
 export const place = (description) => ({ resource: { resourceType: "Location", description } });
@@ -42,8 +54,8 @@ export async function perform(path, values, unansweredID) {
         const answer = await ask(`fhir/R4/${path}`, request);
         if (answer.ok) {
           const results = (await answer.json()).parameter ?? [];
-          const warnings = results.filter(({ name }) => name === "warning").map(({ valueCoding }) => valueCoding);
-          return { results, warnings: warnings.map(warningText), codes: warnings.map(({ code }) => code) };
+          const warnings = results.filter(({ name }) => name === "warning").map(({ valueCoding }) => readWarning(valueCoding));
+          return { results, warnings, codes: warnings.map(({ code }) => code) };
         }
         const isFinal = answer.status < 500 && answer.status !== 429;
         if (!isFinal && answer.status !== 429 && !(await codesOf(answer)).includes("notApplied")) isUnknown = true;
@@ -73,13 +85,19 @@ export const resultID = (outcome, name) => result(outcome, name).valueReference.
 
 // Returns the warnings of a request that follows another. Its failure is one too.
 export function warningsOf(outcome, failure) {
-  return outcome.warnings ?? [`${failure}: ${outcome.refusal ?? "no answer came"}`];
+  return outcome.warnings ?? [{ text: `${failure}: ${outcome.refusal ?? "no answer came"}` }];
+}
+
+function tellDone(done, warnings) {
+  const prominent = warnings.filter((warning) => !isHousekeeping(warning)).map((warning) => `⚠ ${warning.text}.`);
+  const remarks = warnings.filter(isHousekeeping).map((warning) => `Note: ${warning.text}.`);
+  tell([`✓ ${done}`, ...new Set(prominent), ...remarks].join(" "), prominent.length > 0 ? "warned" : "");
 }
 
 // Tells how a request has ended. `what` names it, and `done` says that it was carried out. That may be a function of the outcome.
 export function report(outcome, what, done) {
   if (outcome.isUnknown) tell(`✕ ${what}: no answer came, so it may or may not be done. Look at the list before you do it again.`, "refused");
   else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.${outcome.codes?.includes("unauthorised") ? " Ask a desk with that role." : ""}`, "refused");
-  else tell([`✓ ${typeof done === "function" ? done(outcome) : done}`, ...outcome.warnings.map((warning) => `⚠ ${warning}.`)].join(" "), outcome.warnings.length ? "warned" : "");
+  else tellDone(typeof done === "function" ? done(outcome) : done, outcome.warnings);
   return outcome.results !== undefined;
 }

@@ -1,7 +1,7 @@
 // Tells of changes that a desk must not miss. An alert stays until somebody has seen it.
 import { byID, setDisabled, setText } from "./elements.js";
 import { ask } from "./servers.js";
-import { describe, isStale, reference, service, state, unmarked } from "./state.js";
+import { describe, isStale, isUrgent, reference, service, state, unmarked } from "./state.js";
 
 const TITLE = "Quartet dispatch board";
 // The first of these is shown first.
@@ -13,7 +13,6 @@ let alerts = [];
 let audio = null;
 let displacedAt = -Infinity;
 
-const isUrgent = (call) => call?.kind === "dispatch" && call.rank <= 1;
 const onTheirWay = (call) => call.units.filter(({ status }) => !status || status === "mobile");
 const callsigns = (units) => units.map(({ callsign }) => callsign).join(", ");
 
@@ -92,7 +91,8 @@ export function notice(before, after) {
       raise(task, "patient", "New patient", () => `New patient record for ${whom()}, so check its allergies: ${describe(task)}.`);
     }
     if (call.notes > old.notes || (call.complaint && old.complaint !== undefined && call.complaint !== old.complaint)) {
-      raise(task, "amended", "Amended", () => `New complaint or note for ${whom()}: ${describe(task)}.`);
+      const news = () => state.calls.get(task)?.[call.notes > old.notes ? "latestNote" : "complaint"] ?? "";
+      raise(task, "amended", "Amended", () => `New complaint or note for ${whom()}: ${describe(task)}. ${news()}`);
     }
     if (old.lastPlace && call.place && unmarked(call.place) !== unmarked(old.lastPlace)) {
       raise(task, "moved", "New address", () => `New address for ${whom()}: ${describe(task)}.`);
@@ -109,10 +109,10 @@ export function notice(before, after) {
 export function drawAlerts() {
   const [shown, ...rest] = alerts;
   const behind = rest.length ? ` Next: ${[...new Set(rest.map(({ title }) => title))].join(", ")}.` : "";
-  byID("alert").className = shown ? `raised ${shown.kind}` : "";
   setDisabled(byID("alert-seen"), performance.now() - displacedAt < READING_MS);
   const urgent = [...state.calls.values()].filter((call) => call.waiting && isUrgent(call)).length;
-  const quiet = `${urgent ? `Category 1 calls waiting: ${urgent}.` : "No alerts."} F2 takes a call, F3 searches, F4 opens an alert's call, and Esc closes a panel.`;
+  byID("alert").className = shown ? `raised ${shown.kind}` : urgent ? "reminder" : "";
+  const quiet = urgent ? `Category 1 calls waiting: ${urgent}` : "F2 takes a call, F3 searches, F4 opens an alert's call, and Esc hides a panel.";
   setText(byID("alert-text"), shown ? `⚠ ${shownText(shown)}${behind}` : state.view ? quiet : "");
   byID("alert-open").hidden = byID("alert-seen").hidden = !shown || !state.view?.tasks;
   if (!state.view) byID("arrivals").replaceChildren();

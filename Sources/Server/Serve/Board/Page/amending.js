@@ -1,5 +1,5 @@
 // Corrects an open call. It keeps its place in the queue, and this desk keeps its claim.
-import { perform, place, report, resultID, scene, text } from "./actions.js";
+import { perform, place, report, result, resultID, scene, text } from "./actions.js";
 import { openCall, readDetails } from "./call.js";
 import { act } from "./claims.js";
 import { choice, input, option, optional, question, reasonField } from "./dialogs.js";
@@ -23,7 +23,7 @@ export function askToAmend(task, details) {
   const before = Object.fromEntries(fields.map(({ control }) => [control.name, control.value.trim()]));
   if (details.scene?.is_safe === false) fields.push(option("checkbox", "isSafe", `The scene is safe now. Before: ${details.scene.text}`));
   question({
-    task, title: "Amend the call", fields, confirm: "Save", isAskedAgain: true,
+    task, mayBeUnlisted: true, title: "Amend the call", fields, confirm: "Save", isAskedAgain: true,
     run: async ({ isSafe, ...typed }) => {
       const changed = Object.entries(typed).map(([name, value]) => [name, value.trim()]).filter(([name, value]) => value && value !== before[name]);
       const values = Object.fromEntries(changed.map(([name, value]) => (name === "danger" ? ["scene", scene("U", value)] : [name, (name === "location" ? place : text)(value)])));
@@ -33,7 +33,7 @@ export function askToAmend(task, details) {
         return true;
       }
       // Nobody may replace an address or end a danger that another desk has entered meanwhile, without having read it.
-      const now = await readDetails(task).then((answer) => answer.json()).then(replaceable).catch(() => seen);
+      const now = replaceable(await readDetails(task));
       const unseen = Object.keys(now).filter((name) => values[name] && (name !== "scene" || isSafe) && now[name] && now[name] !== seen[name]);
       seen = { ...seen, ...Object.fromEntries(unseen.map((name) => [name, now[name]])) };
       if (unseen.length > 0) return report({ refusal: `the call has changed meanwhile: ${unseen.map((name) => now[name]).join("; ")}` }, "your change. Save again to replace that");
@@ -42,11 +42,14 @@ export function askToAmend(task, details) {
   });
 }
 
-export function askForCategory(task) {
-  const { rank: present } = state.calls.get(task);
-  const others = state.view.categories.filter(({ rank }) => rank !== present);
+// This desk may raise the category of a call that another service has, but lowering it is left to that service.
+export function askForCategory(task, details) {
+  const isListed = state.calls.has(task);
+  const { rank: present } = state.calls.get(task) ?? details.task;
+  const others = state.view.categories.filter(({ rank }) => (isListed ? rank !== present : rank < present));
   question({
-    task, title: "Change the category", fields: [categoryChoice("New category", others), reasonField()], confirm: "Change it", applies: ({ rank }) => rank === present,
+    task, mayBeUnlisted: !isListed, title: "Change the category",
+    fields: [categoryChoice("New category", others), reasonField()], confirm: "Change it", applies: ({ rank }) => rank === present,
     run: ({ priority, reason }) => {
       const isLower = others.find((one) => one.priority === priority).rank > present;
       return act(task, isLower ? "downgradePriority" : "upgradePriority", { priority: { valueCode: priority }, reason: text(reason) },
@@ -63,6 +66,25 @@ export function askToRingSooner(task, details) {
   });
 }
 
+// A call has one open task for each need, so backup takes a need that is not in use. The need is chosen when the
+// question opens: if another desk queues backup meanwhile, both requests join one task.
+export function askForBackup(task, { call: { id, needs = [] } }, cause = "") {
+  let need = "backup";
+  for (let number = 2; needs.includes(need); number += 1) need = `backup-${number}`;
+  const served = [...state.calls.values()].filter((call) => call.encounter === id && call.units.length > 0).map((call) => call.need ?? "ambulance");
+  const fields = [categoryChoice("Category", state.view.categories)];
+  if (needs.some((one) => !served.includes(one))) {
+    fields.push(option("checkbox", "isAnother", "Another ambulance is already requested for this call. Queue one more.", { required: true }));
+  }
+  const done = (outcome) => `The backup is call ${reference(resultID(outcome, "task"))}.`;
+  const next = (outcome) => (result(outcome, "wasMerged").valueBoolean ? [{ text: "Nothing new was queued, because that backup had been requested already" }] : []);
+  question({
+    task, title: "Queue backup", effect: `${cause} Backup waits in the queue until a desk sends a unit.`, fields, confirm: "Put it in the queue",
+    run: ({ priority }) => act(task, "requestAmbulance", { service: text(service()), priority: { valueCode: priority }, need: text(need) },
+      { on: `Encounter/${id}`, what: `queue backup for ${describe(task)}`, done, next }),
+  });
+}
+
 // It names no task in its question, because that may have ended.
 export function askForAmbulance(task, details) {
   // A clinicians' service has no ambulances, so it is no default.
@@ -76,7 +98,7 @@ export function askForAmbulance(task, details) {
   question({
     title: `Send an ambulance for ${reference(task)}`, confirm: "Put it in the queue", isAskedAgain: true, fields,
     run: async ({ priority, address: typed, to, keepsTime }) => {
-      const { call = details.call } = await readDetails(task).then((answer) => answer.json()).catch(() => ({}));
+      const { call = details.call } = await readDetails(task);
       if (!call.is_open && encounter === call.id) {
         const reopened = await perform(`Encounter/${details.call.id}/$reopenEncounter`, {});
         if (!reopened.results) return report(reopened, what);
@@ -84,6 +106,7 @@ export function askForAmbulance(task, details) {
       }
       const values = {
         service: text(serviceName(to.trim())), priority: { valueCode: priority }, ...(typed !== before && { location: place(typed.trim()) }),
+        need: text(state.departed.get(task)?.need ?? "ambulance"),
         ...(keepsTime && { clockStart: { valueInstant: new Date(details.task.start).toISOString() } }),
       };
       return act(task, "requestAmbulance", values, {

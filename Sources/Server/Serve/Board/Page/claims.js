@@ -63,6 +63,7 @@ async function request(task) {
   held.set(task, { touchedAt: performance.now(), ...held.get(task), lease: result(outcome, "lease").valueInteger, claimedAt: performance.now() });
   remember();
   dismiss(task, "claim");
+  keepWarnings(task, outcome.warnings);
   return outcome;
 }
 
@@ -72,17 +73,16 @@ export function claim(task) {
 
 // Runs an operation. With `needsClaim` it is given the claim's newest number, and a free task is claimed first.
 // `on` is its resource. `next` sends the requests that follow it, and returns their warnings.
-export function act(task, operation, values, { what, done, needsClaim = false, keepsClaim = false, on = `Task/${task}`, next }) {
+// `send` replaces the plain request.
+export function act(task, operation, values, { what, done, needsClaim = false, keepsClaim = false, on = `Task/${task}`, next, send = perform }) {
   if (turns.get(task)?.isAction) return tell("⚠ The last request about this call is still under way. Wait for its answer.", "warned");
   tell(`… ${what}`, "waiting");
   const turn = inTurn(task, async () => {
     const isClaimedForIt = needsClaim && !held.has(task);
-    if (isClaimedForIt) {
-      const claimed = await request(task);
-      if (!claimed.results) return report(claimed, what);
-    }
+    const claimed = isClaimedForIt ? await request(task) : undefined;
+    if (claimed && !claimed.results) return report(claimed, what);
     const lease = needsClaim ? { lease: { valueInteger: held.get(task).lease } } : {};
-    const outcome = await perform(`${on}/$${operation}`, { ...values, ...lease });
+    const outcome = await send(`${on}/$${operation}`, { ...values, ...lease });
     // A desk that may not do this must not keep the call from those that may.
     const isGivenBack = isClaimedForIt && outcome.status === 403 && (await perform(`Task/${task}/$releaseTask`, lease)).results;
     if ((outcome.results || isGivenBack) && !keepsClaim && held.has(task)) {
@@ -92,6 +92,7 @@ export function act(task, operation, values, { what, done, needsClaim = false, k
     }
     if (outcome.results && next) outcome.warnings.push(...(await next(outcome)));
     keepWarnings(task, outcome.warnings);
+    if (claimed) outcome.warnings?.unshift(...claimed.warnings);
     return report(outcome, what, done);
   });
   turn.isAction = true;

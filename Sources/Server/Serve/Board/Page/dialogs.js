@@ -19,6 +19,7 @@ const callsignField = () => input("callsign", "Callsign", { maxLength: 16 });
 const leadOf = (task) => state.calls.get(task)?.units.find(({ part }) => part === "lead")?.callsign;
 
 // `applies` says whether the question still makes sense. Without a task it always does.
+// The task must be in this board's lists, unless `mayBeUnlisted` is set.
 // With `isAskedAgain`, what was typed comes back if `run` fails.
 export function question(asking) {
   const { title, effect = "", fields = [], confirm, isEnding = false } = asking;
@@ -36,16 +37,18 @@ export function question(asking) {
 export const askedTask = () => (byID("question").open ? asked.task : undefined);
 
 function obstacle() {
-  const { task, applies } = asked;
+  const { task, applies, mayBeUnlisted } = asked;
   if (!task) return "";
   if (isStale()) return "The board is not live. Wait, or go back.";
-  return state.calls.has(task) && applies(state.calls.get(task)) ? "" : "The call has changed meanwhile. Go back and look at it.";
+  const stillApplies = state.calls.has(task) ? applies(state.calls.get(task)) : mayBeUnlisted;
+  return stillApplies ? "" : "The call has changed meanwhile. Go back and look at it.";
 }
 
 export function drawQuestion() {
   if (!asked) return;
   byID("question-call").hidden = !asked.task;
-  if (asked.task) setText(byID("question-call"), obstacle() ? `⚠ ${obstacle()}` : `${describe(asked.task)}. ${complaintOf(asked.task)}.`);
+  const complaint = state.calls.has(asked.task) ? ` ${complaintOf(asked.task)}.` : "";
+  if (asked.task) setText(byID("question-call"), obstacle() ? `⚠ ${obstacle()}` : `${describe(asked.task)}.${complaint}`);
   setDisabled(byID("question-confirm"), obstacle() !== "");
 }
 

@@ -1,9 +1,10 @@
 // A unit's steps, and the steps that end a task. The call ends with its last task.
 import { perform, resultID, text, warningsOf } from "./actions.js";
+import { askForBackup } from "./amending.js";
 import { readDetails } from "./call.js";
 import { act } from "./claims.js";
 import { choice, input, option, question, reasonField, unit } from "./dialogs.js";
-import { words } from "./elements.js";
+import { byID, words } from "./elements.js";
 import { callsAt, describe, reference, service, state } from "./state.js";
 
 export const NEXT_STATUSES = {
@@ -15,8 +16,8 @@ const endField = () => option("checkbox", "ends", "End the call too, if it is th
 
 // With an outcome it closes the encounter, and otherwise cancels it. Returns warnings.
 async function endCall(task, { outcome, reason }) {
-  const { call, patient } = await readDetails(task).then((answer) => answer.json()).catch(() => ({}));
-  if (!call) return ["the call could not be read, and stays in the list of open encounters"];
+  const { call, patient } = await readDetails(task);
+  if (!call) return [{ text: "the call could not be read, and stays in the list of open encounters" }];
   if (!call.is_open || call.service !== service().split("/")[1]) return [];
   // The crew's desk then ends it with its task.
   if (call.ambulance_service && call.ambulance_service !== service()) {
@@ -31,6 +32,13 @@ async function endCall(task, { outcome, reason }) {
   return ended.codes?.includes("invariant") ? [] : warningsOf(ended, "the call stays in the list of open encounters");
 }
 
+// Nothing waits in place of a supporting unit that leaves before it arrives. Returns no warnings of its own.
+async function offerBackup(task, callsign, { codes }) {
+  const details = codes.includes("not-requeued") ? await readDetails(task) : {};
+  if (details.call && state.view && !byID("question").open) askForBackup(task, details, `Nothing waits in place of ${callsign}.`);
+  return [];
+}
+
 function setStatus(task, callsign, status, next) {
   return act(task, "updateUnitStatus", { unit: unit(callsign), status: { valueCode: status } },
     { what: `mark ${callsign} as ${words(status)}`, done: `${callsign} is ${words(status)}.`, next });
@@ -41,11 +49,11 @@ export function stepUnit(task, callsign, status) {
   const call = state.calls.get(task);
   const [crew, isLast] = [crewOf(call), call.units.length === 1];
   // A call that nobody has reached stays open for another ambulance.
-  const next = ({ codes }) => (codes.includes("not-reached") ? [] : endCall(task, { outcome: "crew-cleared" }));
+  const end = ({ codes }) => (codes.includes("not-reached") ? [] : endCall(task, { outcome: "crew-cleared" }));
   question({
     task, title: `${callsign} is clear?`, confirm: "Yes, clear", isEnding: true, fields: isLast ? [endField()] : [], applies: (now) => crewOf(now) === crew,
-    effect: `On the task: ${crew}. ${isLast ? "This ends it for good, and no other unit will go." : `This frees only ${callsign}.`}`,
-    run: ({ ends }) => setStatus(task, callsign, status, ends && next),
+    effect: `On the task: ${crew}. ${isLast ? "This ends it for good, and queues no other unit." : `This frees only ${callsign}.`}`,
+    run: ({ ends }) => setStatus(task, callsign, status, ends ? end : (outcome) => offerBackup(task, callsign, outcome)),
   });
 }
 
@@ -55,8 +63,10 @@ export function askToDivert(task, callsign) {
   question({
     task, title: `Take ${callsign} off the call`, effect: isAlone ? "The call returns to its place in the queue." : "The other units stay.",
     fields: [reasonField()], confirm: "Divert", isEnding: true, applies: (now) => crewOf(now) === crew,
-    run: ({ reason }) => act(task, "rejectTask", { reason: text(reason), unit: unit(callsign) },
-      { what: `take ${callsign} off ${describe(task)}`, done: `${callsign} is free, and this ${isAlone ? "waits again" : "goes on"}: ${describe(task)}.` }),
+    run: ({ reason }) => act(task, "rejectTask", { reason: text(reason), unit: unit(callsign) }, {
+      what: `take ${callsign} off ${describe(task)}`, done: `${callsign} is free, and this ${isAlone ? "waits again" : "goes on"}: ${describe(task)}.`,
+      next: (outcome) => offerBackup(task, callsign, outcome),
+    }),
   });
 }
 
@@ -65,7 +75,7 @@ export function askToStandDown(task) {
   const [crew, isCallback] = [crewOf(call), call.kind === "callback"];
   question({
     task, title: "Stand the call down", confirm: "Stand down", isEnding: true, fields: [reasonField(), endField()], applies: (now) => crewOf(now) === crew,
-    effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go."}`,
+    effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go for this request."}`,
     run: ({ reason, ends }) => act(task, isCallback ? "cancelCallback" : "standDown", { reason: text(reason) },
       { what: `stand down ${describe(task)}`, done: `Stood down: ${describe(task)}.`, next: ends && (() => endCall(task, { reason })) }),
   });
@@ -81,15 +91,28 @@ export function askToComplete(task) {
   });
 }
 
-// The task has been stood down by now. If the call cannot be joined, it must wait again, or nobody might go.
-async function join(call, kept, reason, outcome) {
-  const joined = await perform(`Encounter/${call.encounter}/$cancelEncounter`, { reason, duplicateOf: { valueReference: { reference: `Encounter/${kept.encounter}` } } });
-  outcome.isJoined = Boolean(joined.results);
-  if (joined.results) return joined.warnings;
+// Stands the task down, and then joins the calls. If they cannot be joined, the task must wait again, or nobody might go.
+async function joinInSteps(call, path, values) {
+  const stoodDown = await perform(`Task/${call.task}/$standDown`, { reason: values.reason });
+  if (!stoodDown.results) return stoodDown;
+  const joined = await perform(path, values);
+  if (joined.results) return { ...joined, warnings: [...stoodDown.warnings, ...joined.warnings] };
   const start = call.waiting.start && { clockStart: { valueInstant: new Date(call.waiting.start).toISOString() } };
-  const again = await perform(`Encounter/${call.encounter}/$requestAmbulance`, { service: text(service()), priority: { valueCode: call.priority }, ...start });
+  const request = { service: text(service()), priority: { valueCode: call.priority }, need: text(call.need ?? "ambulance"), ...start };
+  const again = await perform(`Encounter/${call.encounter}/$requestAmbulance`, request);
   const fate = again.results ? `This one waits again as ${reference(resultID(again, "task"))}` : `Check that a unit goes to ${call.place} as ${call.priority}`;
-  return warningsOf(joined, `${fate}, because the calls could not be joined`);
+  const failure = warningsOf(joined, `${fate}, because the calls could not be joined`);
+  return { ...stoodDown, isOnlyStoodDown: true, warnings: [...stoodDown.warnings, ...failure] };
+}
+
+// Within one nation, a join is one transaction. An id begins with its nation's letter. An imported id has none, and
+// is taken to be of this board's nation.
+async function join(call, kept, path, values) {
+  const nations = new Set([call.task, call.encounter, kept.task, kept.encounter].map((id) => id.match(/^([eswn])-/)?.[1] ?? service()[0]));
+  if (nations.size > 1) return joinInSteps(call, path, values);
+  const joined = await perform(path, { ...values, standDown: { valueBoolean: true } });
+  // A server of release 0.5.0 does not know `standDown`.
+  return joined.status === 400 ? joinInSteps(call, path, values) : joined;
 }
 
 export function askToJoin(task) {
@@ -98,13 +121,15 @@ export function askToJoin(task) {
   const field = choice("kept", "The call that is kept", others.map((call) => [call.task, `${reference(call.task)} ${call.priority} ${call.place ?? ""}`]));
   question({
     task, title: "Join this call to its duplicate", fields: [field], confirm: "Join them", isEnding: true,
-    effect: "This call ends. The kept one gets its category, if that is higher, its dangers, and the rest as a note. Keep the older call, or the one with a unit.",
+    effect: "This call ends, with all that waits for it. The kept one gets its category, if that is higher, its dangers, and the rest as a note. Keep the older call, or the one with a unit.",
     applies: (call) => call.waiting && (!field.control.value || state.calls.has(field.control.value)),
     run: ({ kept }) => {
-      const [call, other, reason] = [state.calls.get(task), state.calls.get(kept), text(`duplicate of ${reference(kept)}`)];
-      return act(task, "standDown", { reason }, {
-        what: `join ${describe(task)} to ${reference(kept)}`, next: (outcome) => join(call, other, reason, outcome),
-        done: ({ isJoined }) => `${reference(task)} is ${isJoined ? `joined to ${reference(kept)}` : "stood down"}.`,
+      const call = state.calls.get(task);
+      const other = state.calls.get(kept);
+      const values = { reason: text(`duplicate of ${reference(kept)}`), duplicateOf: { valueReference: { reference: `Encounter/${other.encounter}` } } };
+      return act(task, "cancelEncounter", values, {
+        on: `Encounter/${encounter}`, send: (path) => join(call, other, path, values), what: `join ${describe(task)} to ${reference(kept)}`,
+        done: ({ isOnlyStoodDown }) => `${reference(task)} is ${isOnlyStoodDown ? "stood down" : `joined to ${reference(kept)}`}.`,
       });
     },
   });

@@ -2,9 +2,9 @@
 import { openCall } from "./call.js";
 import { claim, isMine, runningClaim } from "./claims.js";
 import { release, sendUnit } from "./dialogs.js";
-import { button, byID, category, element, setChildren, setDisabled, setText, span, words } from "./elements.js";
+import { button, byID, category, element, setChildren, setDisabled, setText, span, timeOfDay, words } from "./elements.js";
 import { NEXT_STATUSES, stepUnit } from "./ending.js";
-import { clusterNow, complaintOf, departedCalls, describe, isFound, isStale, placeOf, reference, service, state, telephoneOf } from "./state.js";
+import { awaitsRetry, clusterNow, complaintOf, deadlineOf, departedCalls, describe, isFound, isStale, isUrgent, placeOf, reference, service, state, telephoneOf } from "./state.js";
 
 // No row is higher than this.
 const ROW_HEIGHT_REM = 2.7;
@@ -57,10 +57,15 @@ function keepScrollPosition(body, isHeld) {
 
 // A long list is drawn several times a second. The clocks of rows that are out of sight can wait.
 function isDue(row, item, isInSight) {
-  const values = JSON.stringify([item, complaintOf(item.task), isStale(), Boolean(runningClaim(item.task))]);
+  const values = JSON.stringify([item, complaintOf(item.task), noteOf(item), isStale(), Boolean(runningClaim(item.task))]);
   if (!isInSight && row.values === values && performance.now() - row.drawnAt < UNSEEN_REDRAW_MS) return false;
   Object.assign(row, { values, drawnAt: performance.now() });
   return true;
+}
+
+function rowClass({ task }, isMisplaced) {
+  const call = state.calls.get(task);
+  return [call.waiting && isUrgent(call) && "urgent", isMine(task) && "mine", isMisplaced && "misplaced"].filter(Boolean).join(" ");
 }
 
 // A held row stays as a gap when its item has gone. What belongs above it is shown right below it, until the hold ends.
@@ -85,7 +90,7 @@ function showRows(id, items, keyOf, cellsOf) {
     const item = itemsByKey.get(key);
     if (row === next) next = row.nextSibling;
     else body.insertBefore(row, next);
-    const className = !item ? "gone" : isMine(item.task) ? "mine" : misplaced.has(key) ? "misplaced" : "";
+    const className = item ? rowClass(item, misplaced.has(key)) : "gone";
     if (row.className !== className) row.className = className;
     if (!item) {
       fillCell(row.lastChild, { state: "Has left this list" });
@@ -101,19 +106,36 @@ function showRows(id, items, keyOf, cellsOf) {
   return misplaced.size;
 }
 
+const clamped = (text, className = "") => element("span", { className: `clamped ${className}`, title: text }, text);
+
 function textCell(className, text) {
-  return { state: text, className, make: () => element("span", { className: "clamped", title: text }, text) };
+  return { state: text, className, make: () => clamped(text) };
 }
 
-function complaintCell({ task, danger, notes }) {
-  const text = `${notes ? "✎ " : ""}${complaintOf(task)}`;
-  const mark = () => element("strong", { className: "bad", title: danger }, "⚠\u00a0UNSAFE\u00a0");
-  return { state: `${danger}\n${text}`, className: "complaint", make: () => [danger ? mark() : "", textCell("", text).make()] };
+// If the text is withheld, the count still shows that a note was added.
+function noteOf({ task, notes }) {
+  return state.calls.get(task).latestNote || (notes ? `${notes} note${notes === 1 ? "" : "s"}` : "");
 }
 
-function timeLeftCell(item) {
-  if (item.deadline === undefined) return { state: "no target", className: "time" };
-  const left = item.deadline - clusterNow();
+function complaintCell(item) {
+  const { task, danger, need } = item;
+  const latest = noteOf(item);
+  const make = () => [
+    danger && element("strong", { className: "bad", title: danger }, "⚠\u00a0UNSAFE"),
+    need && element("strong", { className: "need" }, words(need)),
+    clamped(complaintOf(task)),
+    latest && clamped(`✎ ${latest}`, "latest"),
+  ].filter(Boolean);
+  return { state: JSON.stringify([need, danger, complaintOf(task), latest]), className: "complaint", make };
+}
+
+const waitedText = ({ start }) => (start === undefined ? "wait unknown" : `waited ${span(clusterNow() - start)}`);
+
+// This cell is always in sight, so a call without a target shows its wait here.
+function timeCell(item) {
+  if (awaitsRetry(item)) return { state: `retry at ${timeOfDay(item.deadline).slice(0, 5)}`, className: "time" };
+  if (item.deadline === undefined) return { state: waitedText(item), className: "time" };
+  const left = deadlineOf(item) - clusterNow();
   return left < 0 ? { state: `▲\u00a0${span(left)} late`, className: "time late" } : { state: `${span(left)} left`, className: "time" };
 }
 
@@ -146,7 +168,7 @@ function taskCells(item) {
   const labels = ["Callsign for", "Send a unit to", "Release"].map((verb) => `${verb} ${describe(task)}`);
   return [
     { state: item.priority, make: () => category(item), className: "kind" }, textCell("place", placeOf(task)), openCell(item), complaintCell(item),
-    { state: item.start === undefined ? "wait unknown" : `waited ${span(clusterNow() - item.start)}`, className: "waited" }, timeLeftCell(item),
+    { state: item.deadline === undefined ? "no target" : waitedText(item), className: "waited" }, timeCell(item),
     obstacleCell(item) ?? (isMine(task) ? { state: "mine", make: () => allocationForm(task), labels } : claimCell(task)),
   ];
 }
@@ -165,7 +187,7 @@ function unitCells(unit) {
 function callbackCells(item) {
   const claimAndOpen = async () => (await claim(item.task)) && openCall(item.task);
   return [
-    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)), timeLeftCell(item),
+    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)), timeCell(item),
     obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)),
   ];
 }
@@ -184,7 +206,7 @@ function note(id, items, hasMore, none) {
 }
 
 function departedLine({ task, kind, priority, place, complaint }) {
-  return element("p", {}, button(reference(task), () => openCall(task, kind), "reference"), ` Has left the lists: ${[priority, place, complaint].filter(Boolean).join(", ")}`);
+  return element("p", {}, button(reference(task), () => openCall(task, kind), "reference"), ` Not in these lists: ${[priority, place, complaint].filter(Boolean).join(", ")}`);
 }
 
 export function drawLists() {
@@ -199,10 +221,10 @@ export function drawLists() {
   setChildren(byID("departed"), search ? departedCalls(search).slice(0, DEPARTED_SHOWN_MAX).map(departedLine) : []);
   const none = (text) => (isStale() ? "The last list was empty." : text);
   const unknown = `⚠ No call of ${service()} is on record. Check the code in the address, or choose a service from the menu.`;
-  note("tasks", tasks, state.view?.more_tasks, isUnknown ? unknown : none("Nobody waits."));
+  note("tasks", tasks, state.view?.more_tasks, isUnknown ? unknown : none("This queue is empty."));
   byID("tasks-note").classList.toggle("bad", Boolean(isUnknown));
-  note("units", units, false, isUnknown ? "" : none("No unit is on a task."));
-  note("callbacks", callbacks, state.view?.more_callbacks, isUnknown ? "" : none("Nobody waits."));
+  note("units", units, false, isUnknown ? "" : none("No unit is recorded on a task."));
+  note("callbacks", callbacks, state.view?.more_callbacks, isUnknown ? "" : none("This queue is empty."));
   setText(byID("callbacks-title"), callbacks.length ? `Callbacks (${callbacks.length})` : "Callbacks");
   setText(byID("units-title"), units.length ? `Units (${units.length})` : "Units");
   setText(byID("damage"), damaged ? `⚠ Tell an administrator that these rows are damaged: ${damaged.join("; ")}` : "");

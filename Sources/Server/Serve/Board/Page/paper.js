@@ -1,13 +1,14 @@
 // Makes the print from what the page has in memory, so it needs no server.
 import { runningClaim } from "./claims.js";
 import { byID, dateAndTime, element, span, words } from "./elements.js";
-import { clusterNow, complaintOf, isStale, placeOf, reference, service, state } from "./state.js";
+import { awaitsRetry, clusterNow, complaintOf, deadlineOf, isStale, placeOf, reference, service, state } from "./state.js";
 
 const moment = (ms) => (ms === undefined ? "–" : dateAndTime(ms).replace(/\/\d{4},/, "").slice(0, -3));
 const text = (content) => element("td", { className: "text" }, content);
 const place = (task) => text(`${placeOf(task)}${state.calls.get(task).danger?.replace(/^/, ". UNSAFE SCENE: ") ?? ""}`);
 const complaint = (task) => text([complaintOf(task), state.calls.get(task).notes && `NOTES: ${state.view.notes?.[task] ?? "not shown"}`].filter(Boolean).join(". "));
 const telephone = (task) => state.view.telephones?.[task] ?? "not shown";
+const due = (item) => `${moment(deadlineOf(item))}${awaitsRetry(item) ? `, retry at ${moment(item.deadline)}` : ""}`;
 const holder = (task) => (runningClaim(task) ? `With ${runningClaim(task).holder}` : "");
 
 // A table's head is printed on every page, so each sheet says how old it is.
@@ -25,7 +26,7 @@ function sheets() {
   const age = performance.now() - state.listsAt;
   const doubt = isStale() ? " NOT LIVE: newer calls may be missing." : "";
   const stamp = `${service()} as of ${dateAndTime(clusterNow() - age)}. The list was ${view.age_is_least ? "at least " : ""}${span(age)} old when it was printed.${doubt}`;
-  const name = (task) => reference(task).replace("-", "\u2011");
+  const name = (task) => `${reference(task).replace("-", "\u2011")} ${words(state.calls.get(task).need ?? "")}`;
   return [
     element("p", {}, `${stamp} A text that ends with … is cut short: the open call has all of it.`),
     ...(view.damaged ? [element("p", {}, "Some records are damaged, so calls may be missing or incomplete.")] : []),
@@ -34,7 +35,7 @@ function sheets() {
     ...list("Units on a task", stamp, ["Unit", "Status", "Call", "Category", "Place", "Complaint", "Ring", "Times and notes"],
       view.units.map(({ callsign, status, task, priority }) => [callsign, words(status ?? "allocated"), name(task), priority ?? "?", place(task), complaint(task), telephone(task), ""])),
     ...list("Callbacks", stamp, ["Call", "Urgency", "Due", "Complaint", "Ring", "Notes"],
-      view.callbacks.map(({ task, priority, deadline }) => [name(task), words(priority), moment(deadline), complaint(task), telephone(task), holder(task)]), view.more_callbacks),
+      view.callbacks.map(({ task, priority, ...times }) => [name(task), words(priority), due(times), complaint(task), telephone(task), holder(task)]), view.more_callbacks),
   ];
 }
 

@@ -1,5 +1,6 @@
 // Finds the patient of a call. The store says which records fit, and a person chooses.
 import { perform, report, resultID, text } from "./actions.js";
+import { forgetDetails } from "./call.js";
 import { act } from "./claims.js";
 import { choice, option, optional, question } from "./dialogs.js";
 import { byID, isoDate, tell } from "./elements.js";
@@ -40,9 +41,10 @@ function matchText({ resource, search }) {
 }
 
 export function link(task, call, patient) {
-  // The warnings so far may be about somebody else.
+  // The warnings and details so far may be about somebody else.
   const next = () => {
     state.warnings.delete(task);
+    forgetDetails(task);
     return [];
   };
   return act(task, "linkPatient", { patient: { valueReference: { reference: `Patient/${patient}` } }, reason: text("identified on the board") },
@@ -93,8 +95,8 @@ async function offer(task, details, typed, before) {
     ...(!call.is_callers_record || isNamed ? [["new", "Make a new record: it is somebody else"]] : []),
   ];
   question({
-    task, title: "Who is the patient?", confirm: "Go on",
-    effect: doubts.map((doubt) => `⚠ ${doubt}.`).join(" ") || (found.length ? "Confirm the details with the caller." : "No other record fits."),
+    task, mayBeUnlisted: true, title: "Who is the patient?", confirm: "Go on",
+    effect: doubts.map((doubt) => `⚠ ${doubt}.`).join(" ") || (found.length ? "Confirm the details with the caller." : "The search found no other record."),
     fields: choices.map(([value, label]) => option("radio", "chosen", label, { value, required: true })),
     run: ({ chosen }) => {
       if (chosen === "keep") return tell("The call keeps its patient.");
@@ -113,7 +115,7 @@ export function askForPatient(task, details, typed) {
   const genders = choice("gender", "Gender", ["female", "male", "other"].map((one) => [one, one]));
   Object.assign(genders.control, { required: false, value: shown.gender ?? "" });
   question({
-    task, title: "Find the patient", effect: "Give the number, or three of the other details.", confirm: "Search",
+    task, mayBeUnlisted: true, title: "Find the patient", effect: "Give the number, or three of the other details.", confirm: "Search",
     fields: [
       optional("number", "NHS, CHI or H&C number", shown.number), optional("given", "Given name", shown.given), optional("family", "Family name", shown.family),
       optional("born", "Date of birth, as 31/12/1950", shown.born), genders, optional("postcode", "Home postcode", shown.postcode),

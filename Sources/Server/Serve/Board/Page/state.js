@@ -16,9 +16,9 @@ export const state = {
   refusal: "",
   // The name under which this desk claims.
   holder: "",
-  // Each task of the lists: `{ task, priority, rank, place, danger, encounter, patient, notes, complaint, telephone, kind, waiting, units }`.
+  // Each task of the lists: `{ task, priority, rank, place, danger, encounter, patient, need, notes, latestNote, complaint, telephone, kind, waiting, units }`.
   calls: new Map(),
-  // The same of the last tasks that have left the lists, the latest last.
+  // The same of the last tasks that have left the lists, or that this desk sent to another service. The latest is last.
   departed: new Map(),
   // The warnings that this desk's own requests have had, by task. The store keeps only some of them.
   warnings: new Map(),
@@ -57,9 +57,9 @@ export function takeView(next) {
   state.listsAt = listsAt;
   const calls = new Map();
   const add = (item, kind) => {
-    const { task, priority, rank, place, danger, encounter, patient, notes, is_place_withheld: isPlaceWithheld } = item;
-    const [complaint, telephone] = [next.complaints?.[task], next.telephones?.[task]];
-    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, danger, encounter, patient, notes, complaint, telephone, isPlaceWithheld, kind, units: [] });
+    const { task, priority, rank, place, danger, encounter, patient, need, notes, is_place_withheld: isPlaceWithheld } = item;
+    const texts = { complaint: next.complaints?.[task], telephone: next.telephones?.[task], latestNote: next.latest_notes?.[task] };
+    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, danger, encounter, patient, need, notes, ...texts, isPlaceWithheld, kind, units: [] });
     return calls.get(task);
   };
   for (const item of next.tasks) add(item, "dispatch").waiting = item;
@@ -80,6 +80,12 @@ export function reference(task) {
   const letter = (position) => REFERENCE_LETTERS[Math.floor(hash / 10000 / REFERENCE_LETTERS.length ** position) % REFERENCE_LETTERS.length];
   return `${letter(0)}${letter(1)}${letter(2)}-${String(hash % 10000).padStart(4, "0")}`;
 }
+
+export const isUrgent = (call) => call?.kind === "dispatch" && call.rank <= 1;
+
+// A callback that was put back is still late by its original deadline. Its `deadline` is then the time of the next try.
+export const deadlineOf = (item) => item.original_deadline ?? item.deadline;
+export const awaitsRetry = (item) => item.deadline !== deadlineOf(item) && !item.is_due_again;
 
 export function placeOf(task) {
   const call = state.calls.get(task);
@@ -130,7 +136,7 @@ export const callsFrom = (telephone) => [...state.calls.values()].filter(({ task
 export const departedCalls = (search) => [...state.departed.values()].filter(({ task }) => isFound(task, search)).reverse();
 
 export function keepWarnings(task, warnings = []) {
-  if (warnings.length) state.warnings.set(task, [...(state.warnings.get(task) ?? []), ...warnings.map((text) => ({ at: clusterNow(), text }))]);
+  if (warnings.length) state.warnings.set(task, [...(state.warnings.get(task) ?? []), ...warnings.map((warning) => ({ at: clusterNow(), ...warning }))]);
 }
 
 // Names a call by its present values.
@@ -138,5 +144,5 @@ export function describe(task) {
   const call = state.calls.get(task);
   if (!call) return `call ${reference(task)}`;
   if (call.kind === "callback") return `callback ${reference(task)}`;
-  return `${call.priority || "call"} ${reference(task)} at ${call.place ?? "an unknown place"}`;
+  return `${call.priority || "call"} ${call.need ? `${call.need} ` : ""}${reference(task)} at ${call.place ?? "an unknown place"}`;
 }

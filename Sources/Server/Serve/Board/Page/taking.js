@@ -159,6 +159,8 @@ async function submit(call) {
   const other = !isCallback() && ambulanceService(call) !== call.service && ambulanceService(call);
   const isClaimed = wasOnPaper && !isCallback() && !other;
   const isStillHere = !byID("taking").hidden && !byID("question").open;
+  // The search must find a call that never enters this board's lists, so that this desk can amend it later.
+  if (other) state.departed.set(task, { task, kind, priority: typed("priority"), place: typed("place"), complaint: typed("complaint"), telephone: typed("phone") });
   clearForm();
   if (isStillHere) openCall(task, kind);
   // A unit may have gone already, so no other desk must send one.
@@ -169,10 +171,11 @@ async function submit(call) {
     warnings.unshift(...warningsOf(await perform(`${call.encounter}/$amendEncounter`, facts), `amend the call, which may lack ${danger ? `the danger "${danger}"` : "its place"}`));
   }
   keepWarnings(task, warnings);
-  if (kind === "dispatch" && !other && !state.hasUnits) warnings.push(`no unit of ${call.service} is on a task: if it has no ambulances, pass the call on with Mutual aid`);
   if (isClaimed && !(await claiming)) return;
   const advice = isClaimed ? " It is claimed for you. If a unit has gone already, send that one now. If your role sends no units, release it." : "";
-  report({ ...outcome, warnings }, "", `Call ${reference(task)} is in the queue${other ? ` of ${other}` : ""}.${advice}`);
+  const mayLackAmbulances = kind === "dispatch" && !other && !state.hasUnits;
+  const hint = mayLackAmbulances ? ` If ${call.service} has no ambulances, pass the call on with Mutual aid.` : "";
+  report({ ...outcome, warnings }, "", `Call ${reference(task)} is in the queue${other ? ` of ${other}` : ""}.${advice}${hint}`);
 }
 
 byID("new-clear").onclick = () => hasDraft() && question({

@@ -1,0 +1,174 @@
+// Turns the details of a call into the rows of its panel. A row says what is recorded, and what could not be read.
+import { isHousekeeping } from "./actions.js";
+import { isMine, runningClaim } from "./claims.js";
+import { question } from "./dialogs.js";
+import { button, dayOf, element, span, words } from "./elements.js";
+import { NEXT_STATUSES, askToDivert, stepUnit } from "./ending.js";
+import { ENDS, historyLines, when } from "./history.js";
+import { britishDate, candidateText, link } from "./patients.js";
+import { clusterNow, complaintOf, isStale, state } from "./state.js";
+
+const MISSING = {
+  withheld: "Your role may not read this.", unchecked: "This could not be checked just now.", restricted: "Hidden, because the record is restricted.",
+};
+const ALERTS = {
+  deceased: "The record says that the patient has died. Such entries can be wrong: check who it is.",
+  restricted: "The record is restricted. Read out no details.", inactive: "The record is marked as not in use.",
+};
+
+const REPEAT_CALLER = { yes: "Repeat caller: a clinician must assess this patient.", partial: "This may be a repeat caller: ask about calls in the last four days." };
+
+export const line = (text, className = "") => element("p", { className }, text);
+export const harm = (text) => line(`⚠ ${text}`, "bad");
+const doubt = (text) => line(`⚠ ${text}`, "doubt");
+const quiet = (text) => line(text, "quiet");
+const plain = (text) => line(text);
+// A gap stands for something that could not be read. The panel keeps the lines that it showed there before.
+const gap = (text) => line(`⚠ ${text}`, "doubt gap");
+const missingLine = (cause, prefix = "") => (cause === "unchecked" ? gap : doubt)(prefix + MISSING[cause]);
+
+// A part that is missing says why. An older server omits some parts, and they get no row.
+function part(found, lines = () => []) {
+  if (!found) return [];
+  return found.missing ? [missingLine(found.missing)] : lines(found);
+}
+
+function recorded(lines, gaps, emptyText) {
+  return lines.length + gaps.length > 0 ? [...lines, ...gaps.map(gap)] : [quiet(emptyText)];
+}
+
+function age(born) {
+  const [year, month, day] = born.split("-").map(Number);
+  const today = dayOf(clusterNow());
+  const [thisYear, thisMonth, thisDay] = today.split("-").map(Number);
+  if (!day) return `about ${thisYear - year} years`;
+  const months = (thisYear - year) * 12 + thisMonth - month - (thisDay < day ? 1 : 0);
+  if (months >= 24) return `${Math.floor(months / 12)} years`;
+  return months >= 2 ? `${months} months` : `age in days: ${(Date.parse(today) - Date.parse(born)) / 86400000}`;
+}
+
+function patientLines({ name, born, gender, number }) {
+  const person = [name ?? "Name not known", born ? age(born) : "age not known", gender !== "unknown" && gender];
+  const facts = [born && `Born ${britishDate(born)}`, number && `Number ${number}`];
+  return [line(person.filter(Boolean).join(", "), name ? "large" : ""), line(facts.filter(Boolean).join(". "))];
+}
+
+function phoneLines({ phones, caller_missing: missing }) {
+  const lines = phones.map(({ number, whose }) => line(`${number} (${whose})`));
+  if (missing) lines.push(missingLine(missing, "The caller's own number: "));
+  return recorded(lines, [], "No number is recorded here.");
+}
+
+function alertLines(call, details) {
+  const { alerts = [], other_alerts: others = [], flags = [], candidates = [], allergies, scene, patient } = details;
+  const danger = scene ? !scene.is_safe && scene.text : call?.danger?.replace(/^/, "The scene is unsafe: ");
+  const texts = [danger, ...alerts.map((alert) => ALERTS[alert] ?? alert), ...others, ...flags, REPEAT_CALLER[details.call?.repeat_caller]];
+  const lines = texts.filter(Boolean).map(harm);
+  if (details.recent_calls?.list?.some((past) => past.danger)) lines.push(harm("A danger is recorded under Past calls."));
+  if (!patient) return [...lines, gap("Alerts and allergies have not been read yet.")];
+  if (patient.missing) return [...lines, ...part(patient)];
+  if (details.has_possible_flags || candidates.some((one) => one.alerts.length)) {
+    lines.push(doubt("A record that may be this patient's has an alert: identify the patient."));
+  }
+  const isIncomplete = allergies.missing || allergies.unchecked.length > 0;
+  return recorded(lines, isIncomplete ? ["Not all alerts could be checked. The reason is under Allergies."] : [], "No alert is recorded here.");
+}
+
+function allergyLines({ status, text, active, possible = [], other = [], unchecked }, patient) {
+  const summary = text && active.length === 0 ? [status === "unread" ? gap(text) : line(text)] : [];
+  const lines = recorded([...summary, ...active.map(harm), ...possible.map(doubt), ...other.map(quiet)], unchecked, "No active allergy is recorded here.");
+  if (!patient.missing && !patient.number) lines.push(quiet("The patient has no number, so other records may have been missed."));
+  return lines;
+}
+
+function medicineLines({ lines, gaps }) {
+  return recorded(lines.map(plain), gaps, "Nothing is recorded here for the last 90 days.");
+}
+
+function recentCallLines({ list, gaps }) {
+  const lines = list.map(({ at, complaint, danger }) => {
+    const text = `${at ? when(at) : "Time not recorded:"} ${complaint || "No complaint is recorded"}`;
+    return danger ? harm(`${text}. Danger then: ${danger}`) : line(text);
+  });
+  return recorded(lines, gaps, "Nothing is recorded here for the last 90 days.");
+}
+
+function noteLines({ notes, patient }) {
+  if (!notes) return part(patient);
+  return notes.map(({ at, text }) => line(`${at ? when(at) : ""} ${text}`)).reverse();
+}
+
+// While a call has units, its primary action is the leading unit's next step.
+function unitLine({ task, callsign, part: role, status = "allocated" }) {
+  const control = (text, label, run) => Object.assign(button(text, () => !isStale() && run()), { ariaLabel: label });
+  const statuses = [...new Set([...(NEXT_STATUSES[status] ?? []), "clear"])];
+  const steps = statuses.map((next) => control(words(next), `${callsign} is ${words(next)}`, () => stepUnit(task, callsign, next)));
+  if (role === "lead") steps[0].className = "main";
+  const text = element("span", {}, `${callsign} is ${words(status)}.`);
+  return element("p", { className: "unit" }, text, ...steps, control("divert", `Divert ${callsign}`, () => askToDivert(task, callsign)));
+}
+
+function candidateLine(candidate, opened) {
+  const { task, details } = opened;
+  const text = candidateText(candidate);
+  const run = () => link(task, details.call, candidate.id);
+  const confirm = () => question({ task, mayBeUnlisted: true, title: "Replace the patient?", effect: text, confirm: "Replace", run });
+  const choose = button("It is", () => (opened.details.call.is_callers_record ? run() : confirm()));
+  choose.ariaLabel = `It is ${text}`;
+  // Nobody can confirm details that are not shown, so a restricted record must be found by its number.
+  return element("p", {}, `May be on record as: ${text} `, candidate.alerts.includes("restricted") ? "" : choose);
+}
+
+// Returns the stored warnings and those of this desk's own requests, each text once and the latest first.
+function allWarnings(task, stored) {
+  const own = state.warnings.get(task) ?? [];
+  const others = (stored?.list ?? []).filter(({ text }) => !own.some((one) => one.text.includes(text)));
+  const sorted = [...others, ...own].sort((one, other) => other.at - one.at);
+  return [...Map.groupBy(sorted, ({ text }) => text).values()].map(([latest]) => latest);
+}
+
+function unlistedStanding(task) {
+  if (!task) return "It is not in this board's lists.";
+  if (task.successor) return "It was handed over.";
+  if (ENDS[task.status]) return `${ENDS[task.status]}.`;
+  return task.lead ? `${task.service} has sent ${task.lead}.` : `It waits in the queue of ${task.service}.`;
+}
+
+function standing({ task, waiting }) {
+  const holder = isMine(task) ? "You have it." : runningClaim(task) ? `It is with ${waiting.claim.holder}.` : "No desk has it.";
+  return `${waiting.start === undefined ? "It waits." : `It has waited ${span(clusterNow() - waiting.start)}.`} ${holder}`;
+}
+
+// Returns `[name, lines]` for each row. The lists still have the place and the complaint when the call cannot be read.
+export function facts(opened, glassButtons) {
+  const { task, details = {}, problem } = opened;
+  const call = state.calls.get(task);
+  const listed = (text) => [line(text, "large"), ...(opened.details || problem ? [quiet("This is from the list, and may be cut short.")] : [])];
+  const places = ({ lines }) => (lines.length ? lines.map((text) => line(text, "large")) : [doubt("No place is recorded.")]);
+  const isListNewer = problem && !isStale();
+  const isPlaceListed = call?.place && (!details.place?.lines || isListNewer);
+  const isComplaintListed = details.complaint?.text === undefined && call?.complaint;
+  const { housekeeping = [], prominent = [] } = Object.groupBy(allWarnings(task, details.warnings), (one) => (isHousekeeping(one) ? "housekeeping" : "prominent"));
+  const dated = ({ at, text }) => `${when(at)} ${text}`;
+  return [
+    ["Now", call?.units.length ? call.units.map(unitLine) : [line(call ? standing(call) : unlistedStanding(details.task))]],
+    ["Place", isPlaceListed ? listed(call.place) : part(details.place, places)],
+    ["Complaint", isComplaintListed ? listed(complaintOf(task)) : part(details.complaint, ({ text }) => [line(text || "No complaint is recorded.", "large")])],
+    ["Alerts", alertLines(call, details)],
+    ["Scene", details.scene?.is_safe ? [line(details.scene.text)] : []],
+    ["Patient", [...part(details.patient, patientLines), ...glassButtons]],
+    ["Allergies", part(details.allergies, (allergies) => allergyLines(allergies, details.patient))],
+    ["Warnings", [...prominent.map(dated).map(doubt), ...part(details.warnings)]],
+    ["Ring", part(details.patient, phoneLines)],
+    ["Notes", noteLines(details)],
+    ["Past calls", part(details.recent_calls, recentCallLines)],
+    ["Medicines", part(details.medicines, medicineLines)],
+    ["Records", (details.candidates ?? []).map((candidate) => candidateLine(candidate, opened))],
+    ["Triage", details.call?.triage ? [line(details.call.triage)] : []],
+    ["Also", part(details.others, ({ lines, gaps }) => [...lines.map(plain), ...gaps.map(gap)])],
+    ["Before", part(details.earlier, ({ lines }) => lines.map(plain))],
+    ["So far", part(details.history, historyLines)],
+    ["Remarks", housekeeping.map(dated).map(quiet)],
+    ["Id", details.call ? [line(`Encounter/${details.call.id}\nTask/${task}`, "quiet ids")] : []],
+  ];
+}
