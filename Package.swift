@@ -128,7 +128,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("FHIR", ["Base", "JSON", "Identifiers"], beside),
     library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
     library(
-      "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "QuartetClient", "CQuartetZlib"],
+      "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "System", "QuartetClient", "CQuartetZlib"],
       beside, exclude: ["README.md", "REFERENCE.md"]),
     library(
       "Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside,

@@ -126,3 +126,50 @@ extension ClusterScenarios.FromRelease {
     }
   }
 }
+
+extension ClusterScenarios.FromRelease {
+  @Test("Its writers keep the new fields of tasks, and its checker accepts them", .timeLimit(.minutes(10)))
+  func newFields() async throws {
+    let old = try #require(Lab.environment("QUARTET_RELEASED"))
+    try await LabCluster.with(LabCluster.Options()) { lab in
+      @discardableResult
+      func run(_ words: String, isOld: Bool = false) throws -> [String] {
+        let (program, out) = (isOld ? old : try #require(Lab.binary), lab.clusterFile + ".out")
+        try LabFiles.run("sh", "-c", "'\(program)' \(words) --cluster \(lab.clusterFile) > \(out)")
+        return LabFiles.text(of: out).split { $0.isWhitespace || "/\"".contains($0) }.map(String.init).filter {
+          ResourceID($0)?.isMadeHere == true
+        }
+      }
+      let store = EncounterStore(lab.client)
+      let call = try run("encounter open --service england/X26")[0]
+      let origin = try run("encounter dispatch \(call) --service england/RX6 --priority C3 --to here")[0]
+      let task = try run("dispatch mutual-aid \(origin) --to-service wales/RT4 --reason nearer")[0]
+      try run("dispatch upgrade \(origin) --priority C1 --reason worse")
+      try run("dispatch downgrade \(task) --priority green --reason reviewed", isOld: true)
+      let last = try run("dispatch mutual-aid \(task) --to-service scotland/SN924 --reason nearer", isOld: true)[0]
+      try run("encounter amend \(call) --danger dog")
+      let moved = try await store.read(R4.Task.self, #require(ResourceID(last))).resource
+      #expect(moved.priorityCode == "green" && moved.danger?.text == "dog")
+
+      let callback = try run("callback request \(call) --service england/X26 --priority callback-1h")[0]
+      let provider = try #require(Service(.england, "X26"))
+      let deadline = try #require(try await store.callbackQueue(of: provider).first?.deadline)
+      for lease in 1...2 {
+        try run("callback claim \(callback)", isOld: true)
+        try run(
+          "callback put-back \(callback) --lease \(lease) --due \(deadline.adding(seconds: 60)) --reason away",
+          isOld: lease == 2)
+      }
+      #expect(try await store.callbackQueue(of: provider).first?.originalDeadline == deadline)
+
+      let item = try run("encounter prescribe \(call) --medicine 322236009 --dosage daily --paper 1")[0]
+      try run(
+        "prescription void \(run("prescription dispense \(item) --pharmacy FA001 --quantity 7 --json")[1]) --reason slip"
+      )
+      let second = try run("encounter open --service england/X26")[0]
+      try run("encounter dispatch \(second) --service england/RX6 --priority C2 --to there")
+      try run("encounter cancel \(second) --reason same --duplicate-of \(call) --stand-down")
+      for isOld in [false, true] { try run("encounters check", isOld: isOld) }
+    }
+  }
+}

@@ -10,6 +10,8 @@ extension ClusterScenarios {
     private let released = Lab.environment("QUARTET_RELEASED") ?? ""
     /// This release has no leases and no watches.
     private static let isAtLevelOne = Lab.environment("QUARTET_RELEASED_VERSION") == "0.2.0"
+    /// This release has today's feature level, so an upgrade from it has nothing to finish.
+    private static let hasEras = Lab.environment("QUARTET_RELEASED_VERSION") == "0.5.0"
 
     @Test(
       "Nodes of the last release are upgraded one by one under load and go back, and a lease and a watch last",
@@ -27,13 +29,14 @@ extension ClusterScenarios {
         let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
         #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
         #expect(table.count { $0.contains(version) } == 2, "\(table)")
-        try await lab.refuses("cluster", "drain", "wales-1", saying: "needs feature level 4")
+        if !Self.hasEras { try await lab.refuses("cluster", "drain", "wales-1", saying: "needs feature level 4") }
         if version == "0.3.0" {
           try await lab.refuses("role", "set", "bulk", "--sessions", "5", saying: "needs feature level 3")
         }
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
         try await restart(lab.nodes, of: lab, with: nil)
-        #expect(try await lab.does("cluster", "upgrade", "--finish").contains("level \(Versions.featureLevel) now"))
+        let finished = try await lab.does("cluster", "upgrade", "--finish")
+        #expect(finished.contains("level \(Versions.featureLevel)" + (Self.hasEras ? "" : " now")))
 
         try await lease.renew()
         #expect(try await wales.get("leased").value?.modRevision == first.revision)
@@ -53,7 +56,7 @@ extension ClusterScenarios {
 
     @Test(
       "Copies from before the upgrade cannot win, and the release's commands begin eras", .timeLimit(.minutes(10)),
-      .enabled(if: !isAtLevelOne))
+      .enabled(if: !isAtLevelOne && !hasEras))
     func eras() async throws {
       try await LabCluster.with(LabCluster.Options(program: released)) { lab in
         try await Rivals().backUpAndGrow(lab)

@@ -7,6 +7,7 @@ public import QuartetWire
 public struct Keyspace: KeyValueStore {
   public let name: String
   let client: QuartetClient
+  package var usesTLS: Bool { client.usesTLS }
 
   init(client: QuartetClient, name: String) {
     self.client = client

@@ -52,6 +52,7 @@ public final class QuartetClient: Sendable {
   /// Guards the order of calls and the end: what is put before the end is answered, nothing is put after it.
   private let isClosed = Mutex(false)
   private let thread: WorkerThread
+  let usesTLS: Bool
 
   /// Starts connecting in the background; calls may be made at once.
   ///
@@ -86,6 +87,7 @@ public final class QuartetClient: Sendable {
       sessionTimeToLive: options.sessionTimeToLive, queueMax: options.queueMax)
     // When many clients connect at once, handshakes wait at the node. Giving up early would only add more of them.
     if credentials != nil { configuration.connectTimeout = .seconds(5) }
+    usesTLS = credentials != nil
     var generator = SystemRandomNumberGenerator()
     let machine = ClientMachine(configuration, seed: generator.next())
     do {

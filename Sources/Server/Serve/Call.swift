@@ -16,7 +16,7 @@ struct Call: Sendable {
   var pass: Pass?
   /// The absolute address of `/fhir/R4`.
   let base: String
-  let cluster: GuardedStore
+  var cluster: GuardedStore
   var timeout: Interval
   var oversight: Oversight?
   var queues: QueueCache?
@@ -85,7 +85,14 @@ struct Call: Sendable {
       }
       return Reader.Answer(json: answer.json.masking(withheld), headers: answer.headers).response
     }
-    guard let header = request.headers["x-max-age-ms"] else { return try await fresh(within: timeout) }
+    guard let header = request.headers["x-max-age-ms"] else {
+      do { return try await fresh(within: timeout) } catch {
+        var problem = Problem(error)
+        guard problem.status == .serviceUnavailable else { throw error }
+        problem.diagnostics = "With the header 'X-Max-Age-Ms', a FHIR read takes the last known state."
+        throw problem
+      }
+    }
     guard let maxAge = UInt32(header) else { throw Problem.badRequest("'X-Max-Age-Ms' takes a number of milliseconds") }
     do { return try await fresh(within: Self.patience) } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }

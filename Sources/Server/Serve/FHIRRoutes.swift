@@ -39,6 +39,7 @@ extension Call {
     case .operation: return try await answer(operation: path[path.count - 1], type, path.count == 3 ? id() : nil)
     case .resource: return try await answer(type, id())
     case .everything: return try await everything(of: type, id())
+    case .safety: return try await safetySummary(of: type, id())
     case .compartment where isGet:
       return try await search(path[2], [(type.lowercased(), id().text)] + request.decodedQuery())
     case .history where isGet:
@@ -144,6 +145,17 @@ extension Call {
       type == R4.Patient.type
         ? try await $0.everything(ofPatient: id, page) : try await $0.everything(ofEncounter: id, page)
     }
+  }
+
+  private func safetySummary(of type: String, _ id: ResourceID) async throws -> HTTPResponse {
+    guard isGet || request.method == .post else {
+      throw Problem.notAllowed("$\(SafetyRead.name) is a read", allow: "GET, POST")
+    }
+    try requireNoQuery()
+    if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
+      throw Problem.notServed("$\(SafetyRead.name) takes no parameters")
+    }
+    return try await reading { try await SafetyRead.answer(type, storedID(type, id), by: $0) }
   }
 
   private func match() async throws -> HTTPResponse {

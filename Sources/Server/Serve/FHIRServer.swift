@@ -39,6 +39,7 @@ package final class FHIRServer: Sendable {
     let watchingStore: Task<Void, Never>
     let watchingCluster: Task<Void, Never>
     let recording: Task<Void, Never>
+    let reconciling: [Task<Void, Never>]
   }
 
   private static let requestsMax: Int = 512
@@ -117,7 +118,7 @@ package final class FHIRServer: Sendable {
     running.withLock {
       $0 = Running(
         server: server, refreshing: refreshing, watchingStore: watchingStore, watchingCluster: watchingCluster,
-        recording: recording)
+        recording: recording, reconciling: Nation.allCases.map { nation in Task { await keepReconciling(nation) } })
     }
     return address
   }
@@ -127,6 +128,7 @@ package final class FHIRServer: Sendable {
     running.refreshing?.cancel()
     running.watchingStore.cancel()
     running.watchingCluster.cancel()
+    for task in running.reconciling { task.cancel() }
     board.close()
     running.server.stop()
     running.recording.cancel()
@@ -171,6 +173,24 @@ package final class FHIRServer: Sendable {
         lastArchiveRun.withLock { $0 = Int64(String(decoding: reply.staleValue?.value?.bytes ?? [], as: UTF8.self)) }
       }
       try? await Task.sleep(for: .seconds(3))
+    }
+  }
+
+  /// Each nation has its own loop, so that an unreachable one delays no other. The jitter spreads the servers' passes.
+  private func keepReconciling(_ nation: Nation) async {
+    let name: String = settings.name?.description ?? "quartet serve"
+    let agent = Agent(user: name, role: "serve", organisation: "", software: name)
+    var reconciler = TaskReconciler(cluster, in: nation, as: agent)
+    var wasFailing: Bool = false
+    while (try? await Task.sleep(for: .milliseconds(Int.random(in: 8_000...12_000)))) != nil {
+      let report = await reconciler.run(timeout: settings.timeout)
+      guard !Task.isCancelled else { return }
+      if report.repaired > 0 { log("\(nation): handed-over tasks brought up to date: \(report.repaired)") }
+      if !wasFailing, let failure = report.failures.first {
+        log("\(nation): handed-over tasks cannot be kept up to date now (\(failure.code))")
+      }
+      if wasFailing, report.failures.isEmpty { log("\(nation): handed-over tasks are kept up to date again") }
+      wasFailing = !report.failures.isEmpty
     }
   }
 

@@ -9,6 +9,8 @@ struct Problem: Error, Sendable {
   /// Programs decide on this word.
   var code: String
   var message: String
+  /// Advice for programmers, which the board does not show.
+  var diagnostics: String?
   var path: String?
   var rule: Int?
   var outcome: Outcome = .notApplied
@@ -117,6 +119,7 @@ struct Problem: Error, Sendable {
     let issue = JSONValue.object(present: [
       "severity": "error", "code": .string(issueType),
       "details": ["coding": .array(codings), "text": .string(message)],
+      "diagnostics": .text(diagnostics),
       "expression": path.map { [.string($0)] },
     ])
     var response = HTTPResponse.fhir(status, ["resourceType": "OperationOutcome", "issue": [issue]])

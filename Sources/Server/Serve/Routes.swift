@@ -32,7 +32,7 @@ enum ServeRoute: CaseIterable, Sendable {
 
 /// The forms of a path below `/fhir/R4`. ``Search`` and ``Operation`` have tables of their own.
 enum FHIRRoute: CaseIterable, Sendable {
-  case base, type, searchByForm, match, operation, resource, everything, compartment, history, version, unknown
+  case base, type, searchByForm, match, operation, resource, everything, safety, compartment, history, version, unknown
 
   init(_ path: [String]) {
     let hasParts = [R4.Patient.type, R4.Encounter.type].contains(path.first)
@@ -43,6 +43,7 @@ enum FHIRRoute: CaseIterable, Sendable {
       case (2, "_search"): .searchByForm
       case (2, "$match") where path[0] == R4.Patient.type: .match
       case (3, "$everything") where hasParts: .everything
+      case (3, "$\(SafetyRead.name)") where SafetyRead.types.contains(path[0]): .safety
       case (2...3, let name) where name.hasPrefix("$"): .operation
       case (2, _): .resource
       case (3, "_history"): .history

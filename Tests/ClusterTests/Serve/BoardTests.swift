@@ -86,15 +86,15 @@ struct BoardTests {
     #expect(details["history"]?["versions"]?.array?.map { $0["priority"] } == ["C2", "C1"])
   }
 
-  @Test("A restricted patient's details do not leave the server, but the place does")
+  @Test("A restricted patient's details do not leave the server, but the place and the allergies do")
   func restricted() async throws {
     let label: JSONValue = ["system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R"]
     let patient = try await allergic(Sample.patient("9434765919").with("meta", ["security": [label]]))
     let task = try await call(for: patient)
     try await handler.does("Task/\(task)/$upgradePriority", ["priority": "C1", "reason": "Mrs Okafor is worse"])
     let details = try await details(of: task)
-    #expect(details["patient"] == ["missing": "restricted"] && details["allergies"] == ["missing": "restricted"])
-    for secret in ["Okafor", "9434765919", "1961", "penicillin"] { #expect(!details.text().contains(secret)) }
+    #expect(details["patient"] == ["missing": "restricted"] && details["allergies"]?["active"] == ["penicillin"])
+    for secret in ["Okafor", "9434765919", "1961"] { #expect(!details.text().contains(secret)) }
     #expect(details["place"]?["lines"] == ["by the bandstand"])
   }
 
@@ -113,7 +113,7 @@ struct BoardTests {
   @Test("A silent nation makes the allergies unchecked, and the rest of the call is still shown")
   func silentNation() async throws {
     let task = try await call(for: handler.create(Sample.patient("9434765919")))
-    #expect(try await details(of: task)["allergies"] == ["active": [], "possible": [], "unchecked": []])
+    #expect(try await details(of: task)["allergies"]?["status"] == "nothing-recorded")
     silence(.wales)
     let details = try await details(of: task)
     #expect(details["allergies"]?["unchecked"]?.text().contains("wales") == true)

@@ -74,6 +74,65 @@ struct OversightTests {
         == 403)
   }
 
+  @Test("Care gets a restricted patient's allergies without a reason while its work is open, and that is logged")
+  func safetySummary() async throws {
+    let (patient, encounter, task, _) = try await call(isRestricted: true)
+    for name in ["latex", "penicillin"] {
+      try await caller.does("\(patient)/$recordAllergy", ["allergy": R4.AllergyIntolerance(to: nil, text: name).json])
+    }
+    let item = try await caller.does("\(encounter)/$issuePrescription", Sample.prescription(1)).reference("resource")
+    let path = "\(encounter)/$safetySummary"
+    let guarded = try await caller.send("GET", path, nil, "x-purpose: dispatch")
+    #expect(guarded.values("allergy").count == 2 && guarded.values("medicine").isEmpty)
+    #expect(guarded.values("unread").map { $0["code"] } == ["alerts", "medicines", "calls"])
+    let opened = try await caller.send("GET", path, nil, "x-break-glass: overdose")
+    #expect(opened.references("medicine") == [item] && opened.values("unread").isEmpty)
+    #expect(try await FHIRCaller.with(role: "auditor", on: store, oversight: oversight).send("GET", path).status == 403)
+
+    try await caller.does("\(task)/$standDown", ["reason": "not needed"])
+    try await caller.does("\(encounter)/$cancelEncounter", ["reason": "hung up"])
+    #expect(try await caller.send("GET", path).verdict == "403 restricted")
+    #expect(try await caller.send("GET", "\(item)/$safetySummary").values("allergy").count == 2)
+    try await caller.does("\(item)/$recordDispense", ["pharmacy": "FH542", "isWhole": false, "quantity": ["value": 3]])
+    let list = try await caller.send("GET", "MedicationRequest?pharmacy=FH542")
+    #expect(["latex", "penicillin", "allergy-status", "part: 3"].allSatisfy(list.text.contains))
+    for answer in [guarded, opened, list] { #expect(ResourceValidator().validate(answer.json ?? [:]).errors.isEmpty) }
+    try await oversight.log.flush(timeout: .seconds(60))
+    #expect(try await reads(of: patient).contains { $0.purpose == "dispatch" })
+  }
+
+  @Test("A Binary is guarded while its patients are unknown, and if any document that uses it is restricted")
+  func binaries() async throws {
+    let restricted = try await call(isRestricted: true).patient
+    let ordinary = try await caller.create(R4.Patient(unknown: nil).json)
+    func status(afterStoring resource: JSONValue, in nation: Nation = .england) async throws -> Int {
+      let request = Request(
+        by: Agent(user: "import", role: "", organisation: "", software: ""), at: .now, deadline: .seconds(600))
+      try await store.perform(StoreResources(at: nation, [resource]), as: request)
+      return try await caller.send("GET", "Binary/letter").status
+    }
+    func document(_ id: String, of patient: String) -> JSONValue {
+      [
+        "resourceType": "DocumentReference", "id": .string(id), "status": "current",
+        "subject": ["reference": .string(patient)], "content": [["attachment": ["url": "Binary/letter"]]],
+      ]
+    }
+    #expect(
+      try await status(afterStoring: [
+        "resourceType": "Binary", "id": "letter", "contentType": "text/plain", "data": "aGk=",
+      ]) == 403)
+    #expect(try await status(afterStoring: document("1", of: ordinary)) == 200)
+    #expect(try await status(afterStoring: document("2", of: restricted), in: .wales) == 403)
+    #expect(try await !caller.send("GET", "Binary?_id=letter").text.contains("aGk="))
+    // Earlier releases wrote no such rows, and a rebuild adds them.
+    keyspaces[2].damage([.delete(KeyRange(prefix: Key("quartet/of/@")), wantsPrevious: false)])
+    keyspaces[0].damage([.delete(KeyRange(prefix: Key("quartet/of/@")), wantsPrevious: false)])
+    #expect(try await status(afterStoring: document("3", of: ordinary)) == 403)
+    #expect(try await store.rebuildIndexes().mended == 3)
+    #expect(try await caller.send("GET", "Binary/letter", nil, "x-break-glass: court order").status == 200)
+    #expect(try await reads(of: restricted).contains { $0.subjects == ["Binary/letter"] })
+  }
+
   @Test("No read shows a restricted record without a reason, and one with a reason is on record before its answer")
   func guarding() async throws {
     let (patient, encounter, task, pulse) = try await call(isRestricted: true)

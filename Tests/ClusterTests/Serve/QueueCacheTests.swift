@@ -34,6 +34,28 @@ struct QueueCacheTests {
     return try await caller().does("\(call)/$requestAmbulance", Sample.ambulance("C2")).reference("task")
   }
 
+  @Test("A callback that becomes due again moves up in a cached queue, but not between the pages of one search")
+  func dueAgain() async throws {
+    let (desk, path, start) = (try caller(), "Task?callback-queue=england/X26&_count=1", Instant.now)
+    var tasks: [String] = []
+    for minutes in Int64(1)...2 {
+      let asking: JSONValue = [
+        "provider": "england/X26", "priority": "callback-1h", "due": .string("\(start.adding(seconds: minutes * 60))"),
+      ]
+      tasks.append(try await desk.does("\(desk.open())/$requestCallback", asking).reference("task"))
+    }
+    let due = start.adding(seconds: 3_600)
+    let lease = try await desk.does("\(tasks[0])/$claimCallback", ["holder": "nurse"]).lease
+    try await desk.does(
+      "\(tasks[0])/$putBackCallback", ["lease": lease, "due": .string("\(due)"), "reason": "no answer"])
+    _ = try await desk.get(path)
+    let first = try await desk.get(path)
+    #expect(first.entries == [tasks[1]] && cache.hitCount == 1)
+    keyspaces[0].tellTime { WallTime(milliseconds: due.milliseconds) }
+    #expect(try await desk.find(String(#require(first.nextLink).dropFirst())) == [tasks[0]])
+    #expect(try await desk.find(path) == [tasks[0]])
+  }
+
   @Test("An unchanged queue costs one call, and each change of a task or of what it includes shows at once")
   func changes() async throws {
     let (desk, path) = (try caller(), queue + "&_include=Task:location")

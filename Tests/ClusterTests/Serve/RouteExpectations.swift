@@ -40,7 +40,7 @@ struct RouteExpectations {
     downgradePriority claimTask releaseTask allocateUnit updateUnitStatus rejectTask standDown mutualAid moveCallback
     claimCallback putBackCallback completeCallback cancelCallback publishSlots withdrawSlot bookAppointment
     rebookAppointment cancelAppointment markAttendance recordDispense cancelItem cancelPrescription claimMessage
-    putBackMessage acknowledgeMessage giveUpMessage
+    putBackMessage acknowledgeMessage giveUpMessage voidDispense
     """.split(whereSeparator: \.isWhitespace)
 
   static func fields(readableBy role: String) throws -> RouteProbe.Fields {
@@ -71,7 +71,9 @@ struct RouteExpectations {
     case .boardCluster: [.empty("/board/cluster", isPublic: false)]
     case .boardQueues: [.empty("/board/queues", isPublic: false)]
     case .boardCall:
-      names("Task").map { RouteProbe(path: "/board/call?task=\($0.dropFirst(5))", ofRestricted: onBoard) }
+      names("Task").map {
+        RouteProbe(path: "/board/call?task=\($0.dropFirst(5))", ofRestricted: onBoard.union([.allergy]))
+      }
     case .boardEvents:
       [RouteProbe(path: "/board/events?service=england/RX6", isStream: true, ofRestricted: onBoard, isQueue: true)]
     case .feed:
@@ -109,6 +111,10 @@ struct RouteExpectations {
       }
     case .resource: return names.map(get)
     case .everything: return names("Patient", "Encounter").map { get("\($0)/$everything") }
+    case .safety:
+      return names("Encounter", "MedicationRequest").map {
+        RouteProbe(path: Self.base + "\($0)/$safetySummary", ofRestricted: [.allergy, .danger])
+      }
     case .compartment: return names("Patient", "Encounter").map { get("\($0)/Observation") }
     case .history: return names.map { get("\($0)/_history") }
     case .version: return names.map { get("\($0)/_history/1") }
@@ -134,7 +140,7 @@ struct RouteExpectations {
     return try #require(table[name], "the search \(search.type)?\(name) has no expectation").map { value in
       var probe = RouteProbe(path: Self.base + "\(search.type)?\(name)=\(value)&_include=*")
       probe.isQueue = name.hasSuffix("-queue") || name == "outbox"
-      if name == "pharmacy" { probe.ofRestricted = [.drug] }
+      if name == "pharmacy" { probe.ofRestricted = [.drug, .allergy] }
       return search.type == AuditEvents.type ? .empty(probe.path + "&_count=5", isPublic: false) : probe
     }
   }

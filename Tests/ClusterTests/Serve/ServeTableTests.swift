@@ -218,6 +218,7 @@ private final class TableWalk {
     let dispensed = try await run("\(item)/$recordDispense", ["pharmacy": "FH542"]).references(
       "resource", to: "MedicationDispense")
     try await expect("MedicationDispense?context=\(call)", finds: dispensed)
+    try await run("\(dispensed[0])/$voidDispense", ["reason": "not handed over"])
     let other = try await run("\(call)/$issuePrescription", Sample.prescription(2)).reference(
       "resource", to: "MedicationRequest")
     try await run("\(other)/$cancelPrescription", ["reason": "wrong dose"])
@@ -338,7 +339,7 @@ extension ClusterScenarios {
       let out = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(out) }
       try LabFiles.run(
-        "sh", "-c", "grep -rh '^  public static let name = ' '\(Lab.package)/Sources/Health/Encounters' > \(out)/names")
+        "sh", "-c", "grep -rh '  public static let name' '\(Lab.package)/Sources/Health/Encounters' > \(out)/names")
       let names = Set(
         LabFiles.text(of: "\(out)/names").split(separator: "\n").map { String($0.split(separator: "\"")[1]) })
       // An import has rules of its own, which are too lax for a server.

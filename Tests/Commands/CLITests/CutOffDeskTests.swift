@@ -76,7 +76,8 @@ import Testing
       "patient match --given A --family B --gender male", "dispatch list england/RX6", "dispatch queues",
       "dispatch units england/RX6", "dispatch where england/RX6 A1", "callback list england/X26",
       "appointment search 2000777 --nation wales", "prescription list FQ111", "prescription status 1 --form paper",
-      "outbox list --nation wales", "appointment list 2000777 --nation wales",
+      "outbox list --nation wales", "appointment list 2000777 --nation wales", "encounter safety \(call)",
+      "prescription safety \(try await shift.item(for: call))",
     ].map { $0.split(separator: " ").map(String.init) }
     let reading = DeskGroup.all.filter { !["encounters", "archive"].contains($0.name) }.flatMap { group in
       group.commands.filter { !$0.spec.options.contains { $0.name == "--request-id" } }.map { [group.name, $0.name] }

@@ -25,6 +25,27 @@ import Testing
     }
   }
 
+  @Test("The summary and the pharmacy's list show every allergy and a part supply, and assert no absence")
+  func safety() async throws {
+    let opened = try await shift.json("encounter", "open", "--service", "england/X26")
+    let (call, patient) = (try #require(opened["encounter"]).id(), try #require(opened["patient"]).id())
+    #expect(try await shift.text("encounter", "safety", call).contains("Nothing about allergies is recorded here"))
+    let item = try await shift.item(for: call)
+    let substances = ["grass pollen", String(repeating: "plasters ", count: 40), "penicillin"]
+    for name in substances { try await shift.json("allergy", "record", patient, "--display", name) }
+    let given = try await shift.json(
+      "prescription", "dispense", item, "--pharmacy", "FQ111", "--partly", "--quantity", "2 ml")
+    #expect(given["allergy_status"] == "active")
+    let list = try await shift.text("prescription", "list", "FQ111")
+    #expect(list.contains("part: 2 ml"))
+    for text in [list, try await shift.text("prescription", "safety", item)] {
+      #expect(substances.allSatisfy { text.contains($0.dropLast()) })
+    }
+    shift.nations[2].intercept { _ in .refused }
+    let partial = try await shift.result("encounter", "safety", call)
+    #expect(partial.exit == .partly && !partial.output.contains("Nothing") && partial.output.contains("penicillin"))
+  }
+
   @Test("An encounter in error takes back its orders in all nations, and names what is left")
   func inError() async throws {
     let call = try await shift.call()

@@ -124,7 +124,9 @@ struct SurfaceTests {
       "appointment arrived \(walk.made("appointment", "encounter book \(slots[0]) --encounter \(call)"))")
     let prescribing =
       "encounter prescribe \(call) --medicine 322236009 --dosage daily --pharmacy FQ111 --organisation X26"
-    try await walk.run("prescription dispense \(walk.made("items", prescribing)) --pharmacy FQ111")
+    let dispense = try await walk.made(
+      "dispense", "prescription dispense \(walk.made("items", prescribing)) --pharmacy FQ111")
+    try await walk.run("prescription void \(dispense) --reason mistake")
     try await walk.run("prescription cancel \(walk.made("items", prescribing)) --reason dose")
     try await walk.run("prescription cancel-item \(walk.made("items", prescribing)) --reason dose")
   }
@@ -147,7 +149,7 @@ struct SurfaceTests {
       for name in try LocalFiles.names(in: path) { try collectOperations(under: "\(path)/\(name)", into: &names) }
     } else if path.hasSuffix(".swift") {
       let lines = try LocalFiles.text(of: path).split(separator: "\n").filter {
-        $0.hasPrefix("  public static let name = ")
+        $0.contains("  public static let name")
       }
       names.formUnion(lines.map { String($0.split(separator: "\"")[1]) })
     }

@@ -9,6 +9,7 @@ extension ClusterView {
       + nodes.flatMap(troubles)
       + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
       + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings + upgradeWarnings
+      + [keyWarning].compactMap(\.self)
   }
 
   private var versionWarnings: [String] {

@@ -48,6 +48,8 @@ package struct ClusterView: Sendable {
   var removedRivals: [String] = []
   /// The dates of the asker's own certificate, its authorities and the root, if it wants to be warned of them.
   package var ownChain: [Validity] = []
+  /// A warning about the keys of the encounters, which only a higher layer can judge.
+  package var keyWarning: String?
 
   package init(nodes all: [NodeAnswer]) {
     let answers = NodeAnswer.ofOneCluster(all)

@@ -1,5 +1,7 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
+import QuartetModel
 import QuartetNetwork
 import QuartetOperating
 
@@ -35,6 +37,12 @@ enum StatusCommand {
       if let own = try? invocation.credentials()?.context {
         view.ownChain = own.roots.holder(of: own.chain)?.chain.map(\.validity) ?? []
       }
+      // Only `quartet dev` records its nodes' processes, and its cluster is meant to have the development keys. A
+      // monitor's certificate may lack permission for the check, and each refusal would raise an alert.
+      let isPerson = (try? invocation.credentials())?.name.principal.kind == .person
+      if isPerson, view.isAnswered, cluster.nodes.allSatisfy({ $0.pid == 0 }) {
+        view.keyWarning = await developmentKeyWarning(client)
+      }
       if !invocation.has("--watch") {
         if invocation.isJSON { console.json(view.json) } else { console.write(view.text) }
         return view.exit
@@ -47,6 +55,22 @@ enum StatusCommand {
       }
       try await Task.sleep(nanoseconds: 1_000_000_000)
     }
+  }
+
+  /// A fingerprint does not change, so a stale read will do. A role that may not read it gets no warning.
+  private static func developmentKeyWarning(_ client: QuartetClient) async -> String? {
+    let reads: [Task<Bool, Never>] = Nation.allCases.map { nation in
+      Task {
+        let keyspace = client.keyspace("\(nation)").stale(maxAge: AbsenceWatch.staleAgeMax)
+        guard let seal = try? await keyspace.get(IndexKeys.sealKey).staleValue?.value else { return false }
+        return IndexKeys.isDevelopmentSeal(seal, of: nation)
+      }
+    }
+    var names: [String] = []
+    for (nation, read) in zip(Nation.allCases, reads) where await read.value { names.append("\(nation)") }
+    guard !names.isEmpty else { return nil }
+    return
+      "the encounters of \(names.joined(separator: ", ")) have the public development keys: \(IndexKeys.developmentAdvice)"
   }
 }
 

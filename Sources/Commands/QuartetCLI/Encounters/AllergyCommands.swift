@@ -7,8 +7,8 @@ enum AllergyCommands {
   static let group: DeskGroup = DeskGroup(
     "allergy", "Record, list and end a patient's allergies",
     discussion: """
-      'quartet encounter prescribe' warns of every active allergy, and says so if an item has the same code or name. \
-      Quartet knows no drug classes: it does not know that amoxicillin is a penicillin.
+      'quartet encounter safety' shows them, and prescribing and dispensing warn of every active one. Quartet gives no \
+      clinical decision support: it does not know that amoxicillin is a penicillin.
       """,
     examples: [
       .init("quartet allergy record PATIENT --substance 764146007 --display penicillin", "Prints the allergy's id."),

@@ -88,6 +88,7 @@ enum CallbackCommands {
 
   private static let putBack = DeskCommand.operation(
     "put-back", "Requeue an unanswered callback",
+    discussion: "Once it is due again, it returns to its original place in the queue.",
     arguments: [callback],
     options: [DeskWords.lease, OptionSpec("--due", "TIME", "When to retry.", .moment), DeskWords.reason]
       + DeskWords.writing,

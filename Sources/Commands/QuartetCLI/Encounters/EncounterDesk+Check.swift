@@ -9,7 +9,8 @@ extension EncounterCommands {
     discussion: """
       Services keep running. Violations are reported by rule, resource and row, without their contents, and give exit \
       code 1. Anything that may be an operation in progress is only a note. Cross-border requests interrupted more \
-      than a minute ago are completed or rolled back; nothing else is changed.
+      than a minute ago are completed or rolled back, and handed-over tasks get their calls' changes. Nothing else is \
+      changed.
       """,
     options: [
       OptionSpec(
@@ -50,7 +51,18 @@ extension EncounterDesk {
       throw file?.failure(error) ?? CommandFailure(error)
     }
     console.clearProgress()
-    if invocation.isJSON { console.json(json(report)) } else { show(report) }
+    // Without a FHIR server, nothing else repairs a task that already has its unit.
+    var synchronised: Int = 0
+    for nation in Nation.allCases where report.faults.contains(where: { $0.rule == 19 }) {
+      var reconciler = TaskReconciler(store, in: nation, as: agent)
+      synchronised += await reconciler.run(timeout: timeout).repaired
+    }
+    if invocation.isJSON {
+      console.json(.object((json(report).members ?? []) + [JSONMember("synchronised", .integer(synchronised))]))
+    } else {
+      show(report)
+      if synchronised > 0 { console.line("handed-over tasks brought up to date since: \(synchronised)") }
+    }
     // The report is printed, so the progress file is not needed any more.
     try file?.remove()
     return report.isClean ? .ok : .no

@@ -299,6 +299,7 @@ struct EncounterDesk: Sendable {
       if let revision = performed.revision { head.append(JSONMember("revision", .integer(revision.rawValue))) }
       if let time = performed.clusterTime { head.append(JSONMember("cluster_time", .string("\(time)"))) }
       if let time = performed.statedTime { head.append(JSONMember("stated_time", .string("\(time)"))) }
+      if let status = performed.allergyStatus { head.append(JSONMember("allergy_status", .string(status.name))) }
       if !warnings.isEmpty { head.append(JSONMember("warnings", .array(warnings.map(\.json)))) }
       // Every resource that the result names, also those for which the command has no member of its own.
       let named = (performed.result as? Written)?.resources ?? (performed.result as? Arranged)?.made.values.sorted { $0.type < $1.type }
@@ -306,6 +307,8 @@ struct EncounterDesk: Sendable {
     } else {
       for line in lines { console.line(line) }
       show(warnings)
+      // The other statuses come with warnings.
+      if let status = performed.allergyStatus, ![.active, .possible, .unread].contains(status) { console.line(status.text) }
       if performed.isRepeat { console.say("this request had been carried out before; that is what it gave then") }
       if let time = performed.clusterTime, let stated = performed.statedTime, !invocation.has("--at") {
         let seconds = stated.seconds(since: time)

@@ -16,13 +16,15 @@ extension EncounterDesk {
       ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY", "REFERENCE"]
         + (places == nil ? [] : ["PLACE"]))
     for item in items {
-      let left = item.secondsToBreach(at: now).map { Quantities.text(seconds: $0) } ?? "-"
+      let deadline = item.isDueAgain ? item.originalDeadline : item.deadline
+      let retry = item.originalDeadline == nil ? "" : item.isDueAgain ? ", due again" : ", put back"
+      let left = (deadline?.seconds(since: now)).map { Quantities.text(seconds: $0) } ?? "-"
       table.add(
         [
           item.task.text, item.priorityCode, item.isRankKnown ? "\(item.rank)" : Self.unknown,
           item.isStartKnown ? item.clockStart.shown : Self.unknown, left,
           (item.isDamaged ? "damaged" : item.status.rawValue) + (item.movedTo == nil ? "" : ", moved")
-            + (item.isBeingHandedOver ? ", being handed over" : ""),
+            + (item.isBeingHandedOver ? ", being handed over" : "") + retry,
           item.isFree(at: now) ? "-" : item.lease?.holder ?? "-", item.task.radioReference,
         ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))
     }
@@ -34,6 +36,10 @@ extension EncounterDesk {
       items.map { item in
         var row = json(item, now)
         if item.isDamaged { row.setMember("damaged", to: true) }
+        if let original = item.originalDeadline {
+          row.setMember("original_deadline", to: .string("\(original)"))
+          row.setMember("due_again", to: .bool(item.isDueAgain))
+        }
         if let places { row.setMember("place", to: places[item.task].map { .string($0) } ?? .null) }
         return row
       })

@@ -28,10 +28,7 @@ extension ListedOrder {
   }
 
   var itemColumns: OrderColumns {
-    let amount = json["dispenseRequest"]?["quantity"]
-    let quantity = amount?["value"]?.number.map {
-      [$0.text, amount?["unit"]?.string].compactMap(\.self).joined(separator: " ")
-    }
+    let quantity = json["dispenseRequest"]?["quantity"]?.quantityText
     func words(_ reference: JSONValue?) -> String? {
       (reference?["display"] ?? reference?["identifier"]?["value"] ?? reference?["reference"])?.string
     }
@@ -39,8 +36,21 @@ extension ListedOrder {
     return [("number", json["groupIdentifier"]?["value"]?.string)] + patientColumns + [
       ("medicine", R4.MedicationRequest(json: json)?.medicine?.conceptText ?? words(json["medicationReference"])),
       ("quantity", quantity), ("dosage", dosages.joined(separator: "; ").unlessBlank),
-      ("prescriber", words(json["requester"])),
+      ("prescriber", words(json["requester"])), ("supplied", supplied),
     ]
+  }
+
+  /// The cells of a pharmacy's table. The allergies are never shortened, and a hint marks none as the graver one.
+  var itemCells: [String] {
+    var plain: ListedOrder = self
+    for place in warnings.indices where warnings[place].code == .allergyToItem { plain.warnings[place].code = .allergy }
+    return plain.itemColumns.cells + [allergyText]
+  }
+
+  var allergyText: String {
+    let isIncomplete: Bool = allergyStatus != nil && warnings.contains { $0.code == .unchecked }
+    let texts: [String] = allergies.map(\.line) + (isIncomplete ? ["not all could be read"] : [])
+    return texts.joined(separator: "; ").unlessBlank ?? (allergyStatus == nil ? "-" : "nothing recorded here")
   }
 }
 
@@ -52,6 +62,10 @@ extension OrderColumns {
     var row = row
     row.setMember("patient", to: .text(order?.patientID.map { "Patient/\($0)" }) ?? .null)
     for (name, text) in self { row.setMember(name, to: .text(text) ?? .null) }
+    if let order, let status = order.allergyStatus {
+      row.setMember("allergy_status", to: .string(status.name))
+      row.setMember("allergies", to: .array(order.allergies.map(\.json)))
+    }
     if let warnings = order?.warnings, !warnings.isEmpty { row.setMember("warnings", to: .array(warnings.map(\.json))) }
     return row
   }
@@ -62,7 +76,9 @@ extension EncounterDesk {
   func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
     let orders = try await store.orders(type, ids, timeout: try invocation.timeout())
     try noteList()
-    for patient in Set(orders.compactMap(\.patientID)) { try noteAccess(to: patient) }
+    for patient in Set(orders.compactMap(\.patientID) + orders.flatMap(\.allergies).map(\.record)) {
+      try noteAccess(to: patient)
+    }
     return orders
   }
 

@@ -55,6 +55,9 @@ extension EncounterDesk {
       table.add([resource.id.text] + cells.map { $0?.shortened(to: TextLimit.name) ?? "-" })
     }
     console.write(table.text)
+    if resources.isEmpty, found.silent.isEmpty {
+      console.say("Nothing of this kind is recorded here: ask the patient.")
+    }
     show(warnings)
     for name in found.value.doubtful where !warnings.contains(where: { $0.about.first == name }) {
       console.say("warning: \(name) may be this patient's too")

@@ -12,15 +12,15 @@ enum PrescriptionCommands {
       .init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Its items and their status."),
       .init("quartet prescription list FH123 --nation england", "What a pharmacy has to do."),
     ],
-    commands: [status, list, dispense, cancel, cancelItem])
+    commands: [status, list, SafetyCommands.ofItem, dispense, void, cancel, cancelItem])
 
   private static let item = ArgumentSpec("ITEM", "The id of one of its items, or MedicationRequest/ID.")
 
   private static let status = DeskCommand(
     "status", "Show a prescription's items and their status",
     discussion: """
-      Searches all four nations. Exit code 1 when the number was never used. The summary names no medicine; --json has \
-      the full items.
+      Searches all four nations. Exit code 1 when the number is not recorded here. The summary lists the dispenses, but \
+      names no medicine; --json has the full resources.
       """,
     arguments: [ArgumentSpec("NUMBER", "The electronic prescription's number, or a paper form's serial number.")],
     options: [
@@ -40,19 +40,23 @@ enum PrescriptionCommands {
   private static let dispense = DeskCommand.operation(
     "dispense", "Record that an item was dispensed",
     discussion: """
-      Record it before you hand the medicine over: it warns of allergies, expiry, the same medicine in another item, and \
-      a corrected patient. With --partly, the rest can be dispensed later.
+      Read 'quartet prescription safety' first, and record the dispense before you hand the medicine over: it warns of \
+      allergies, expiry and a corrected patient. With --partly, the rest can be dispensed later.
       """,
     arguments: [item],
     options: [
       OptionSpec("--pharmacy", "ODS", "Which pharmacy.", .organisation), OptionSpec("--partly", nil, "The rest is still to come."),
+      OptionSpec("--quantity", "AMOUNT", "How much is handed over now, as 14 or '50 ml'."),
     ] + DeskWords.writing,
     examples: [.init("quartet prescription dispense ITEM --pharmacy FH123", "Dispensed in full.")],
     make: { desk in
       let pharmacy = try desk.need("--pharmacy", "who gave it out")
-      return RecordDispense(
+      let quantity = try desk.quantity()
+      var dispense = RecordDispense(
         try await desk.subject(R4.MedicationRequest.type, "ITEM"), by: pharmacy,
         isWhole: !desk.invocation.has("--partly"))
+      dispense.quantity = quantity.map { RecordDispense.Quantity($0.number, unit: $0.unit) }
+      return dispense
     },
     answer: { operation, written in
       DeskAnswer(
@@ -61,6 +65,20 @@ enum PrescriptionCommands {
           JSONMember("dispense", written.resources.dropFirst().first?.json ?? .null),
         ], operation.isWhole ? "given out" : "given out in part")
     })
+
+  private static let void = DeskCommand.operation(
+    "void", "Mark a dispense as entered in error",
+    discussion: """
+      'quartet prescription status' lists the dispenses. An item that has ended stays so, and needs a new prescription. \
+      An open item without another dispense returns to the pharmacy that it was sent to.
+      """,
+    arguments: [ArgumentSpec("DISPENSE", "Its id, or MedicationDispense/ID.")], options: [DeskWords.reason] + DeskWords.writing,
+    examples: [.init("quartet prescription void DISPENSE --reason 'not handed over'", "Its history stays.")],
+    make: { desk in
+      let reason = try desk.need("--reason", "why the dispense is voided")
+      return RecordDispense.Voiding(try await desk.subject(R4.MedicationDispense.type, "DISPENSE"), reason: reason)
+    },
+    answer: { _, written in DeskAnswer([JSONMember("dispense", written.resources.first?.json ?? .null)], "voided") })
 
   private static let cancel = DeskCommand.operation(
     "cancel", "Cancel a whole prescription before any of it is dispensed",
@@ -117,11 +135,11 @@ extension EncounterDesk {
       }
       print(warning: warnings, ["items": .array(rows), "silent": silent.json])
     } else {
-      let details = ["NUMBER", "NAME", "BORN", "ALERTS", "MEDICINE", "QUANTITY", "DOSAGE", "PRESCRIBER"]
+      let details = ["NUMBER", "NAME", "BORN", "ALERTS", "MEDICINE", "QUANTITY", "DOSAGE", "PRESCRIBER", "SUPPLIED", "ALLERGIES"]
       var table = TextTable(["ITEM", "ISSUED", "STATUS"] + details)
       for item in items {
         table.add([item.item.text, item.issued.shown(isKnown: item.isIssueKnown, item.partialIssue), item.status.rawValue]
-          + (order(item)?.itemColumns.cells ?? details.map { _ in Self.unknown }))
+          + (order(item)?.itemCells ?? details.map { _ in Self.unknown }))
       }
       console.write(table.text)
       show(orders.flatMap(\.warnings) + warnings)
@@ -137,7 +155,13 @@ extension EncounterDesk {
       try await store.prescription(number, form, timeout: timeout)
     }
     for item in items { try noteAccess(to: PatientReference(in: item.resource.json)?.record, near: item.nation) }
-    let warnings = try await store.orders(R4.MedicationRequest.type, items.map(\.id), timeout: timeout).flatMap(\.warnings)
+    var warnings = try await store.orders(R4.MedicationRequest.type, items.map(\.id), timeout: timeout).flatMap(\.warnings)
+    var dispenses: [ResourceID: [R4.MedicationDispense]] = [:]
+    for item in items {
+      do { dispenses[item.id] = try await store.dispenses(of: item.id, timeout: timeout) } catch {
+        warnings.append(EncounterWarning(.unchecked, "its dispenses could not be read", about: ["MedicationRequest/\(item.id)"]))
+      }
+    }
     // Some were imported that break the rule. A slip has none, and must not look like a number that nobody used.
     if items.isEmpty, form == .electronic {
       do {
@@ -155,13 +179,13 @@ extension EncounterDesk {
             [
               "item": .string("MedicationRequest/\($0.id)"), "version": .integer($0.version),
               "keyspace": .string($0.nation.description), "status": .string($0.resource.status?.rawValue ?? ""),
-              "resource": $0.resource.json,
+              "resource": $0.resource.json, "dispenses": dispenses[$0.id].map { .array($0.map(\.json)) } ?? .null,
             ]
           }),
         "warnings": .array(warnings.map(\.json)),
       ])
     } else if items.isEmpty {
-      console.say("this number was never used")
+      console.say("no prescription with this number is recorded here")
     } else {
       var table = TextTable(["ITEM", "KEYSPACE", ">VERSION", "STATUS", "PHARMACY"])
       for item in items {
@@ -171,8 +195,22 @@ extension EncounterDesk {
         ])
       }
       console.write(table.text)
+      printDispenses(items.flatMap { item in (dispenses[item.id] ?? []).map { (item.id, $0) } })
       show(warnings)
     }
     return items.isEmpty ? .no : .ok
+  }
+
+  private func printDispenses(_ dispenses: [(item: ResourceID, dispense: R4.MedicationDispense)]) {
+    guard !dispenses.isEmpty else { return }
+    var table = TextTable(["DISPENSE", "ITEM", "WHEN", "STATUS", "PHARMACY", "QUANTITY"])
+    for (item, dispense) in dispenses {
+      let cells: [String?] = [
+        dispense.id?.text, item.text, dispense.handedOver?.shown, dispense.json["status"]?.string, dispense.pharmacy,
+        dispense.json["quantity"]?.quantityText,
+      ]
+      table.add(cells.map { $0?.shortened(to: TextLimit.code) ?? Self.unknown })
+    }
+    console.write("\n" + table.text)
   }
 }

@@ -62,7 +62,8 @@ enum SealCommand {
       of: nation, isForced: invocation.has("--force"), timeout: try invocation.timeout())
     let line =
       isReplaced
-      ? "\(nation) is now bound to these index keys. Run 'quartet encounters rebuild' and 'check'."
+      ? "\(nation) is now bound to these index keys. Run 'quartet encounters rebuild' and 'check'. "
+        + "Do not repeat an import or a PUT that was stored under the other keys: it would store duplicates."
       : "\(nation) was already bound to these index keys."
     return invocation.report(["nation": .string("\(nation)"), "replaced": .bool(isReplaced)], [line])
   }

@@ -1,6 +1,6 @@
 package import QuartetBase
 import QuartetIdentifiers
-import QuartetJSON
+package import QuartetJSON
 import QuartetModel
 
 extension Access.Subject {
@@ -20,16 +20,26 @@ extension EncounterStore {
   package func subjects(of versions: [StoredVersion], timeout: Interval) async -> [[Access.Subject]?] {
     let clock = Deadline(timeout)
     let unnamed = versions.indices.filter {
-      versions[$0].name.type == R4.Location.type || versions[$0].json.numberOfUnnamedPatient != nil
+      [R4.Location.type, "Binary"].contains(versions[$0].name.type) || versions[$0].json.numberOfUnnamedPatient != nil
     }
     let found = await Set(unnamed).results { index -> [Access.Subject]? in
       let version = versions[index]
-      if version.name.type == R4.Location.type { return try? await subjects(ofPlace: version.name.id, clock) }
-      return try? await holders(ofNumberIn: version.json, clock).map { .patient($0, near: .england) }
+      switch version.name.type {
+      case R4.Location.type:
+        return try? await Access.Subject.all(of: version) + subjects(ofPlace: version.name.id, clock)
+      case "Binary": return try? await subjects(ofBinary: version, clock)
+      default: return try? await namedSubjects(of: version, clock)
+      }
     }
     var all: [[Access.Subject]?] = versions.map(Access.Subject.all)
-    for index in unnamed { all[index] = found[index].map { Access.Subject.all(of: versions[index]) + $0 } }
+    for index in unnamed { all[index] = found[index] }
     return all
+  }
+
+  /// Returns those whom a resource names, by reference or by number.
+  func namedSubjects(of version: StoredVersion, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
+    try await Access.Subject.all(of: version)
+      + holders(ofNumberIn: version.json, clock).map { .patient($0, near: .england) }
   }
 
   func holders(ofNumberIn resource: JSONValue, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
@@ -63,6 +73,11 @@ extension EncounterStore {
 }
 
 extension JSONValue {
+  /// Whether the resource is a restricted patient, or contains one.
+  package var holdsRestrictedPatient: Bool {
+    ([self] + elements("contained")).contains { R4.Patient(json: $0)?.alerts.contains(.restricted) == true }
+  }
+
   /// An imported resource may name its patient by a number alone, or beside an id that is not stored.
   fileprivate var numberOfUnnamedPatient: PatientNumber? {
     PatientReference(in: self).flatMap { $0.record?.isMadeHere == true ? nil : $0.number }

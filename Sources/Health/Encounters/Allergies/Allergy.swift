@@ -28,11 +28,14 @@ extension R4 {
     public var encounter: ResourceID? { referenced("encounter", Encounter.type) }
 
     /// Whether a prescriber must be told of it. Without a status it counts as active.
-    public var isActive: Bool {
-      let clinical = json["clinicalStatus"]?.codes ?? []
-      let hasEnded = !clinical.contains("active") && !clinical.isDisjoint(with: ["inactive", "resolved"])
-      let verification = json["verificationStatus"]?.codes ?? []
-      return !hasEnded && verification.isDisjoint(with: ["refuted", "entered-in-error"]) && !statesAbsence
+    public var isActive: Bool { ending == nil && !statesAbsence }
+
+    /// The status by which it has ended, if it has.
+    var ending: String? {
+      let verification: Set<String> = json["verificationStatus"]?.codes ?? []
+      if let status = ["entered-in-error", "refuted"].first(where: verification.contains) { return status }
+      let clinical: Set<String> = json["clinicalStatus"]?.codes ?? []
+      return clinical.contains("active") ? nil : ["resolved", "inactive"].first(where: clinical.contains)
     }
 
     /// SNOMED CT's codes for no known allergy: at all, or to drugs, food, the environment or latex.

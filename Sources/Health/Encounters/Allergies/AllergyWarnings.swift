@@ -8,12 +8,11 @@ extension RecordEntry {
 
   /// It is nil unless the resource is an active allergy.
   var possibleAllergyWarning: EncounterWarning? {
-    guard activeAllergy != nil else { return nil }
-    return warning(
-      .possibleAllergy,
-      "another record that may be this patient's has an active allergy: ask the patient, and link or merge if it is theirs"
-    )
+    activeAllergy == nil ? nil : warning(.possibleAllergy, Self.possibleAllergyText)
   }
+
+  static let possibleAllergyText: String =
+    "another record that may be this patient's has an active allergy: ask the patient, and link or merge if it is theirs"
 
   /// Returns a warning of this allergy that names its substance.
   func warning(_ code: EncounterWarning.Code, _ message: String) -> EncounterWarning {
@@ -30,7 +29,7 @@ extension EncounterWarning {
     EncounterWarning(.unchecked, "not all allergies were checked, because \(reason): ask the patient")
   }
 
-  fileprivate mutating func name(substanceOf allergy: JSONValue, on record: ResourceID?) {
+  mutating func name(substanceOf allergy: JSONValue, on record: ResourceID?) {
     substance = allergy.allergyText.shortened(to: TextLimit.name)
     owner.value = record
   }

@@ -116,7 +116,7 @@ public struct CompleteCallback: EncounterOperation {
   }
 }
 
-/// Nobody answered: to be tried again.
+/// Nobody answered: to be tried again. Once it is due, the callback returns to its place in the queue.
 public struct PutBackCallback: EncounterOperation {
   public static let name = "putBackCallback"
   public var callback: ResourceID
@@ -140,6 +140,7 @@ public struct PutBackCallback: EncounterOperation {
     let due = view.plausible(due, ahead: RequestCallback.dueSecondsMax, called: "due") ?? view.at
     return try view.advance(item, because: reason) {
       $0.endLease()
+      $0.setOriginalDeadline($0.originalDeadline ?? $0.deadline ?? start)
       $0.setClock(start: start, deadline: due)
     }
   }

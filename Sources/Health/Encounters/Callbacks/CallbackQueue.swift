@@ -1,3 +1,5 @@
+import QuartetClient
+
 public enum CallbackEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case claim
   /// No answer: to be tried again later.
@@ -25,11 +27,66 @@ extension DecisionView {
   }
 }
 
+extension R4.Task {
+  private static let originalDeadlineURL: String = Vocabulary.extensionBase + "original-deadline"
+
+  /// When a callback was due before it was first put back, or its start if it had no deadline. ``deadline`` is then the
+  /// time of the next attempt. Nil unless it was put back.
+  public var originalDeadline: Instant? { json.extension(Self.originalDeadlineURL)?["valueInstant"]?.instant }
+
+  mutating func setOriginalDeadline(_ time: Instant) {
+    json.setExtension(Self.originalDeadlineURL, "valueInstant", .instant(time))
+  }
+}
+
+extension [QueueItem] {
+  /// Returns a callback queue, given in the order of its keys, with each callback that is due again in its original
+  /// place. The key keeps the time of the next attempt, because released programs rely on that.
+  package func withRetriesInPlace(at now: Instant) -> [QueueItem] {
+    var queue: [QueueItem] = []
+    for var item in self {
+      if item.originalDeadline != nil, let deadline = item.deadline { item.isDueAgain = deadline <= now }
+      var place: Int = queue.count
+      while item.isDueAgain, place > 0, queue[place - 1].rank == item.rank,
+        queue[place - 1].listedTime > item.listedTime
+      {
+        place -= 1
+      }
+      queue.insert(item, at: place)
+    }
+    return queue
+  }
+}
+
+extension QueueItem {
+  fileprivate var listedTime: Instant {
+    let keyed: Instant = deadline ?? clockStart
+    return isDueAgain ? min(keyed, originalDeadline ?? keyed) : keyed
+  }
+}
+
 extension EncounterStore {
-  /// Callbacks that wait: most urgent first, then soonest due.
+  /// Callbacks that wait: most urgent first, then soonest due. One that was put back and is due again is listed by its
+  /// original deadline.
   public func callbackQueue(
     of provider: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [QueueItem] {
-    try await queue(Keys.callbacks(provider.nation, provider.code), of: provider.nation, limit, timeout)
+    let (items, time) = try await callbacksInKeyOrder(of: provider, atLeast: limit, timeout: timeout)
+    return Array(items.withRetriesInPlace(at: time).prefix(limit))
+  }
+
+  /// Reads to the end of the rank in which the limit falls, because its last callback may belong first.
+  package func callbacksInKeyOrder(of provider: Service, atLeast limit: Int, timeout: Interval)
+    async throws(EncounterError) -> (items: [QueueItem], time: Instant)
+  {
+    let reader: ListReader = listReader(of: provider.nation, Deadline(timeout))
+    var items: [Listed<QueueItem>] = []
+    let time: Instant? = try await reading { () async throws(QuartetError) in
+      try await reader.scan(Keys.callbacks(provider.nation, provider.code)) { (rows) async throws(QuartetError) in
+        items = try await (items + reader.listed(QueueItem.self, rows)).withoutDoubles()
+        return items.prefix(limit).last?.item.rank == items.last?.item.rank
+      }
+    }
+    return (items.map(\.queued), time ?? clock())
   }
 }

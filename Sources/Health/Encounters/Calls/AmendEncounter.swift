@@ -21,8 +21,6 @@ public struct AmendEncounter: EncounterOperation {
   public var scene: SceneSafety?
   /// The complaint as CodeableConcepts.
   package var reasons: [JSONValue]?
-  /// The other patient of a duplicate call. Checks of this call cover that record as a possible one.
-  var duplicatePatient: ResourceID?
 
   public init(
     _ encounter: ResourceID, complaint: String? = nil, location: R4.Location? = nil, telephone: String? = nil,
@@ -68,8 +66,11 @@ public struct AmendEncounter: EncounterOperation {
       try view.require(call.notes.count < Self.notesMax, "note", "a call has \(Self.notesMax) notes at most")
       call.addNote(note, by: view.request.agent.user, at: view.at)
     }
-    if let duplicatePatient { call.addDuplicatePatient(duplicatePatient) }
-    guard call != loaded.resource else { return arranged }
+    guard call != loaded.resource else {
+      // An earlier amendment with the same content may not have reached them.
+      try view.nameHandedOverTasks(of: encounter)
+      return arranged
+    }
     arranged.encounter = try view.update(loaded, call)
     change.scene = call.scene
     try view.spread(change, in: encounter)
@@ -103,6 +104,6 @@ extension AmendEncounter: FollowedUp, Reducible {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    await store.spread(nil, place: performed.result.made["location"]?.id, request, clock, warnings: &performed.warnings)
+    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: nil, request, clock)
   }
 }

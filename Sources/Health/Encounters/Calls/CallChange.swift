@@ -19,8 +19,8 @@ struct CallChange {
 }
 
 extension DecisionView {
-  /// Changes the call's open tasks in this nation. Each other task gets the warning `not-updated`, which
-  /// ``EncounterStore/spread(_:place:_:_:warnings:)`` takes back once it has reached the task.
+  /// Changes the call's open tasks in this nation. Each other task gets a ``RequestedChange`` and the warning
+  /// `not-updated`, which the step after the transaction removes once it has reached the task.
   @discardableResult
   mutating func spread(_ change: CallChange, in encounter: ResourceID) throws(DecisionStop) -> [VersionedID] {
     var ids: [ResourceID] = []
@@ -29,12 +29,16 @@ extension DecisionView {
       let successor = HandedOver(entry.value)?.successor
       // Dispatchers may not write the queue of callbacks.
       let isForbidden = request.isMinimal && entry.value.string == R4.Task.Kind.callback.rawValue
-      if successor != nil || isForbidden { warnings.append(.notUpdated(successor ?? id)) }
+      if successor != nil || isForbidden { warnOnce(.notUpdated(successor ?? id)) }
       if !isForbidden { ids.append(id) }
     }
     if let origin = encounter.home, origin != home {
       for entry in try work(of: encounter, in: origin) where change.concerns(entry) {
-        if let id = HandedOver(entry.value)?.successor ?? ResourceID(entry.id) { warnings.append(.notUpdated(id)) }
+        guard let id = HandedOver(entry.value)?.successor ?? ResourceID(entry.id) else { continue }
+        warnOnce(.notUpdated(id))
+        // A server applies the change with its own permissions, which must not let a dispatcher change a callback.
+        guard let own = change.own, entry.value.string != R4.Task.Kind.callback.rawValue else { continue }
+        try requestChange(of: id, to: change.priority, reason: CallChange.reason, on: own.task)
       }
     }
     try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })
@@ -53,6 +57,15 @@ extension DecisionView {
       warnings.append(EncounterWarning(.alsoChanged, text, about: changed.map(\.reference)))
     }
     return changed
+  }
+
+  /// Names the call's handed-over tasks, so that the step after the transaction synchronises them.
+  mutating func nameHandedOverTasks(of encounter: ResourceID) throws(DecisionStop) {
+    warnings += try work(of: encounter, in: home).compactMap { HandedOver($0.value) }.map { .notUpdated($0.successor) }
+  }
+
+  mutating func warnOnce(_ warning: EncounterWarning) {
+    if !warnings.contains(warning) { warnings.append(warning) }
   }
 
   private mutating func work(of encounter: ResourceID, in nation: Nation) throws(DecisionStop) -> [SharedRow.Entry] {
@@ -76,6 +89,10 @@ extension DecisionView {
       try record(place.id, inRequestOf: task.resource)
       task.resource.setMovedTo(place.id, at: at)
     }
+    if let successor = task.resource.successor {
+      try requestChange(
+        of: successor, to: change.priority, reason: change.isAmendment ? nil : CallChange.reason, on: task.id)
+    }
     guard isOpen else { return nil }
     if change.isAmendment { task.resource.setDanger(change.scene) }
     let isNews = change.isAmendment || task.resource != stored.resource
@@ -95,9 +112,7 @@ extension DecisionView {
 
   /// A task with a unit is in no queue, so no feed reports its changes.
   mutating func warnOfCrew(on task: Loaded<R4.Task>) {
-    let warning = EncounterWarning(
-      .tellCrew, "a unit has been sent already: have its crew told", about: [task.reference])
-    if task.resource.lead != nil, !warnings.contains(warning) { warnings.append(warning) }
+    if task.resource.lead != nil { warnOnce(.tellCrew(of: task.reference)) }
   }
 
   /// A place that is damaged, or at home in another nation, counts as another place.
@@ -145,6 +160,10 @@ extension CallChange {
 }
 
 extension EncounterWarning {
+  static func tellCrew(of task: String) -> EncounterWarning {
+    EncounterWarning(.tellCrew, "a unit has been sent already: have its crew told", about: [task])
+  }
+
   fileprivate static func notUpdated(_ task: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .notUpdated,

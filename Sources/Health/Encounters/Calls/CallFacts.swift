@@ -46,6 +46,7 @@ extension R4.Encounter {
   // These hold ids and no References, because an export of one patient leaves those records out.
   private static let callerURL: String = Vocabulary.extensionBase + "caller-record"
   private static let duplicatePatientURL: String = Vocabulary.extensionBase + "duplicate-patient"
+  private static let withheldURL: String = Vocabulary.extensionBase + "duplicate-withheld"
 
   /// The Location where the patient is now, once an amendment has given one.
   public var place: ResourceID? { json.extension(Self.placeURL)?["valueReference"]?.referenced(R4.Location.type) }
@@ -64,12 +65,16 @@ extension R4.Encounter {
   package var callerRecord: ResourceID? { records(Self.callerURL).first }
   /// The other patients of the calls that were cancelled as this one's duplicates.
   package var duplicatePatients: [ResourceID] { records(Self.duplicatePatientURL) }
+  /// Whether a duplicate's patient is missing from ``duplicatePatients``, because it was restricted or unreadable.
+  var lacksDuplicatePatient: Bool { json.extension(Self.withheldURL) != nil }
   /// The call that was kept in place of this one.
   package var duplicateOf: ResourceID? { json.extension(Self.duplicateURL)?["valueReference"]?.referenced(Self.type) }
 
   /// The extensions by which a reopened call finds a duplicate, and the allergies on its record.
   var duplicateMarks: [JSONValue] {
-    json.elements("extension").filter { [Self.duplicatePatientURL, Self.duplicateURL].contains($0["url"]?.string) }
+    json.elements("extension").filter {
+      [Self.duplicatePatientURL, Self.withheldURL, Self.duplicateURL].contains($0["url"]?.string)
+    }
   }
 
   private func records(_ url: String) -> [ResourceID] {
@@ -86,6 +91,8 @@ extension R4.Encounter {
     let added: JSONValue = ["url": .string(Self.duplicatePatientURL), "valueId": .string(id.text)]
     json.setMember("extension", to: .array(json.elements("extension") + [added]))
   }
+
+  mutating func setLacksDuplicatePatient() { json.setExtension(Self.withheldURL, "valueBoolean", true) }
 
   mutating func setPlace(_ id: ResourceID) {
     json.setExtension(Self.placeURL, "valueReference", .reference(R4.Location.type, id))
@@ -113,7 +120,7 @@ extension R4.Encounter {
   mutating func takeFacts(from earlier: R4.Encounter, place: ResourceID?) {
     json.setMember("reasonCode", to: earlier.json["reasonCode"])
     let facts = earlier.json.elements("extension").filter {
-      [Self.telephoneURL, Self.noteURL, Self.duplicatePatientURL].contains($0["url"]?.string)
+      [Self.telephoneURL, Self.noteURL, Self.duplicatePatientURL, Self.withheldURL].contains($0["url"]?.string)
     }
     if !facts.isEmpty { json.setMember("extension", to: .array(facts)) }
     if earlier.scene?.isSafe == false { setScene(earlier.scene) }

@@ -16,7 +16,7 @@ package struct CallOverview: Sendable {
 
   /// The step after a request's transaction may have taken these back, which its record does not show.
   fileprivate static let provisional: [EncounterWarning.Code] = [
-    .unfinished, .notUpdated, .notPassedOn, .noAmbulance, .noClinician,
+    .unfinished, .notUpdated, .notPassedOn, .noAmbulance, .noCallback, .noClinician,
   ]
   fileprivate static let versionsMax: Int = 100
 }
@@ -42,7 +42,7 @@ extension EncounterStore {
     return overview
   }
 
-  private func records(thatWrote type: String, _ id: ResourceID, _ clock: Deadline) async throws(EncounterError)
+  func records(thatWrote type: String, _ id: ResourceID, _ clock: Deadline) async throws(EncounterError)
     -> [RequestRecord]
   {
     guard let home = id.home else { return [] }

@@ -22,7 +22,7 @@ struct CallParts {
 }
 
 extension StoredJSON {
-  var reference: String { "\(type)/\(id)" }
+  package var reference: String { "\(type)/\(id)" }
 
   var isOpenOrder: Bool { json.isOpenOrder }
 }

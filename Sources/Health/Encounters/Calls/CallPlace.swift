@@ -61,11 +61,59 @@ extension DecisionView {
       warnings.append(.newerThanPaper("address", of: call.reference))
       return (known, true)
     }
-    guard known.hasWords, !stated.hasWords else { return (stated, false) }
+    guard known.hasWords, !stated.hasWords else {
+      guard !isCorrection, call.resource.place != nil else { return (stated, false) }
+      return try keepsAmendedPlace(of: call, against: stated) ? (known, true) : (stated, false)
+    }
     let text =
       "the location names no street or place, so it was added to the known address: give the whole address if the patient is elsewhere"
     warnings.append(EncounterWarning(.incomplete, text, about: [call.reference]))
     return (completed, false)
+  }
+
+  /// Decides between the address of an amended call and another one in a request, and warns either way.
+  ///
+  /// A sender that has not seen the amendment repeats the address that it knows. So an address that the call's tasks had
+  /// only before the latest amendment is ignored, and any other is taken as the patient's new one.
+  private mutating func keepsAmendedPlace(of call: Loaded<R4.Encounter>, against stated: R4.Location)
+    throws(DecisionStop) -> Bool
+  {
+    var history: [ResourceID] = []
+    for entry in try row(Keys.openWork(call.id)).flatMap({ SharedRow($0) })?.entries ?? [] {
+      guard let id = ResourceID(entry.id, at: home),
+        let focus = try loadUnlessDamaged(R4.Task.self, id)?.resource.focus,
+        let places = try loadUnlessDamaged(R4.ServiceRequest.self, focus)?.resource.places, places.count > history.count
+      else { continue }
+      history = places
+    }
+    // Each address costs three conditions of the transaction, so only the latest and the oldest are read.
+    history = Array(history.prefix(4) + history.dropFirst(4).suffix(4))
+    try need(history.flatMap { [Keys.head(R4.Location.type, $0), Keys.body(R4.Location.type, $0)] })
+    var isBeforeAmendment: Bool = false
+    for id in history {
+      guard let old = try loadUnlessDamaged(R4.Location.self, id)?.resource else { continue }
+      var restated: R4.Location = old
+      restated.json = old.json.overlaid(with: stated.json)
+      guard old.hasWords, old.isSamePlace(as: restated) else {
+        if !isBeforeAmendment { isBeforeAmendment = try isFromAmendment(id) }
+        continue
+      }
+      guard isBeforeAmendment else { break }
+      let text =
+        "this address has been corrected, and the corrected one stays: amend the call if the patient is at this one"
+      warnings.append(EncounterWarning(.addressKept, text, about: [call.reference]))
+      return true
+    }
+    let text = "the call's address had been amended, and this request has replaced it: check which one is right"
+    warnings.append(EncounterWarning(.addressChanged, text, about: [call.reference]))
+    return false
+  }
+
+  private mutating func isFromAmendment(_ place: ResourceID) throws(DecisionStop) -> Bool {
+    guard let head = try stored(R4.Location.type, place)?.head, let record = try row(Keys.request(head.request)) else {
+      return false
+    }
+    return (try? JSONValue(parsing: record))?["operation"]?.string == AmendEncounter.name
   }
 }
 

@@ -1,171 +1,247 @@
 import QuartetBase
 import QuartetJSON
 
-/// Raises the open tasks of a call to the priority of its duplicate.
-struct RaiseCall: EncounterOperation {
-  static let name = "raiseCall"
-  var encounter: ResourceID
-  var priority: Priority
-  /// Whether the duplicate's caller was promised a callback. It only adds a warning, so it is no argument.
-  var isOfCallback: Bool = false
+/// Gives the call that is kept what its duplicate knew: priority, danger, details and patient.
+///
+/// ``CancelEncounter`` applies this in its own transaction if both calls are in one nation, and otherwise runs it as a
+/// second operation. Nobody knows which of two addresses or patients is right, so the details become a note, the
+/// patient becomes a possible record, and warnings ask a person to decide.
+struct DuplicateJoin: EncounterOperation {
+  static let name: String = "joinDuplicate"
+  /// Release 0.5.0 gave its last step this label, so its completed joins are not repeated.
+  static let stepLabel: String = "note duplicate"
 
-  private enum CodingKeys: CodingKey { case encounter, priority }
+  var duplicate: ResourceID
+  var kept: ResourceID
 
-  var home: Nation? { encounter.home }
+  // A decision cannot find the following by itself, so they are read beforehand.
+  private var tasks: [R4.Task] = []
+  private var own: Details?
+  private var other: Details?
+  /// A restricted patient's details must not reach a call that anybody may read.
+  private var mayCopyDetails: Bool = false
+  private var areTasksComplete: Bool = false
+  private var patientWarning: EncounterWarning?
+
+  private enum CodingKeys: CodingKey { case duplicate, kept }
+
+  private struct Details {
+    var call: R4.Encounter
+    var place: String?
+    var patient: RowAddress?
+    var patientID: ResourceID?
+    var isPatientKnown: Bool = false
+    var contact: String?
+  }
+
+  init(_ duplicate: ResourceID, into kept: ResourceID) {
+    self.duplicate = duplicate
+    self.kept = kept
+  }
+
+  var home: Nation? { kept.home }
+  var duplicateAsRead: R4.Encounter? { own?.call }
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-    let call = try view.require(R4.Encounter.self, encounter)
-    view.note(encounter: encounter, patient: call.resource.patient)
-    if priority.isAmbulance,
-      try !view.openWork(encounter).contains(where: { $0.value.string == R4.Task.Kind.dispatch.rawValue }),
-      try view.workElsewhere(encounter).isEmpty
-    {
+    guard let own, other != nil else { throw .refused(EncounterError(.unavailable, "the two calls could not be read")) }
+    view.note(encounter: kept, patient: try view.require(R4.Encounter.self, kept).resource.patient)
+    try apply(own.call, ending: [], &view)
+    return Written([])
+  }
+
+  /// - Parameter ended: the duplicate's tasks that the same transaction stands down.
+  func apply(_ call: R4.Encounter, ending ended: [R4.Task], _ view: inout DecisionView) throws(DecisionStop) {
+    try view.need(R4.Encounter.type, kept, likelyAbsent: [Keys.openWork(kept)])
+    try raise(to: call, ending: ended, &view)
+    try copyFacts(of: call, &view)
+    if let patientWarning { view.warnings.append(patientWarning) }
+  }
+
+  private func raise(to call: R4.Encounter, ending ended: [R4.Task], _ view: inout DecisionView) throws(DecisionStop) {
+    let about: [String] = ["\(R4.Encounter.type)/\(kept)"]
+    let open: [R4.Task.Kind] = try view.openWork(kept).compactMap { R4.Task.Kind(rawValue: $0.value.string ?? "") }
+    var hasAmbulance: Bool = open.contains(.dispatch)
+    if !hasAmbulance { hasAmbulance = try !view.workElsewhere(kept).isEmpty }
+    guard ended.allSatisfy({ hasAmbulance || $0.kind == .callback && open.contains(.callback) }) else {
+      let text = "the call that would be kept has no open task for this patient: request one first, or keep this call"
+      throw .refused(EncounterError(.conflict, text, about: about))
+    }
+    for task in ended where task.kind == .dispatch {
+      guard let need = keyPart(task.need), need != "ambulance",
+        try view.row(Keys.task(ofNeed: need, encounter: kept)) == nil, try view.workElsewhere(kept, for: need).isEmpty
+      else { continue }
       let text =
-        "the duplicate was \(priority.code), and no ambulance task is open for this call: request one if it is needed"
-      view.warnings.append(EncounterWarning(.belowTriage, text, about: [call.reference]))
+        "the duplicate waits for help that the other call has not requested, such as backup: request it there, "
+        + "stand it down, or keep this call"
+      throw .refused(EncounterError(.conflict, text, about: about))
     }
-    if isOfCallback,
-      try !view.openWork(encounter).contains(where: { $0.value.string == R4.Task.Kind.callback.rawValue })
-    {
-      let text = "the duplicate had a callback, and none is open for this call: request one if it is needed"
-      view.warnings.append(EncounterWarning(.belowTriage, text, about: [call.reference]))
+    let unserved: [R4.Task] = ended + tasks.filter { $0.status != .completed }
+    let priorities: [Priority] =
+      (unserved.map { $0.input("priority")?["valueCodeableConcept"]?.statedPriority } + [call.triage]).compactMap(
+        \.self)
+    var doubts: [String] = []
+    if !areTasksComplete {
+      doubts.append("the duplicate may have been more urgent than the call that is kept: compare their priorities")
     }
-    return Written(try view.spread(CallChange(priority: priority), in: encounter))
+    // A callback's priority cannot raise an ambulance, so the most urgent of each sort counts.
+    for isAmbulance in [true, false] {
+      guard let priority = priorities.filter({ $0.isAmbulance == isAmbulance }).min(by: { $0.rank < $1.rank }) else {
+        continue
+      }
+      if isAmbulance, !hasAmbulance {
+        doubts.append(
+          "the duplicate was \(priority.code), and no ambulance task is open for this call: request one if it is needed"
+        )
+      }
+      try view.spread(CallChange(priority: priority), in: kept)
+    }
+    if unserved.contains(where: { $0.kind == .callback }), !open.contains(.callback) {
+      doubts.append("the duplicate had a callback, and none is open for this call: request one if it is needed")
+    }
+    view.warnings += doubts.map { EncounterWarning(.belowTriage, $0, about: about) }
+  }
+
+  private func copyFacts(of call: R4.Encounter, _ view: inout DecisionView) throws(DecisionStop) {
+    let loaded: Loaded<R4.Encounter> = try view.require(R4.Encounter.self, kept)
+    let isOpen: Bool = loaded.resource.status?.isTerminal == false
+    var changed: R4.Encounter = loaded.resource
+    var isDangerLeft: Bool = false
+    if let scene = call.scene, !scene.isSafe {
+      changed.report(scene)
+      isDangerLeft = !isOpen || changed.scene?.text?.utf8.count ?? 0 > AmendEncounter.textBytesMax
+      if isDangerLeft { changed = loaded.resource }
+    }
+    // The details were read before this transaction, and an amendment or a link may have come between.
+    let isComparable: Bool =
+      own != nil && other != nil && own?.call.patient == call.patient && own?.call.place == call.place
+      && other?.call.patient == loaded.resource.patient
+    var isNoted: Bool = false
+    if isOpen, !isComparable || !mayCopyDetails || call.lacksDuplicatePatient { changed.setLacksDuplicatePatient() }
+    if isOpen, isComparable, mayCopyDetails, let own {
+      if let patient = own.patientID, own.patient != other?.patient { changed.addDuplicatePatient(patient) }
+      for patient in call.duplicatePatients { changed.addDuplicatePatient(patient) }
+      let texts: [String?] = [call.json.complaint, own.place, call.telephone ?? own.contact] + call.notes.map(\.text)
+      let said: String = texts.compactMap { $0?.unlessBlank }.joined(separator: "; ")
+      isNoted = changed.notes.count < AmendEncounter.notesMax
+      if isNoted, !said.isEmpty {
+        let note = "From a duplicate call: " + said.shortened(to: AmendEncounter.textBytesMax - 100)
+        changed.addNote(note, by: view.request.agent.user, at: view.at)
+      }
+    }
+    if changed != loaded.resource {
+      try view.update(loaded, changed)
+      try view.spread(CallChange(isAmendment: true, scene: changed.scene), in: kept)
+    }
+
+    let about: [String] = ["\(R4.Encounter.type)/\(duplicate)"]
+    guard isComparable else {
+      let text = "the two calls could not be compared: check that the kept one lacks nothing"
+      return view.warnings.append(EncounterWarning(.notMoved, text, about: about))
+    }
+    let facts: [(name: String, isLacking: Bool)] = [
+      ("danger at the scene", isDangerLeft),
+      ("address", own?.place != nil && own?.place.map(codeText) != other?.place.map(codeText)),
+      ("complaint", !["", loaded.resource.json.complaint].contains(call.json.complaint)),
+      ("telephone", call.telephone != nil && call.telephone != loaded.resource.telephone),
+      ("notes", !call.notes.isEmpty),
+    ]
+    let lacking: String = facts.filter(\.isLacking).map(\.name).joined(separator: ", ")
+    guard !lacking.isEmpty else { return }
+    let remark: String = isNoted && !isDangerLeft ? ", except in a note" : ""
+    let text = "the kept call lacks the duplicate's \(lacking)\(remark): amend it with what is right"
+    view.warnings.append(EncounterWarning(.notMoved, text, about: about))
   }
 }
 
-extension RaiseCall: FollowedUp, Reducible {
+extension DuplicateJoin: Prepared, Reducible, FollowedUp {
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> DuplicateJoin {
+    let clock = Deadline(clock.rest * 3 / 4)
+    var join: DuplicateJoin = self
+    async let reading = store.callParts(of: duplicate, types: [R4.Task.type], clock)
+    async let otherDetails = try? details(of: kept, in: store, clock)
+    join.own = try? await details(of: duplicate, in: store, clock)
+    join.other = await otherDetails
+    join.mayCopyDetails = join.own?.patient == join.other?.patient
+    if !join.mayCopyDetails {
+      let subject = Access.Subject.encounter(duplicate, near: .england)
+      async let restrictions = store.restrictions(of: [subject], timeout: clock.rest)
+      join.patientWarning = await join.otherPatientWarning(in: store, clock)
+      join.mayCopyDetails = await restrictions[subject] == .unrestricted
+    }
+    let parts: CallParts = await reading
+    let tasks: [R4.Task] = parts.read.compactMap { R4.Task(json: $0.json) }
+    let homes: [Nation] = ([duplicate] + tasks.compactMap(\.successor)).compactMap(\.home)
+    join.tasks = tasks
+    join.areTasksComplete = parts.unread.isEmpty && !homes.contains(where: parts.silent.contains)
+    return join
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
   ) async {
-    await store.spread(priority, place: nil, request, clock, warnings: &performed.warnings)
+    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: nil, request, clock)
   }
-}
 
-extension EncounterStore {
-  /// A duplicate's tasks are stood down before it is cancelled, so no decision can see their priorities.
-  func raise(_ kept: ResourceID, toDuplicate duplicate: ResourceID, _ request: Request, _ clock: Deadline) async
-    -> [EncounterWarning]
+  /// Returns nil for an anonymous caller's record with no allergy on it, which the kept call can do without.
+  private func otherPatientWarning<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> EncounterWarning?
   {
-    let doubt = EncounterWarning(
-      .belowTriage, "the duplicate may have been more urgent than the call that is kept: compare their priorities",
-      about: ["\(R4.Encounter.type)/\(kept)"])
-    let parts = await callParts(of: duplicate, types: [R4.Task.type], clock)
-    let tasks = parts.read.compactMap { R4.Task(json: $0.json) }.filter { $0.status == .cancelled }
-    let isWhole =
-      parts.unread.isEmpty
-      && !([duplicate] + tasks.compactMap(\.successor)).contains { $0.home.map(parts.silent.contains) == true }
-    do throws(EncounterError) {
-      let triage = try await read(R4.Encounter.self, duplicate, timeout: clock.rest).resource.triage
-      let priorities = (tasks.map { $0.input("priority")?["valueCodeableConcept"]?.statedPriority } + [triage])
-        .compactMap(\.self)
-      let kept = try await locate(R4.Encounter.type, kept, near: duplicate.home, timeout: clock.rest)
-      var warnings = isWhole ? [] : [doubt]
-      // A callback's priority cannot raise an ambulance, so the most urgent of each sort counts.
-      for isAmbulance in [true, false] {
-        guard let priority = priorities.filter({ $0.isAmbulance == isAmbulance }).min(by: { $0.rank < $1.rank }) else {
-          continue
-        }
-        var step = request.step("raise to \(priority.code)").within(Deadline(clock.rest / 2))
-        step.isNew = false
-        let isOfCallback = !isAmbulance && tasks.contains { $0.kind == .callback }
-        let raising = RaiseCall(encounter: kept, priority: priority, isOfCallback: isOfCallback)
-        warnings += try await perform(raising, as: step).warnings
-      }
-      return warnings
-    } catch {
-      return [doubt]
-    }
+    guard let own, let patient = own.patientID else { return nil }
+    let summary: SafetySummary = await store.safetySummary(about: .call(duplicate), adding: [], clock)
+    guard own.isPatientKnown || !summary.activeAllergies.isEmpty || !summary.warnings.isEmpty else { return nil }
+    let text = "the duplicate has another patient record than the kept call: link that to it if it is the patient's"
+    let allergies: [String] = summary.activeAllergies.filter(\.isCertain).map(\.reference)
+    return EncounterWarning(
+      .notMoved, text, about: ["\(R4.Patient.type)/\(patient)"] + allergies.prefix(SafetySummary.namedMax))
   }
-}
 
-extension EncounterStore {
-  /// Gives the kept call a duplicate's danger, and the rest as a note. Nobody knows which of two addresses or
-  /// patients is right, so a person decides that.
-  func compare(_ kept: ResourceID, withDuplicate duplicate: ResourceID, _ request: Request, _ clock: Deadline) async
-    -> [EncounterWarning]
+  private func details<Store>(of id: ResourceID, in store: EncounterStore<Store>, _ clock: Deadline)
+    async throws(EncounterError) -> Details
   {
-    let about = ["\(R4.Encounter.type)/\(duplicate)"]
-    guard let own = try? await facts(of: duplicate, near: nil, clock),
-      let other = try? await facts(of: kept, near: duplicate.home, clock)
-    else {
-      return [
-        EncounterWarning(
-          .notMoved, "the two calls could not be compared: check that the kept one lacks nothing", about: about)
-      ]
-    }
-    var warnings: [EncounterWarning] = []
-    var isDangerLeft = false
-    if let scene = own.call.scene, !scene.isSafe {
-      let step = request.step("copy danger").within(Deadline(clock.rest / 2))
-      let amended = try? await perform(AmendEncounter(other.id, scene: scene), as: step)
-      (warnings, isDangerLeft) = (amended?.warnings ?? [], amended == nil)
-    }
-    let isNoted = await note(own, on: other, request, Deadline(clock.rest / 2))
-    let lacking = [
-      ("danger at the scene", isDangerLeft),
-      ("address", own.place != nil && own.place.map(codeText) != other.place.map(codeText)),
-      ("complaint", !["", other.call.json.complaint].contains(own.call.json.complaint)),
-      ("telephone", own.call.telephone != nil && own.call.telephone != other.call.telephone),
-      ("notes", !own.call.notes.isEmpty),
-    ].filter(\.1).map(\.0)
-    if !lacking.isEmpty {
-      let remark = isNoted && !isDangerLeft ? ", except in a note" : ""
-      let text =
-        "the kept call lacks this one's \(lacking.joined(separator: ", "))\(remark): amend it with what is right"
-      warnings.append(EncounterWarning(.notMoved, text, about: about))
-    }
-    guard let patient = own.patient, patient.key != other.patient?.key else { return warnings }
-    let found = await allergies(in: duplicate, with: R4.AllergyIntolerance.type, timeout: clock.rest / 2)
-    guard patient.identity.isKnown || !found.entries.isEmpty || !found.warnings.isEmpty else { return warnings }
-    let text =
-      "this call has another patient record than the kept one: link the kept call to it if that is its patient"
-    return warnings + [
-      EncounterWarning(
-        .notMoved, text,
-        about: ["\(R4.Patient.type)/\(patient.id)"] + found.entries.filter(\.isCertain).map(\.reference))
-    ]
-  }
-
-  private typealias CallFacts = (
-    id: ResourceID, call: R4.Encounter, place: String?, patient: RecordReader<Store>.Record?
-  )
-
-  /// A restricted patient's details must not reach a call that anybody may read.
-  private func note(_ duplicate: CallFacts, on kept: CallFacts, _ request: Request, _ clock: Deadline) async -> Bool {
-    let isSamePatient = duplicate.patient?.key == kept.patient?.key
-    if !isSamePatient {
-      let subject = Access.Subject.encounter(duplicate.id, near: .england)
-      guard await restrictions(of: [subject], timeout: clock.rest / 2)[subject] == .unrestricted else { return false }
-    }
-    let contact = duplicate.patient?.resource.json["contact"]?[0]?["telecom"]?[0]?["value"]?.string
-    // The text must not depend on the kept call, or a repeat would write what the first run had left out.
-    let texts =
-      [duplicate.call.json.complaint, duplicate.place, duplicate.call.telephone ?? contact]
-      + duplicate.call.notes.map(\.text)
-    let said = texts.compactMap { $0?.unlessBlank }.joined(separator: "; ")
-    var amendment = AmendEncounter(
-      kept.id,
-      note: said.unlessBlank.map { "From a duplicate call: " + $0.shortened(to: AmendEncounter.textBytesMax - 100) })
-    amendment.duplicatePatient = isSamePatient ? nil : duplicate.patient?.id
-    var step = request.step("note duplicate").within(clock)
-    step.isNew = false
-    return (try? await perform(amendment, as: step)) != nil
-  }
-
-  private func facts(of id: ResourceID, near nation: Nation?, _ clock: Deadline) async throws(EncounterError)
-    -> CallFacts
-  {
-    var reader = RecordReader(self) { clock.rest / 2 }
+    var reader = RecordReader(store) { clock.rest / 2 }
     reader.takesLastKnown = true
-    guard let stored = try await reader.find(R4.Encounter.type, id, near: nation),
+    guard let stored = try await reader.find(R4.Encounter.type, id, near: duplicate.home),
       let call = R4.Encounter(json: stored.json)
     else { throw .notFound(R4.Encounter.type, id) }
-    var place: String?
-    if let latest = call.latestPlace(among: await requests(of: stored.id, clock)) {
-      place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText
+    var details = Details(call: call)
+    if let latest = call.latestPlace(among: await store.requests(of: stored.id, clock)) {
+      details.place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText
     }
-    guard let owner = try await reader.owner(of: stored) else { return (stored.id, call, place, nil) }
-    return (stored.id, call, place, try await reader.patient(owner.id, near: owner.home))
+    if let owner = try await reader.owner(of: stored), let record = try await reader.patient(owner.id, near: owner.home)
+    {
+      details.patient = RowAddress(record.nation, Keys.body(R4.Patient.type, record.id))
+      details.patientID = record.id
+      details.isPatientKnown = record.identity.isKnown
+      details.contact = record.resource.json["contact"]?[0]?["telecom"]?[0]?["value"]?.string
+    }
+    return details
+  }
+}
+
+extension EncounterStore {
+  /// Runs the join as a step of the request that cancelled the duplicate, so that it happens once.
+  func join(_ duplicate: ResourceID, into kept: ResourceID, after cancelling: Request) async -> [EncounterWarning] {
+    let clock = Deadline(cancelling.deadline)
+    var step: Request = cancelling.step(DuplicateJoin.stepLabel)
+    step.isNew = false
+    do {
+      let kept: ResourceID = try await locate(R4.Encounter.type, kept, near: duplicate.home, timeout: clock.rest)
+      return try await perform(DuplicateJoin(duplicate, into: kept), as: step.within(clock)).warnings
+    } catch {
+      if error.code == .requestReused { return [] }
+      let advice = "ring its service, and cancel the duplicate again to retry"
+      let about: [String] = ["\(R4.Encounter.type)/\(kept)"]
+      return [
+        EncounterWarning(.belowTriage, "the kept call may lack the duplicate's priority: \(advice)", about: about),
+        EncounterWarning(
+          .notMoved, "the kept call may lack the duplicate's danger and details: \(advice)", about: about),
+      ]
+    }
+  }
+}
+
+extension RequestRecord {
+  /// Whether this request cancelled a call, and any join with a kept call was left to a second transaction.
+  var leavesJoinForLater: Bool {
+    operation == CancelEncounter.name && !writes.isEmpty && warnings.contains { $0.code == .unfinished }
   }
 }

@@ -28,15 +28,7 @@ public struct CloseEncounter: EncounterOperation {
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let (loaded, status) = try view.encounter(encounter, .close)
     try view.requireNoOpenWork(encounter)
-    if let code = loaded.resource.json["priority"]?.priorityCode,
-      Priority(view.home, code)?.isAmbulance(of: view.home) == true
-    {
-      view.warnings.append(
-        EncounterWarning(
-          .noAmbulance,
-          "the triage gave an ambulance's priority, and no request for one is known: check that none is needed",
-          about: [loaded.reference]))
-    }
+    try view.warnOfUnrequestedHelp(loaded)
     view.warnUnlessAttended(loaded)
     var changed = loaded.resource
     changed.json.setExtension(Vocabulary.outcome, "valueCodeableConcept", outcome.concept)
@@ -64,19 +56,31 @@ extension CloseEncounter: FollowedUp {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    await store.takeBackWarnings(ofEnded: encounter, clock, &performed.warnings)
+    await store.confirmMissingHelp(&performed, clock)
   }
 }
 
 /// The caller hung up, or it is a second record of one incident.
 ///
-/// Its orders stand, and a warning names them. The call that is kept is raised to a duplicate's priority.
+/// Its orders stand, and a warning names them. The call that is kept gets a duplicate's priority, danger and details.
+/// Within one nation, that is part of the same transaction. Across nations it is a second one, which any request to
+/// cancel the same duplicate resumes.
 public struct CancelEncounter: EncounterOperation {
   public static let name = "cancelEncounter"
   public var encounter: ResourceID
   public var reason: String
   /// The encounter that is kept.
   public var duplicateOf: ResourceID?
+  /// Set it to true to end the call's waiting tasks and callbacks too. They must be in the call's nation. A kept call
+  /// must be there too, and have an open task that serves instead.
+  public var standsDown: Bool?
+
+  private var join: DuplicateJoin?
+  private var joinsLater: Bool = false
+  /// The earlier request that cancelled this duplicate and left the join to a second transaction.
+  private var resumed: Identifier?
+
+  private enum CodingKeys: CodingKey { case encounter, reason, duplicateOf, standsDown }
 
   public init(_ encounter: ResourceID, reason: String, duplicateOf: ResourceID? = nil) {
     self.encounter = encounter
@@ -86,107 +90,114 @@ public struct CancelEncounter: EncounterOperation {
 
   public var home: Nation? { encounter.home }
 
+  /// The same request for a role that may cancel a call, but not change the kept call's tasks.
+  var joiningLater: CancelEncounter? {
+    guard duplicateOf != nil, standsDown != true, !joinsLater else { return nil }
+    var plain: CancelEncounter = self
+    plain.joinsLater = true
+    return plain
+  }
+
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
+    if resumed != nil {
+      let loaded = try view.subject(R4.Encounter.self, encounter)
+      view.note(encounter: encounter, patient: loaded.resource.patient)
+      view.warnings.append(.unfinished(encounter))
+      return VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version)
+    }
     let (loaded, status) = try view.encounter(encounter, .cancel)
-    try view.requireNoOpenWork(encounter)
+    let ended: [R4.Task] = standsDown == true ? try endWaitingTasks(&view) : []
+    try view.requireNoOpenWork(encounter, besides: ended.compactMap(\.id))
+    try view.warnOfUnrequestedHelp(loaded, kept: duplicateOf)
     var changed = loaded.resource
     if let duplicateOf {
-      try view.require(duplicateOf != encounter, "duplicateOf", "an encounter is no duplicate of itself")
-      // Two desks may each keep the other's: then nobody would be sent. Of another nation's encounter it is not known
-      // for certain what has just become of it, so there the lower id stays.
-      guard try view.home(of: R4.Encounter.type, duplicateOf) == view.home || duplicateOf < encounter else {
-        throw .refused(
-          EncounterError(
-            .conflict,
-            "of two nations' encounters the other can only be cancelled as the duplicate of this one: do so, or cancel this one"
-              + " without naming the other", about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
-      }
-      let kept = try view.evidence(R4.Encounter.self, duplicateOf)
-      guard kept.status != .cancelled, kept.status != .enteredInError else {
-        throw .refused(
-          EncounterError(
-            .conflict,
-            "the encounter that would be kept was cancelled itself: go on with this one, or with one that follows it",
-            about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
-      }
-      if let rank = loaded.resource.rank, rank < kept.rank ?? .max {
-        view.warnings.append(
-          EncounterWarning(
-            .belowTriage,
-            "this call's triage is more urgent than that of the one that is kept: set the disposition there",
-            about: ["\(R4.Encounter.type)/\(duplicateOf)"]))
-      }
+      try requireKeepable(duplicateOf, insteadOf: loaded, &view)
       changed.json.setExtension(
         R4.Encounter.duplicateURL, "valueReference", .reference(R4.Encounter.type, duplicateOf))
       // One incident, one call.
       _ = try view.forgetCall(encounter)
+      if try view.home(of: R4.Encounter.type, duplicateOf) == view.home, !joinsLater {
+        try (join ?? DuplicateJoin(encounter, into: duplicateOf)).apply(loaded.resource, ending: ended, &view)
+      } else {
+        try view.require(
+          ended.isEmpty, "standDown", "the kept call is in another nation: stand the task down first, then cancel")
+        view.warnings.append(.unfinished(encounter))
+      }
     } else {
       view.warnUnlessAttended(loaded)
+      view.warnings.append(.unfinished(encounter))
     }
-    view.warnings.append(.unfinished(encounter))
     changed.setReason(reason)
     changed.setStatus(status, at: view.at)
     return try view.update(loaded, changed)
   }
+
+  private func endWaitingTasks(_ view: inout DecisionView) throws(DecisionStop) -> [R4.Task] {
+    var ended: [R4.Task] = []
+    for entry in try view.openWork(encounter) {
+      guard let id = ResourceID(entry.id, at: view.home) else { continue }
+      let task = try view.require(R4.Task.self, id)
+      guard task.resource.status?.isQueued == true else { continue }
+      _ = try view.standDown((task, .cancelled), because: reason)
+      ended.append(task.resource)
+    }
+    return ended
+  }
+
+  private func requireKeepable(_ id: ResourceID, insteadOf own: Loaded<R4.Encounter>, _ view: inout DecisionView)
+    throws(DecisionStop)
+  {
+    let about: [String] = ["\(R4.Encounter.type)/\(id)"]
+    try view.require(id != encounter, "duplicateOf", "an encounter is no duplicate of itself")
+    // Two desks may each keep the other's: then nobody would be sent. Of another nation's encounter it is not known
+    // for certain what has just become of it, so there the lower id stays.
+    guard try view.home(of: R4.Encounter.type, id) == view.home || id < encounter else {
+      let text =
+        "of two nations' encounters the other can only be cancelled as the duplicate of this one: do so, or cancel this one"
+        + " without naming the other"
+      throw .refused(EncounterError(.conflict, text, about: about))
+    }
+    let kept = try view.evidence(R4.Encounter.self, id)
+    guard kept.status != .cancelled, kept.status != .enteredInError else {
+      let text =
+        "the encounter that would be kept was cancelled itself: go on with this one, or with one that follows it"
+      throw .refused(EncounterError(.conflict, text, about: about))
+    }
+    if let rank = own.resource.rank, rank < kept.rank ?? .max {
+      let text = "the duplicate's triage is more urgent than that of the call that is kept: set the disposition there"
+      view.warnings.append(EncounterWarning(.belowTriage, text, about: about))
+    }
+  }
 }
 
-extension CancelEncounter: FollowedUp {
+extension CancelEncounter: Prepared, Reducible, FollowedUp {
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> CancelEncounter {
+    guard let duplicateOf else { return self }
+    let clock = Deadline(clock.rest / 2)
+    var prepared: CancelEncounter = self
+    prepared.join = await DuplicateJoin(encounter, into: duplicateOf).prepared(in: store, clock)
+    if let call = prepared.join?.duplicateAsRead, call.status == .cancelled, call.duplicateOf == duplicateOf {
+      let records = try? await store.records(thatWrote: R4.Encounter.type, encounter, clock)
+      prepared.resumed = records?.last(where: \.leavesJoinForLater)?.request
+    }
+    return prepared
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
-    if performed.takeUnfinished() {
-      if let duplicateOf {
-        performed.warnings += await store.raise(duplicateOf, toDuplicate: encounter, request, clock)
-        performed.warnings += await store.compare(duplicateOf, withDuplicate: encounter, request, clock)
-      }
+    let isUnfinished: Bool = performed.takeUnfinished()
+    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: nil, request, clock)
+    if isUnfinished, let duplicateOf {
+      var cancelling: Request = request.within(Deadline(clock.rest * 2 / 3))
+      cancelling.id = resumed ?? request.id
+      performed.warnings += await store.join(encounter, into: duplicateOf, after: cancelling)
+    }
+    if isUnfinished || duplicateOf != nil {
       performed.warnings += await store.warnings(
         ofOrdersIn: encounter, types: CallParts.orderTypes, although: "the call is cancelled", clock)
     }
-    await store.takeBackWarnings(ofEnded: encounter, clock, &performed.warnings)
-  }
-}
-
-extension DecisionView {
-  /// A repeat caller is owed a clinician.
-  fileprivate mutating func warnUnlessAttended(_ encounter: Loaded<R4.Encounter>) {
-    guard encounter.resource.repeatCaller == .yes, !encounter.resource.wasAttended else { return }
-    warnings.append(
-      EncounterWarning(
-        .noClinician,
-        "this is a repeat caller, and no clinician is known to have called back or attended: "
-          + "reopen the encounter and ask for a callback", about: [encounter.reference]))
-  }
-}
-
-extension EncounterStore {
-  /// A decision cannot see tasks that have ended, so it always warns. This takes a warning back if there was one.
-  fileprivate func takeBackWarnings(
-    ofEnded encounter: ResourceID, _ clock: Deadline, _ warnings: inout [EncounterWarning]
-  )
-    async
-  {
-    guard let home = encounter.home, warnings.contains(where: { [.noAmbulance, .noClinician].contains($0.code) }),
-      let tasks = try? await resources(R4.Task.self, of: encounter, in: home, clock).map(\.resource)
-    else { return }
-    if tasks.contains(where: { $0.kind == .dispatch }) { warnings.removeAll { $0.code == .noAmbulance } }
-    guard warnings.contains(where: { $0.code == .noClinician }) else { return }
-    if await hasReachedClinician(encounter, in: home, tasks, clock) { warnings.removeAll { $0.code == .noClinician } }
-  }
-
-  /// Whether a callback was made, a crew has been there, or somebody has prescribed.
-  private func hasReachedClinician(_ encounter: ResourceID, in home: Nation, _ own: [R4.Task], _ clock: Deadline) async
-    -> Bool
-  {
-    var tasks = own
-    for _ in 0..<Self.handOversMax where !tasks.isEmpty {
-      if tasks.contains(where: { $0.kind != nil && $0.status == .completed }) { return true }
-      let successors = try? await bodies(R4.Task.type, tasks.compactMap(\.successor), near: home, clock)
-      tasks = (successors ?? [:]).values.compactMap { R4.Task(json: $0) }
-    }
-    var hasItem = false
-    let items = KeyRange(prefix: Keys.ofEncounter(encounter, R4.MedicationRequest.type))
-    try? await scan(items, of: home, clock.rest, limit: 1) { _ in hasItem = true }
-    return hasItem
+    await store.confirmMissingHelp(&performed, clock)
   }
 }

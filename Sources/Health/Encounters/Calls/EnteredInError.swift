@@ -21,6 +21,7 @@ public struct MarkEnteredInError: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let (loaded, status) = try view.encounter(encounter, .enterInError)
     try view.requireNoOpenWork(encounter)
+    if loaded.resource.status?.isTerminal == false { try view.warnOfUnrequestedHelp(loaded) }
     _ = try view.forgetCall(encounter)
     var changed = loaded.resource
     changed.setReason(reason)
@@ -34,6 +35,7 @@ extension MarkEnteredInError: FollowedUp {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
     performed.warnings += await store.withdrawParts(of: encounter, as: request.within(clock))
+    await store.confirmMissingHelp(&performed, clock)
   }
 }
 
@@ -167,7 +169,10 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     do {
       bodies = try await store.bodies(type, ids, near: nation, clock)
     } catch {
-      if Self.orderTypes.contains(type) { return [Self.warning(ofOrdersIn: nation, after: error)] }
+      if Self.orderTypes.contains(type) {
+        let untold = type == R4.MedicationRequest.type ? await tellPharmacies(in: nation) : []
+        return [Self.warning(ofOrdersIn: nation, after: error)] + untold
+      }
       return [Self.notMarked(ids.map { "\(type)/\($0)" }, after: error)]
     }
     var parts: [(id: ResourceID, json: JSONValue)] = []
@@ -179,7 +184,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
       }
     }
     switch type {
-    case R4.MedicationRequest.type: return await cancelItems(parts)
+    case R4.MedicationRequest.type: return await cancelItems(parts, in: nation)
     case R4.Appointment.type: return await cancelBookings(parts)
     case R4.Communication.type: return await stopMessages(parts)
     default: return await mark(type, parts)
@@ -188,10 +193,12 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
 
   // MARK: Orders
 
-  private func cancelItems(_ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
+  private func cancelItems(_ parts: [(id: ResourceID, json: JSONValue)], in nation: Nation) async -> [EncounterWarning]
+  {
     let items = parts.compactMap { part in R4.MedicationRequest(json: part.json).map { (id: part.id, item: $0) } }
     let prescriptions = Dictionary(grouping: items) { $0.item.group?.value ?? $0.id.text }
     var warnings: [EncounterWarning] = []
+    var failures: [EncounterWarning] = []
     for (_, items) in prescriptions.sorted(by: { $0.key < $1.key }) {
       let open = items.filter { $0.item.status == .active || $0.item.status == .onHold }
       let givenOut = items.filter { $0.item.status == .completed || $0.item.isPartlyGiven }
@@ -202,12 +209,33 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
       }
       // The pharmacy gets one message if the whole prescription can be cancelled.
       if givenOut.isEmpty, let first = open.first, first.item.form != nil {
-        warnings += await cancel(CancelPrescription(first.id, reason: Self.reason), R4.MedicationRequest.type, first.id)
+        failures += await cancel(CancelPrescription(first.id, reason: Self.reason), R4.MedicationRequest.type, first.id)
         continue
       }
       for (id, _) in open {
-        warnings += await cancel(CancelItem(id, reason: Self.reason), R4.MedicationRequest.type, id)
+        failures += await cancel(CancelItem(id, reason: Self.reason), R4.MedicationRequest.type, id)
       }
+    }
+    return failures.isEmpty ? warnings : await warnings + failures + tellPharmacies(in: nation)
+  }
+
+  /// Queues a cancellation behind each prescription's message that has none. A role that may not change the items can
+  /// still do that.
+  private func tellPharmacies(in nation: Nation) async -> [EncounterWarning] {
+    guard let messages = try? await store.resources(R4.Communication.self, of: encounter, in: nation, clock) else {
+      return []
+    }
+    let cancelled: [JSONValue?] = messages.filter { $0.resource.topic == .cancel }.map { $0.resource.json["about"] }
+    var warnings: [EncounterWarning] = []
+    for message in messages
+    where message.resource.topic == .issue && !cancelled.contains(message.resource.json["about"]) {
+      guard await failure(of: RetractMessage(message: message.id), RetractMessage.name, message.id) != nil else {
+        continue
+      }
+      warnings.append(
+        EncounterWarning(
+          .notWithdrawn, "no cancellation was queued for the pharmacy: ring it",
+          about: ["\(R4.Communication.type)/\(message.id)"]))
     }
     return warnings
   }
@@ -237,18 +265,16 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
 
   // MARK: What was recorded
 
-  /// The practice would file the message under the wrong patient.
+  /// A practice would file the message under the wrong patient, and a pharmacy would dispense for them.
   private func stopMessages(_ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
     var warnings: [EncounterWarning] = []
     for (id, json) in parts {
-      guard let message = R4.Communication(json: json), message.channel == .postEvent, json["topic"] == nil else {
-        continue
-      }
+      guard let message = R4.Communication(json: json), message.endsWithItsCall else { continue }
       let about = ["\(R4.Communication.type)/\(id)"]
       if message.status == .preparation {
         let error = await failure(of: GiveUpMessage(id, reason: Self.reason), R4.Communication.type, id)
         if let error { warnings.append(Self.notMarked(about, after: error)) }
-      } else if message.status == .inProgress || message.status == .completed {
+      } else if message.channel == .postEvent, message.status == .inProgress || message.status == .completed {
         warnings.append(EncounterWarning(.notMarked, "the practice was told of it: tell it of the error", about: about))
       }
     }

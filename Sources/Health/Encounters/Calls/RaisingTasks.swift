@@ -15,8 +15,12 @@ extension DecisionView {
       warnings.append(.notRaised("the list of the encounter's tasks is damaged"))
       return []
     }
-    if priority.isAmbulance {
-      warnings += entries.compactMap { HandedOver($0.value) }.map { .notPassedOn(to: $0.successor) }
+    for entry in entries where priority.isAmbulance {
+      guard let successor = HandedOver(entry.value)?.successor, let id = ResourceID(entry.id, at: home) else {
+        continue
+      }
+      try requestChange(of: successor, to: priority, reason: SetDisposition.raisingReason, on: id)
+      warnings.append(.notPassedOn(to: successor))
     }
     let ids = entries.filter { HandedOver($0.value) == nil }.compactMap { ResourceID($0.id, at: home) }
     try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })

@@ -108,8 +108,7 @@ extension SetDisposition: FollowedUp {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Disposed>
   ) async {
-    let told = await store.passOn(
-      priority, place: nil, reason: Self.raisingReason, isEndNews: false, request, clock, warnings: &performed.warnings)
+    let told = await store.syncTasks(namedBy: .notPassedOn, in: &performed.warnings, priority: priority, request, clock)
     await store.warnOfBookings(clock, &performed)
     let raised = performed.result.raisedTasks
     performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in

@@ -28,6 +28,13 @@ struct Facts {
   /// Of a task or a patient: who took its place.
   var successor: ResourceID?
   var slot: ResourceID?
+  /// A request's addresses, latest first, or the one that a task was moved to.
+  var places: [ResourceID] = []
+  var focus: ResourceID?
+  var scene: SceneSafety?
+  var requestedChanges: [RequestedChange] = []
+  var appliedChanges: [ResourceID: Instant] = [:]
+  var duplicateOf: ResourceID?
   /// Of what a request over a border holds.
   var intent: BorderIntent?
   /// Of a patient: records that were merged into it, or are about to be.
@@ -85,6 +92,11 @@ struct Facts {
       origin = task.origin
       successor = task.successor
       intent = task.intent
+      places = [task.movedTo].compactMap(\.self)
+      focus = task.focus
+      scene = task.danger
+      requestedChanges = task.requestedChanges
+      appliedChanges = task.appliedChanges
       // Only the code of the service is looked at.
       if task.status?.isOpen == true, let service = task.service.flatMap({ Service(.england, $0) }) {
         units = ([task.lead].compactMap { $0 } + task.support).compactMap { Unit($0, of: service) }
@@ -105,6 +117,9 @@ struct Facts {
       subject = json["subject"] ?? .null
       isRepeatCaller = encounter.repeatCaller == .yes
       rank = encounter.rank
+      scene = encounter.scene
+      duplicateOf = encounter.duplicateOf
+    case R4.ServiceRequest.type: places = json.patientPlaces
     case R4.Appointment.type:
       guard let appointment = R4.Appointment(json: json) else { return }
       slot = appointment.slot
@@ -114,7 +129,8 @@ struct Facts {
       guard let item = R4.MedicationRequest(json: json) else { return }
       isElectronic = item.item != nil && item.form == .electronic
       encounter = item.encounter
-    case R4.MedicationDispense.type: pharmacy = json["performer"]?[0]?["actor"]?.organisationCode
+    case R4.MedicationDispense.type where !json.isEnteredInError:
+      pharmacy = json["performer"]?[0]?["actor"]?.organisationCode
     default: break
     }
   }

@@ -30,6 +30,7 @@ extension RowCheck {
     {
       report(12, "a message is owed and there is none", [label])
     }
+    checkJoin(record)
     if let patient = record.patient {
       checkOwn(Keys.audit(patient, record.at, request), [], about: [])
     }

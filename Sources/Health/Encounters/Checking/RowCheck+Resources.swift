@@ -18,7 +18,7 @@ extension RowCheck {
     }
     checkReferences(name, body, isImported: head?.isImported ?? false)
     let needsFiling = head?.isImported == true || !body.facts.isFoundByEncounter
-    checkEntries(body.entries.filter { needsFiling || !$0.key.isFiling }, owner: "\(name)")
+    checkEntries(body.entries.filter { needsFiling || !$0.key.isPatientFiling }, owner: "\(name)")
     if found.plainRows.contains(where: \.key.isFiling) {
       report(
         15, "an earlier version has left out rows of patients' records: run 'quartet encounters rebuild'",
@@ -28,7 +28,10 @@ extension RowCheck {
     checkLink(name, body.facts)
     if let gap = body.gap { report(gap.isUrgent ? 4 : 15, gap.reason, name, isNote: !gap.isUrgent) }
     switch name.type {
-    case R4.Task.type: checkWorkElsewhere(name, body.facts)
+    case R4.Task.type:
+      checkWorkElsewhere(name, body.facts)
+      checkCopiedFacts(name, body.facts)
+      checkRequestedChanges(name, body.facts)
     case R4.Patient.type: checkMerged(name, body.facts)
     case R4.Slot.type: if head?.isImported == false { checkSlot(name, body.facts) }
     default: break

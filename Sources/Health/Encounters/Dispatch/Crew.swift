@@ -71,6 +71,20 @@ extension DecisionView {
 }
 
 extension EncounterWarning {
+  private static let backupAdvice: String = "to queue a further unit, request one with another need, such as 'backup'"
+
+  static func alreadyAssigned(_ task: String) -> EncounterWarning {
+    EncounterWarning(
+      .alreadyAssigned, "the request joined a task that already has its unit, so nothing was queued: \(backupAdvice)",
+      about: [task])
+  }
+
+  static func notRequeued(_ unit: R4.Task.Supporter, of task: String) -> EncounterWarning {
+    EncounterWarning(
+      .notRequeued, "\(unit.callsign) has left the task, and nothing was queued in its place: \(backupAdvice)",
+      about: [task])
+  }
+
   static func patientOnBoard(_ unit: R4.Task.Supporter, of task: String) -> EncounterWarning {
     EncounterWarning(
       .patientOnBoard,

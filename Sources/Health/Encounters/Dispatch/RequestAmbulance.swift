@@ -4,6 +4,8 @@ import QuartetBase
 /// first is open is merged into it: it raises the priority if it is the higher, and another location becomes where the
 /// patient is now. The task stays in its queue, and a warning says so if that is another service's. A task that another
 /// nation's service has taken over is given the priority and the place too, and so are the call's other tasks.
+///
+/// To queue backup for a task that has its unit, give another ``need``.
 public struct RequestAmbulance: EncounterOperation {
   public static let name = "requestAmbulance"
   public var encounter: ResourceID
@@ -131,6 +133,7 @@ public struct RequestAmbulance: EncounterOperation {
     guard let reference = LocalReference(holder) else { throw .refused(.damaged("a row of an index cannot be read")) }
     var task = try view.require(R4.Task.self, ResourceID(reference.id.text, at: view.home) ?? reference.id)
     view.warnUnless(task, isWith: service)
+    if task.resource.lead != nil { view.warnings.append(.alreadyAssigned(task.reference)) }
     warnOfClock(of: task.resource, task.reference, &view)
     var made = ["task": VersionedID(type: R4.Task.type, id: task.id, version: task.version)]
     if let place = try relocate(&view, task.resource) {
@@ -166,9 +169,13 @@ public struct RequestAmbulance: EncounterOperation {
         EncounterWarning(.handedOver, "\(holder) has taken the task over, and keeps it", about: [about]))
     }
     warnOfClock(of: task, about, &view)
+    if task.lead != nil { view.warnings.append(.alreadyAssigned(about)) }
     view.warnings.append(.notPassedOn(to: id))
     var made = ["task": VersionedID(type: R4.Task.type, id: id, version: 1)]
     made["location"] = try relocate(&view, ended.resource)
+    if made["location"] != nil || priority.rank < task.rank ?? .max || view.isStale(R4.Task.type, id) {
+      try view.requestChange(of: ended.resource.successor ?? id, to: priority, reason: nil, on: origin)
+    }
     // An earlier request with this place may not have reached the task.
     if made["location"] == nil, let latest = try latestPlace(of: ended.resource, &view), latest != task.movedTo {
       made["location"] = VersionedID(type: R4.Location.type, id: latest, version: 1)
@@ -233,17 +240,16 @@ extension RequestAmbulance: FollowedUp, Reducible {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
     if performed.warnings.contains(where: { $0.code == .notPassedOn }) {
-      let told = await store.passOn(
-        priority, place: performed.result.made["location"]?.id, reason: nil, isEndNews: true, request, clock,
-        warnings: &performed.warnings)
+      let told = await store.syncTasks(
+        namedBy: .notPassedOn, in: &performed.warnings, priority: priority,
+        hasChanged: performed.result.made["location"] != nil, warnsIfEnded: true, request, clock)
       if let news = told.first { performed.result.made["task"] = news.task }
     } else if service.nation != home, !performed.result.wasMerged {
       await handOver(in: store, request, clock, &performed)
     } else {
       await store.warnOfFirstTask(of: service, clock, &performed)
     }
-    let place = location.isEmpty ? nil : performed.result.made["location"]?.id
-    await store.spread(priority, place: place, request, clock, warnings: &performed.warnings)
+    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: priority, request, clock)
     await store.warnOfBookings(clock, &performed)
   }
 

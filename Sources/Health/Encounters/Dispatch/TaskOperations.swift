@@ -15,15 +15,18 @@ public struct UpgradePriority: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let loaded = try view.task(task, .dispatch)
+    var loaded = try view.task(task, .dispatch)
     try view.requireAmbulance(priority)
     if let encounter = loaded.resource.encounter {
       try view.spread(CallChange(priority: priority, own: (task, loaded.resource.need)), in: encounter)
       view.warnings.append(.unfinished(encounter))
+      // The task may now hold changes for the call's other tasks.
+      loaded = try view.require(R4.Task.self, task)
     }
     if let successor = loaded.resource.successor {
       view.warnings.append(.notPassedOn(to: successor))
-      return VersionedID(type: R4.Task.type, id: task, version: loaded.version)
+      try view.requestChange(of: successor, to: priority, reason: reason, on: task)
+      return VersionedID(type: R4.Task.type, id: task, version: try view.require(R4.Task.self, task).version)
     }
     guard priority.rank <= (loaded.resource.rank ?? 9) else {
       throw .refused(
@@ -38,9 +41,9 @@ extension UpgradePriority: FollowedUp, Reducible {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
-    let told = await store.passOn(
-      priority, place: nil, reason: reason, isEndNews: true, request, clock, warnings: &performed.warnings)
-    await store.spread(priority, place: nil, request, clock, warnings: &performed.warnings)
+    let told = await store.syncTasks(
+      namedBy: .notPassedOn, in: &performed.warnings, priority: priority, warnsIfEnded: true, request, clock)
+    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: priority, request, clock)
     await store.warnOfBookings(clock, &performed)
     guard let news = told.first else { return }
     performed.result = news.task
@@ -94,7 +97,9 @@ public struct ClaimTask: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Claimed {
-    try view.claim(try view.dispatch(task, .claim), holder: holder, seconds: seconds)
+    let item = try view.dispatch(task, .claim)
+    if item.loaded.resource.origin != nil { view.takenOverTask = task }
+    return try view.claim(item, holder: holder, seconds: seconds)
   }
 }
 
@@ -133,12 +138,21 @@ public struct StandDown: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let item = try view.dispatch(task, .standDown)
-    try view.requireNothingNewer(in: item.loaded, "priority") { $0.rank }
-    try view.requireNothingNewer(in: item.loaded, "address") { $0.movedTo }
-    try view.endRequest(of: item.loaded.resource, "revoked")
+    if item.loaded.resource.origin != nil { view.takenOverTask = task }
+    return try view.standDown(item, because: reason)
+  }
+}
+
+extension DecisionView {
+  mutating func standDown(_ item: (loaded: Loaded<R4.Task>, status: TaskStatus), because reason: String)
+    throws(DecisionStop) -> VersionedID
+  {
+    try requireNothingNewer(in: item.loaded, "priority") { $0.rank }
+    try requireNothingNewer(in: item.loaded, "address") { $0.movedTo }
+    try endRequest(of: item.loaded.resource, "revoked")
     for unit in item.loaded.resource.crew where unit.status?.hasPatientOnBoard == true {
-      view.warnings.append(.patientOnBoard(unit, of: item.loaded.reference))
+      warnings.append(.patientOnBoard(unit, of: item.loaded.reference))
     }
-    return try view.advance(item, because: reason) { $0.endLease() }
+    return try advance(item, because: reason) { $0.endLease() }
   }
 }

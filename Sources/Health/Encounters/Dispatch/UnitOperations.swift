@@ -25,6 +25,7 @@ public struct AllocateUnit: EncounterOperation {
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit is of another service than the task: send the task there by mutual aid")
+    if loaded.resource.origin != nil { view.takenOverTask = task }
     var changed = loaded.resource
     switch part {
     case .lead:
@@ -120,6 +121,9 @@ public struct UpdateUnitStatus: EncounterOperation {
     }
     let next = try view.next(LifeCycles.dispatch, loaded.resource.status, .support, of: loaded.reference)
     try requireForward(from: supporters[place].status, of: loaded.reference)
+    if status == .clear, supporters[place].status?.hasReachedPatient != true {
+      view.warnings.append(.notRequeued(supporters[place], of: loaded.reference))
+    }
     if status == .clear { supporters.remove(at: place) } else { supporters[place].status = status }
     var changed = loaded.resource
     changed.setSupporters(supporters)
@@ -175,6 +179,7 @@ public struct RejectTask: EncounterOperation {
       let own = present.supporters.first(where: { unit.answers(to: $0.callsign) })
     {
       try Self.requireNoPatient(own.status, about)
+      view.warnings.append(.notRequeued(own, of: item.loaded.reference))
       let status = try view.next(LifeCycles.dispatch, present.status, .support, of: item.loaded.reference)
       return try view.advance((item.loaded, status), because: reason) {
         $0.setSupporters($0.supporters.filter { $0 != own })

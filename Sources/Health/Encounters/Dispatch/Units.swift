@@ -88,7 +88,7 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     var rows: [(callsign: String, task: ResourceID)] = []
     try await reading { () async throws(QuartetError) in
-      try await listReader(of: service.nation, clock).scan(Keys.units(of: service.code)) { page in
+      _ = try await listReader(of: service.nation, clock).scan(Keys.units(of: service.code)) { page in
         for row in page {
           if row.key.parts.count == 3, let callsign = keyPart(row.key.lastPart),
             let task = row.holder(R4.Task.type, at: service.nation)

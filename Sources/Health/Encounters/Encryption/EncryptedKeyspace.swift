@@ -13,6 +13,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   let report: (@Sendable (DamagedRow) -> Void)?
   /// Whether a range also has the bad rows whose key alone says something. Only the checker wants them.
   let keepsBadRows: Bool
+  let shared: SharedByCopies
   /// If it is set, a read may be answered from an old state. Only ``EncounterStore/watchedStore(of:)`` sets it.
   var absence: AbsenceWatch?
 
@@ -26,6 +27,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   public func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
     -> Reply<ReadResult.Value>
   {
+    try await shared.chooseKeys(timeout: options.timeout)
     let reply = try await answer(query, by: asking(options))
     return Reply(reply.staleValue, origin: reply.origin)
   }
@@ -33,7 +35,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   public func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
     async throws(QuartetError) -> StaleReply<ReadResult.Value>
   {
-    try await answer(query) { (query) async throws(QuartetError) in
+    try await shared.chooseKeys(timeout: options.timeout)
+    return try await answer(query) { (query) async throws(QuartetError) in
       try await store.readStale(query, within: bound, options: options)
     }
   }
@@ -104,6 +107,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   // MARK: Writing
 
   public func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    try await shared.chooseKeys(timeout: options.timeout)
     guard case .transaction(let transaction) = command else { return try await store.write(command, options: options) }
     let reading = ReadOptions(timeout: options.timeout)
     if !cipher.knowsSeal { try await readSeal(reading) }
@@ -157,6 +161,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
 
 extension EncryptedKeyspace: ChangeSource where Store: ChangeSource {
   public func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
+    try await shared.chooseKeys(timeout: options.timeout)
     var reply = try await store.changes(query, options: options)
     var opener = Opener(cipher: cipher, nation: nation, node: reply.origin.node)
     for rows in [\ChangePage.rows, \ChangePage.previous] where !query.keysOnly {

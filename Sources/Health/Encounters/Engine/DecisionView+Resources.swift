@@ -205,8 +205,8 @@ extension DecisionView {
       var before = staged.before.map { index.of(staged.type, staged.id, $0.body) } ?? []
       var after = index.of(staged.type, staged.id, staged.body)
       if IndexEntries.isFoundByEncounter(staged.body, isImported: staged.isImported) {
-        before.removeAll(where: \.key.isFiling)
-        after.removeAll(where: \.key.isFiling)
+        before.removeAll(where: \.key.isPatientFiling)
+        after.removeAll(where: \.key.isPatientFiling)
       }
       let owner = "\(staged.type)/\(staged.id)"
       for entry in before where !after.contains(where: { $0.key == entry.key }) { removed.append((entry, owner)) }

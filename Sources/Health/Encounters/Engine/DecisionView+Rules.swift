@@ -71,8 +71,9 @@ extension DecisionView {
   }
 
   /// Refuses while something is still to be done.
-  mutating func requireNoOpenWork(_ encounter: ResourceID) throws(DecisionStop) {
-    let open = try openWork(encounter).map(\.id) + workElsewhere(encounter).map(\.task.text)
+  mutating func requireNoOpenWork(_ encounter: ResourceID, besides ended: [ResourceID] = []) throws(DecisionStop) {
+    let own = try openWork(encounter).map(\.id).filter { !ended.map(\.text).contains($0) }
+    let open = try own + workElsewhere(encounter).map(\.task.text)
     guard open.isEmpty else {
       throw .refused(
         .broken(

@@ -44,6 +44,10 @@ public struct DecisionView: Sendable {
   /// For the audit.
   var patient: ResourceID?
   var encounter: ResourceID?
+  /// Replaces the request's correlation id in its record.
+  var correlation: Identifier?
+  /// A task from another nation that is claimed, gets a unit or is stood down. The store synchronises it.
+  var takenOverTask: ResourceID?
 
   init(_ request: Request, home: Nation, secrets: IndexKeys, isFirstTry: Bool) {
     self.request = request
@@ -191,6 +195,11 @@ public struct DecisionView: Sendable {
     view.evidence = evidence
     view.staleRows = staleRows
     return view
+  }
+
+  mutating func forgetEvidence() {
+    evidence = [:]
+    staleRows = []
   }
 
   /// Keys of the own keyspace that were read, in key order.

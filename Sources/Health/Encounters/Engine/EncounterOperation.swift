@@ -49,6 +49,9 @@ public struct Performed<Result: RecordedResult>: Hashable, Sendable {
   public var statedTime: Instant?
   /// What the caller must know besides. Show them to the person who asked.
   public var warnings: [EncounterWarning] = []
+  /// What is recorded about the patient's allergies, after prescribing or dispensing. Nil after other operations. It is
+  /// patient data and so is not in the request's record: a repeat reads it anew.
+  public var allergyStatus: PatientRecord.SafetySummary.AllergyStatus?
 
   public init(_ result: Result, nation: Nation, revision: Revision?, isRepeat: Bool) {
     self.result = result

@@ -1,3 +1,4 @@
+import Glibc
 public import QuartetBase
 import QuartetModel
 import QuartetNetwork
@@ -33,18 +34,37 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   ///   - clock: what requests must not be ahead of where nodes of an earlier version do not tell the cluster's time; nil: this
   ///     machine's.
   ///   - keyspace: the store of each nation.
-  public init(
-    secrets: IndexKeys = .development, clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store
-  ) {
-    stores = Nation.allCases.map(keyspace)
-    shared = SharedByCopies(secrets, clock: clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch })
+  public init(secrets: IndexKeys, clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store) {
+    self.init(Nation.allCases.map(keyspace), SharedByCopies(secrets, clock: clock))
+  }
+
+  /// The same with the default keys. Over TLS those are the file that `QUARTET_INDEX_KEYS` names, unless the cluster is
+  /// bound to the development keys already. Otherwise they are the public development keys.
+  public init(clock: (@Sendable () -> Instant)? = nil, keyspace: (Nation) -> Store) {
+    let stores = Nation.allCases.map(keyspace)
+    self.init(
+      stores, usesTLS: stores.contains { ($0 as? Keyspace)?.usesTLS == true },
+      keyFile: getenv(DefaultKeys.variable).map { String(cString: $0) }, clock: clock)
+  }
+
+  init(_ stores: [Store], usesTLS: Bool, keyFile: String?, clock: (@Sendable () -> Instant)?) {
+    let defaults = usesTLS ? keyFile?.unlessBlank.map { DefaultKeys(file: $0, for: stores) } : nil
+    self.init(stores, SharedByCopies(.development, orElse: defaults, warnsOfSealing: usesTLS, clock: clock))
+  }
+
+  private init(_ stores: [Store], _ shared: SharedByCopies) {
+    self.stores = stores
+    self.shared = shared
     recent = RecentRows()
     longRows = LongRows()
   }
 
   /// The same store over other keyspaces, which `wrap` makes of these.
   package func over<Other: KeyValueStore>(_ wrap: (Nation, Store) -> Other) -> EncounterStore<Other> {
-    var other = EncounterStore<Other>(secrets: secrets, clock: clock) { wrap($0, rawStore(of: $0)) }
+    let pending = shared.pendingKeys
+    var other = EncounterStore<Other>(
+      Nation.allCases.map { wrap($0, rawStore(of: $0)) },
+      SharedByCopies(secrets, orElse: pending, warnsOfSealing: shared.warnsOfSealing, clock: clock))
     other.longRows = longRows
     other.watchesAbsence = watchesAbsence
     other.damageReport = damageReport
@@ -72,13 +92,15 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   public func store(of nation: Nation) -> EncryptedKeyspace<Store> {
     EncryptedKeyspace(
       store: rawStore(of: nation), nation: nation, cipher: shared.ciphers[Int(nation.rawValue) - 1], report: damageReport,
-      keepsBadRows: keepsBadRows)
+      keepsBadRows: keepsBadRows, shared: shared)
   }
 
   /// Gives all copies of this store further data keys. The other keys must stay as they are.
-  func replace(_ secrets: IndexKeys) {
-    for nation in Nation.allCases { store(of: nation).cipher.replace(RowCipher(secrets, of: nation)) }
-    shared.secrets.withLock { $0 = secrets }
+  func replace(_ secrets: IndexKeys) { shared.replace(secrets) }
+
+  /// Makes ``secrets`` final. See ``SharedByCopies/chooseKeys(timeout:)``.
+  func chooseKeys(timeout: Interval) async throws(EncounterError) {
+    try await reading { () async throws(QuartetError) in try await shared.chooseKeys(timeout: timeout) }
   }
 
   func rawStore(of nation: Nation) -> Store { stores[Int(nation.rawValue) - 1] }
@@ -113,6 +135,10 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         if error.outcome != .notApplied { minimal.isNew = false }
         return try await perform(operation, as: minimal)
       }
+      if error.code == .unauthorised, let plain = (operation as? CancelEncounter)?.joiningLater as? Work {
+        return try await perform(plain, as: request.within(clock))
+      }
+      await (operation as? ClaimMessage)?.stopMessage(ifRefusedBy: error, in: self, request.within(clock))
       let error = await mentioningArchive(in: error, timeout: clock.rest / 4)
       guard let patient = (operation as? any PatientRecording)?.recorded else { throw error.told(of: request) }
       throw await explaining(error, of: patient, clock).told(of: request)
@@ -131,19 +157,35 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
-    let shared = try await checkNumbers(operation, request)
+    var unrecorded = try await checkNumbers(operation, request)
     var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
     var demand = performance.start()
+    var advice: Advice?
+    var syncWarnings: [EncounterWarning]?
+    func awaitAdvice() async -> Advice? {
+      guard let running = search.take() else { return nil }
+      advice = await withTaskCancellationHandler { await running.value } onCancel: { running.cancel() }
+      return advice
+    }
+    func syncOnce() async {
+      guard syncWarnings == nil, let (task, callHome) = performance.takenOverTask else { return }
+      syncWarnings = await syncForDispatch(task, ofCallIn: callHome, request)
+    }
     while true {
       if case .done(let result) = demand {
-        let performed = try result.get().noting(request)
-        return performed.warning(performed.warnings + shared)
+        var performed = try result.get().noting(request)
+        _ = await awaitAdvice()
+        await syncOnce()
+        performed.allergyStatus = advice?.allergyStatus(of: performance.patient)
+        return performed.warning(performed.warnings + unrecorded + (syncWarnings ?? []))
       }
-      if performance.isAboutToCommit, let running = search.take() {
-        let advice = await withTaskCancellationHandler { await running.value } onCancel: { running.cancel() }
-        demand = performance.advised(advice)
+      if performance.isAboutToCommit, let found = await awaitAdvice() {
+        demand = performance.advised(found)
         continue
       }
+      // If this changes the task, the commit fails and the operation decides again. An expected version would then be
+      // refused, so with one the task is synchronised afterwards, unless it will have ended.
+      if performance.isAboutToCommit, request.expectedVersion == nil || operation is StandDown { await syncOnce() }
       guard let left = clock.left else { throw performance.expired() }
       switch demand {
       case .done(let result): return try result.get().noting(request)
@@ -159,6 +201,11 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         do {
           let reply = try await store(of: nation).transaction(transaction, options: request.options(within: left))
           times.learn(reply.origin, of: nation)
+          if shared.warnsOfSealing, reply.value.succeeded, secrets.seal == IndexKeys.development.seal,
+            IndexKeys.areSealed(by: .transaction(transaction))
+          {
+            unrecorded.append(.developmentKeys(in: nation))
+          }
           demand = performance.committed(reply.value, at: reply.revision)
         } catch {
           if error.code == .unauthorised, error.outcome == .notApplied { throw performance.unauthorised(error.message) }
@@ -288,28 +335,14 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   }
 }
 
-/// A store is copied at every step of a request, so what never differs between copies is behind one reference.
-private final class SharedByCopies: Sendable {
-  let secrets: Mutex<IndexKeys>
-  let ciphers: [KeyspaceCipher]
-  let clock: @Sendable () -> Instant
-  let sealed = SealedKeyspaces()
-  let times = ClusterTimes()
-  let contacts = RecentContacts()
-  let knownQueues = KnownQueues()
-
-  init(_ secrets: IndexKeys, clock: @escaping @Sendable () -> Instant) {
-    self.secrets = Mutex(secrets)
-    ciphers = Nation.allCases.map { KeyspaceCipher(secrets, of: $0) }
-    self.clock = clock
-  }
-}
-
 extension EncounterStore where Store == Keyspace {
   /// Over a connection to a cluster.
-  public init(_ client: QuartetClient, secrets: IndexKeys = .development) {
+  public init(_ client: QuartetClient, secrets: IndexKeys) {
     self.init(secrets: secrets) { client.keyspace($0.description) }
   }
+
+  /// The same with the default keys: see ``init(clock:keyspace:)``.
+  public init(_ client: QuartetClient) { self.init(keyspace: { client.keyspace($0.description) }) }
 }
 
 extension Request {

@@ -11,8 +11,26 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let inAnotherQueue = Code("in-another-queue")
     /// No earlier task of the service is known, so its code may be mistyped.
     public static let firstTask = Code("first-task")
-    /// An encounter with an ambulance's priority was closed, and none was asked for.
+    /// An encounter with an ambulance's priority has ended, and none was requested.
     public static let noAmbulance = Code("no-ambulance")
+    /// An encounter with a callback's priority has ended, and none was requested.
+    public static let noCallback = Code("no-callback")
+    /// The request joined a task that already has its unit, so nothing was queued.
+    public static let alreadyAssigned = Code("already-assigned")
+    /// A supporting unit has left the task, and nothing is queued in its place.
+    public static let notRequeued = Code("not-requeued")
+    /// A request has replaced the address of an amended call.
+    public static let addressChanged = Code("address-changed")
+    /// A request gave an address that had been corrected since, so the corrected one stays.
+    public static let addressKept = Code("address-kept")
+    /// A claim, allocation or stand-down first brought the task a change from another nation.
+    public static let taskChanged = Code("task-changed")
+    /// The recorded dispenses add up to more than was prescribed.
+    public static let overSupplied = Code("over-supplied")
+    /// A dispense was voided, and its item stays ended.
+    public static let notReopened = Code("not-reopened")
+    /// A cluster with TLS is bound to the public development keys.
+    public static let developmentKeys = Code("development-index-keys")
     /// An encounter was entered in error, and something that it had ordered still stands.
     public static let notWithdrawn = Code("not-withdrawn")
     /// The request ended a claim without naming it.
@@ -45,7 +63,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let unheard = Code("unheard")
     /// The patient has an active allergy.
     public static let allergy = Code("allergy")
-    /// The patient has an active allergy with the code or name of a prescribed item.
+    /// The same, with the hint that an item has the allergy's code or name. ``allergy`` is no less serious.
     public static let allergyToItem = Code("allergy-to-item")
     /// A triage is more urgent than a waiting task, which could not be raised.
     public static let notRaised = Code("not-raised")
@@ -77,7 +95,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let newRecord = Code("new-record")
     /// The patient has a prescription that must be checked against an allergy.
     public static let openPrescription = Code("open-prescription")
-    /// The patient has another prescription for the same medicine.
+    /// A hint that another item has the same code or name. Its absence says nothing.
     public static let sameMedicine = Code("same-medicine")
     /// A prescription has expired, or is not valid yet.
     public static let notValid = Code("not-valid")

@@ -39,6 +39,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
   }
 
   private let work: Work
+  private let isReconciling: Bool
   private let arguments: Digest
   private let sortedArguments: String?
   /// Of the request's record.
@@ -65,6 +66,8 @@ struct Performance<Work: EncounterOperation>: Sendable {
   private enum Verdict {
     case decided(Decision)
     case repeated(RequestRecord)
+    /// A ``Reconciling`` operation has nothing to write.
+    case unchanged(Work.Result)
   }
 
   init(_ work: Work, as request: Request, home: Nation, secrets: IndexKeys, recent: RecentRows?) {
@@ -73,9 +76,11 @@ struct Performance<Work: EncounterOperation>: Sendable {
     arguments = ArgumentDigest.of(work)
     sortedArguments = request.ignoresMemberOrder ? String("\(ArgumentDigest.of(work, sorting: true))".prefix(16)) : nil
     recordKey = Keys.request(request.id)
-    view = DecisionView(request, home: home, secrets: secrets, isFirstTry: true)
+    isReconciling = work is any Reconciling
+    // Without a transaction, nothing would reveal an earlier try's record or an outdated row.
+    view = DecisionView(request, home: home, secrets: secrets, isFirstTry: !isReconciling || request.isNew)
     // An import fills its transactions, so it has no room for the conditions of a first try that failed.
-    view.recent = request.isDivisible ? nil : recent
+    view.recent = request.isDivisible || isReconciling ? nil : recent
   }
 
   // MARK: Events
@@ -155,6 +160,12 @@ struct Performance<Work: EncounterOperation>: Sendable {
   /// Whether the demand is the request's own transaction, and not a claim.
   var isAboutToCommit: Bool { if case .committing = phase { true } else { false } }
 
+  /// See ``DecisionView/takenOverTask``.
+  var takenOverTask: (id: ResourceID, callHome: Nation?)? { view.takenOverTask.map { ($0, view.encounter?.home) } }
+
+  /// The patient of the latest decision. A repeat may have made none.
+  var patient: ResourceID? { view.patient }
+
   /// Call it instead of sending that transaction. It decides again on the same rows, with the warnings of the advice.
   mutating func advised(_ advice: Advice) -> Demand {
     self.advice = advice
@@ -187,6 +198,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     do {
       switch try verdict(&run) {
       case .repeated(let record): return end(record, isRepeat: !mayBeApplied)
+      case .unchanged(let result): return .done(.success(Performed(result, nation: run.home, revision: nil, isRepeat: false)))
       case .decided(let decision):
         if run.restsOnMemory, !decision.claims.isEmpty { return refresh(run) }
         view = run
@@ -198,6 +210,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       case .incomplete:
         view = run.again(isFirstTry: run.isFirstTry, keepingRows: true)
         return ask(run.wanted)
+      case .refused(let error) where isReconciling && !mayBeApplied: return .done(.failure(error))
       case .refused(let error): return run.restsOnMemory ? refresh(run) : refuse(error, after: run)
       }
     }
@@ -211,12 +224,13 @@ struct Performance<Work: EncounterOperation>: Sendable {
       if record.undone == nil || !view.request.replacesUndone { return .repeated(record) }
     }
     let result = try work.decide(&view)
+    if isReconciling, view.staged.isEmpty { return .unchanged(result) }
     view.warnings += advice.warnings(about: view.patient)
     let writes = try view.writeStaged()
     let sealed = try seal(&view)
     var record = RequestRecord(
       request: view.request.id, operation: Work.name, arguments: arguments, result: result.recorded, writes: writes,
-      agent: view.request.agent, correlation: view.request.correlation, at: view.at, patient: view.patient,
+      agent: view.request.agent, correlation: view.correlation ?? view.request.correlation, at: view.at, patient: view.patient,
       encounter: view.encounter)
     record.clusterTime = view.request.clusterTime
     record.sortedArguments = sortedArguments
@@ -272,6 +286,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
   /// Begins anew with fresh rows.
   private mutating func again() -> Demand {
     tries += 1
+    if isReconciling { view.forgetEvidence() }
     if view.restsOnMemory { return refresh(view, isFirstTry: false) }
     view = view.again(isFirstTry: false, keepingRows: false)
     phase = .deciding

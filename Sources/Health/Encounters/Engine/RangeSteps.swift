@@ -23,6 +23,10 @@ extension Reducible {
   func isReduced(after error: EncounterError) -> Bool { error.code == .unauthorised }
 }
 
+/// An operation that copies changeable state from other nations. Each attempt reads everything anew, and one that
+/// finds nothing to change commits nothing, not even a request record.
+protocol Reconciling: EncounterOperation {}
+
 /// An operation that has more to do after its transaction. A repeat of the request does that again.
 protocol FollowedUp: EncounterOperation {
   /// It cannot fail, because the request has been carried out. It says in the warnings what it could not do.
@@ -72,6 +76,11 @@ struct Advice: Sendable {
   /// Nil if the patient was not found. A warning then says so.
   var patient: ResourceID?
   var warnings: [EncounterWarning] = []
+  var allergyStatus: SafetySummary.AllergyStatus?
+
+  func allergyStatus(of decided: ResourceID?) -> SafetySummary.AllergyStatus? {
+    allergyStatus != nil && decided != nil && patient != decided ? .unread : allergyStatus
+  }
 
   /// The encounter may have been linked to another patient since the search.
   func warnings(about decided: ResourceID?) -> [EncounterWarning] {

@@ -51,6 +51,9 @@ package struct OneRequest<Work: EncounterOperation>: RequestOnItsWay {
     case .read(let questions, let revision): .read(questions, asOf: revision)
     case .commit(let nation, let transaction): .commit(nation, transaction)
     case .pause: .pause
+    // Like a refusal, it leaves no request record, and may have an effect when it is sent again.
+    case .done(.success(let performed)) where (performed.result as? SyncTask.Outcome)?.wasWritten == false:
+      .done(.failure(EncounterError(.conflict, "the task is up to date")))
     case .done(let result): .done(result.map { $0.result.recorded.serialized() })
     }
   }

@@ -14,7 +14,7 @@ package struct IndexEntries {
   }
 
   package func of(_ type: String, _ id: ResourceID, _ json: JSONValue) -> [IndexEntry] {
-    ofType(type, id, json) + (filing(type, id, json).map { [$0] } ?? [])
+    ofType(type, id, json) + (filing(type, id, json).map { [$0] } ?? []) + attachments(type, id, json)
   }
 
   private func ofType(_ type: String, _ id: ResourceID, _ json: JSONValue) -> [IndexEntry] {

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetJSON
+import QuartetSystem
 
 /// Says why keys cannot be used. It repeats nothing of them.
 public struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -14,6 +15,13 @@ extension IndexKeys {
   /// A shorter key can be guessed, and a longer one is hashed down anyway.
   private static let keySizes: ClosedRange<Int> = 32...64
   private static let keyForm: String = "64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints"
+
+  init(path: String) throws(KeyFileError) {
+    let bytes: [UInt8]
+    do { bytes = try LocalFiles.contents(of: path, limit: 1 << 20) } catch { throw KeyFileError("\(error)") }
+    // A key file is ASCII, so this drops a byte order mark and converts UTF-16, both of which the commands accept too.
+    try self.init(file: bytes.drop { $0 >= 0x80 }.filter { $0 != 0 })
+  }
 
   /// Reads the JSON of a key file, which `quartet help index-keys` describes.
   public init(file bytes: [UInt8]) throws(KeyFileError) {

@@ -69,6 +69,8 @@ package enum Keys {
   static func filing(_ patient: ResourceID) -> String { "\(filings)\(patient)/" }
   /// The same for a number. No id has an equals sign.
   static func filing(number code: String) -> String { "\(filings)=\(code)/" }
+  /// The same for the resources that use a Binary. No id has an at sign.
+  static func users(ofBinary id: ResourceID) -> String { "\(filings)@\(id)/" }
   static func filed(_ prefix: String, _ type: String, _ id: ResourceID) -> Key { Key("\(prefix)\(type)/\(id)") }
 
   // MARK: Requests
@@ -214,6 +216,8 @@ extension Key {
   /// Whether it is a task's place in a queue. Each version of the task writes it, so that feeds report the change.
   var isOfQueue: Bool { bytes.starts(with: "q/disp/".utf8) || bytes.starts(with: "q/cas/".utf8) }
 
-  /// Whether the row leads from a patient to a resource. Programs before 0.3.0 do not know these rows.
+  /// Whether the row leads from a patient or a Binary to a resource. Programs before 0.3.0 do not know these rows.
   package var isFiling: Bool { bytes.starts(with: Keys.filings.utf8) }
+  /// The same from a patient alone. A resource that is found through its encounter needs no such row.
+  package var isPatientFiling: Bool { isFiling && bytes.dropFirst(Keys.filings.utf8.count).first != UInt8(ascii: "@") }
 }

@@ -14,6 +14,7 @@ extension EncounterStore {
     let row = try await sealRow(of: nation, clock)
     if row?.value?.bytes == secrets.seal { return false }
 
+    try await requireRecordsStayReadable(in: nation, clock)
     // A true seal that is replaced by mistake stops the nation just as a false one does.
     if !isForced, try await hasPatientsOfOtherKeys(nation, clock) {
       throw EncounterError(
@@ -43,6 +44,22 @@ extension EncounterStore {
       throw EncounterError(.conflict, "the seal of '\(nation)' has changed meanwhile: repeat the command")
     }
     return true
+  }
+
+  /// Records that were stored under the development keys are in plaintext, and would be unreadable under a key file
+  /// that does not accept that.
+  private func requireRecordsStayReadable(in nation: Nation, _ clock: Deadline) async throws {
+    let keyspace: Store = rawStore(of: nation)
+    guard let seal = try await keyspace.get(Keys.indexKeys, options: clock.reading).value?.value,
+      IndexKeys.isDevelopmentSeal(seal, of: nation), !secrets.data.acceptsClear
+    else { return }
+    let query = RangeQuery(range: KeyRange(prefix: Key("r/")), limit: Self.sampleSize)
+    let sample: [KeyValue] = try await keyspace.range(query, options: clock.reading).value.items
+    guard !sample.isEmpty, sample.allSatisfy({ $0.value?.isEncrypted == false }) else { return }
+    throw EncounterError(
+      .wrongIndexKeys,
+      "'\(nation)' has plaintext records under the public development keys, which this key file could not read. Put "
+        + "\"clear\" first in its 'data', and follow 'The cluster has the development keys' in RECOVERY.md")
   }
 
   /// Returns another nation that has this seal, unless one has the seal of this store's keys. Silent nations do not count.

@@ -62,8 +62,13 @@ extension EncounterError {
         .wrongIndexKeys,
         "the seal of '\(nation)' is not encrypted, and the key file does not list \"clear\". To switch a store, put "
           + "\"clear\" first in 'data' and run 'quartet encounters encrypt'. If it was encrypted before, the seal is false: "
-          + "run 'quartet encounters seal --replace --nation \(nation)'")
+          + "run 'quartet encounters seal --replace --nation \(nation)'. That also tells if it has the development keys"
+      )
     case .notGenuine, nil: break
+    }
+    if seal == IndexKeys.development.seal {
+      return EncounterError(
+        .wrongIndexKeys, "'\(nation)' is bound to the public development keys: \(IndexKeys.developmentAdvice)")
     }
     let cause =
       IndexKeys.canMake(seal: seal)

@@ -43,6 +43,11 @@ extension R4 {
       case correctPatient = "correct-patient"
     }
 
+    var topic: Topic? { json["topic"]?.code(in: Vocabulary.topic).flatMap { Topic(rawValue: $0) } }
+
+    /// Whether it must not be sent once its call is entered in error. Cancellations and corrections still go out.
+    var endsWithItsCall: Bool { topic == .issue || channel == .postEvent && json["topic"] == nil }
+
     mutating func setTopic(_ topic: Topic) { json.setMember("topic", to: .concept(Vocabulary.topic, topic.rawValue)) }
 
     mutating func setDue(_ due: Instant) { json.setExtension(Self.dueURL, "valueInstant", .instant(due)) }

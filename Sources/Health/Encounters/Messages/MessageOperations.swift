@@ -1,4 +1,9 @@
+import QuartetBase
+
 /// Takes a message from the outbox, to send it.
+///
+/// A prescription or a post event message whose call was entered in error is refused (`invariant`, rule 17), and
+/// leaves the outbox.
 public struct ClaimMessage: EncounterOperation {
   public static let name = "claimMessage"
   public var message: ResourceID
@@ -16,10 +21,57 @@ public struct ClaimMessage: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Claimed {
     let (loaded, status) = try view.message(message, .claim)
     let lease = try view.claim(after: loaded.resource.lease, holder: holder, seconds: seconds, of: loaded.reference)
+    if loaded.resource.endsWithItsCall { try requireCallStands(loaded, &view) }
     var changed = loaded.resource
     changed.setStatus(status)
     lease.write(to: &changed.json)
     return Claimed(item: try view.update(loaded, changed), lease: lease.number, until: lease.until)
+  }
+
+  private func requireCallStands(_ message: Loaded<R4.Communication>, _ view: inout DecisionView) throws(DecisionStop) {
+    guard !view.request.isMinimal else {
+      let text = "your roles may not read the message's call, which may have been entered in error"
+      return view.warnings.append(EncounterWarning(.unchecked, text, about: [message.reference]))
+    }
+    guard let id = message.resource.encounter, let call = try view.loadUnlessDamaged(R4.Encounter.self, id),
+      call.resource.status == .enteredInError
+    else { return }
+    throw .refused(
+      .broken(rule: 17, "its encounter was entered in error: do not send it", [message.reference, call.reference]))
+  }
+}
+
+extension ClaimMessage: Reducible {
+  /// A refusal writes nothing, so a second transaction takes the message out of the outbox. If that fails, the next
+  /// claim tries again.
+  func stopMessage<Store>(ifRefusedBy error: EncounterError, in store: EncounterStore<Store>, _ request: Request) async
+  {
+    guard error.rule == 17 else { return }
+    let stopping = GiveUpMessage(message, reason: "its encounter was entered in error")
+    _ = try? await store.perform(stopping, as: request.step("stop"))
+  }
+}
+
+/// Queues the cancellation of the prescription that a message issues, without changing the items.
+struct RetractMessage: EncounterOperation {
+  static let name: String = "retractMessage"
+  var message: ResourceID
+
+  var home: Nation? { message.home }
+
+  func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    let issue: R4.Communication = try view.require(R4.Communication.self, message).resource
+    // The id follows from the message, so that two callers queue only one cancellation.
+    let id = ResourceID(home: view.home, digest: Digest(of: Array("retract \(message)".utf8)))
+    guard try view.fresh(Keys.head(R4.Communication.type, id)) == nil, let item = issue.json["about"]?[0] else {
+      return Written([])
+    }
+    view.note(encounter: issue.encounter, patient: issue.json["subject"]?.referenced(R4.Patient.type))
+    var cancellation = R4.Communication(
+      .prescriptions, about: item, encounter: issue.encounter, patient: issue.json["subject"],
+      recipients: issue.json.elements("recipient").compactMap(\.organisationCode), at: view.at)
+    cancellation.setTopic(.cancel)
+    return Written([try view.create(cancellation, id: id)])
   }
 }
 

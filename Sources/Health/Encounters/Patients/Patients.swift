@@ -126,6 +126,7 @@ extension EncounterStore {
     if let date = demographics.birthDate, !date.isEmpty, BirthDateText.iso(date) == nil {
       throw .invalid("demographics.birthDate", "it is no date: write it as 1961-04-12")
     }
+    try await chooseKeys(timeout: timeout)
     let search = PatientSearch(demographics.spelled, secrets)
     guard search.isPossible else {
       throw .invalid("demographics", "give three at least of given name, family name, date of birth, gender and postcode")

@@ -10,8 +10,8 @@ extension R4.MedicationRequest {
   /// It is nil if an earlier release or another system has recorded the dispense.
   var lastDispensed: Instant? { json.extension(Self.dispensedURL)?["valueInstant"]?.instant }
 
-  mutating func setLastDispensed(_ time: Instant) {
-    json.setExtension(Self.dispensedURL, "valueInstant", .instant(time))
+  mutating func setLastDispensed(_ time: Instant?) {
+    json.setExtension(Self.dispensedURL, "valueInstant", time.map { .instant($0) })
   }
 
   /// Sets how much is to be given out, such as 21 of the unit `capsule`.
@@ -33,19 +33,17 @@ extension R4.MedicationRequest {
   }
 
   /// The medicine as a CodeableConcept, unless the item refers to a stored ``medication``.
-  package var medicine: JSONValue? {
-    let reference = json["medicationReference"]?["reference"]?.string
-    return json["medicationCodeableConcept"]
-      ?? json.elements("contained").first { "#\($0["id"]?.string ?? "")" == reference }?["code"]
-  }
+  package var medicine: JSONValue? { json.medicine }
 
   var medication: ResourceID? { referenced("medicationReference", "Medication") }
 
   /// Whether it can still be given out, or the patient may be taking it.
-  func isCurrent(at now: Instant) -> Bool {
+  func isCurrent(at now: Instant) -> Bool { isOpenOrDispensed(since: now.adding(seconds: -Self.courseSeconds)) }
+
+  func isOpenOrDispensed(since: Instant) -> Bool {
     if status == .active || status == .onHold { return true }
     guard status == .completed || isPartlyGiven, let given = lastDispensed ?? toldIssue.latest else { return false }
-    return now.seconds(since: given) < Self.courseSeconds
+    return given > since
   }
 
   func validityWarning(at time: Instant, about name: String) -> EncounterWarning? {

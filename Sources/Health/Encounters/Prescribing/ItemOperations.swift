@@ -77,6 +77,8 @@ public struct RecordDispense: EncounterOperation {
   /// ODS code of the pharmacy.
   public var pharmacy: String
   public var isWhole: Bool
+  /// How much was handed over this time.
+  public var quantity: Quantity?
 
   public init(_ item: ResourceID, by pharmacy: String, isWhole: Bool = true) {
     self.item = item
@@ -89,6 +91,10 @@ public struct RecordDispense: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try view.require(Service.isCode(pharmacy), "pharmacy", "it is an ODS code")
     var loaded = try view.item(item)
+    if loaded.resource.status == .completed, loaded.resource.hasVoidedDispense {
+      let text = "the item has ended, and voiding a dispense does not reopen it: ask for a new prescription"
+      throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
+    }
     if loaded.resource.status == .completed, let other = keyPart(try lastPharmacy(&view)) {
       throw .refused(
         EncounterError(.invalidTransition, "pharmacy \(other) has given all of it out", about: [loaded.reference]))
@@ -103,7 +109,8 @@ public struct RecordDispense: EncounterOperation {
     }
     try view.requireAlive(loaded.resource.patient, isOverridden: true)
     try warnIfGivenOut(&view, loaded)
-    let given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
+    var given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
+    if let quantity { given.json.setMember("quantity", to: try checked(quantity, against: loaded, &view)) }
     var changed = loaded.resource
     changed.setStatus(status)
     changed.setLastDispensed(max(view.at, changed.lastDispensed ?? view.at))
@@ -119,18 +126,8 @@ public struct RecordDispense: EncounterOperation {
     return Written([try view.update(loaded, changed), try view.create(given, role: "dispense")])
   }
 
-  /// Returns the pharmacy of the latest dispense. Each has made a version of the item, under the same request.
   private func lastPharmacy(_ view: inout DecisionView) throws(DecisionStop) -> String? {
-    var next = try view.stored(R4.MedicationRequest.type, item)?.head
-    // A link makes versions too.
-    while let head = next {
-      let id = ResourceID(home: view.home, request: head.request, role: "dispense")
-      if let dispense = try view.load(R4.MedicationDispense.self, id) {
-        return dispense.resource.json["performer"]?[0]?["actor"]?.organisationCode
-      }
-      next = try view.row(Keys.oldHead(R4.MedicationRequest.type, item, head.version - 1)).flatMap { ResourceHead($0) }
-      if next?.version != head.version - 1 { break }
-    }
+    if let latest = try view.dispenses(of: item, limit: 1).first { return latest.pharmacy }
     // An import brings no versions.
     let imported = try view.load(R4.MedicationRequest.self, item)?.resource
     return imported?.lastDispensed == nil ? nil : imported?.pharmacy

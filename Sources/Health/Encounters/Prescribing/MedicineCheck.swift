@@ -17,31 +17,26 @@ struct MedicineCheck {
   /// The patient's stored items that are open, or were given out lately.
   var current: [Item]
 
-  /// The allergies that match an item come first.
+  /// Warns of each active allergy in the summary's order, and in the same words. A shared code or name only adds a
+  /// hint, because most dangerous pairs have neither.
   func warnings(of allergies: [RecordEntry]) -> [EncounterWarning] {
-    var matching: [EncounterWarning] = []
-    var others: [EncounterWarning] = []
+    var all: [(warning: EncounterWarning, hasHint: Bool)] = []
     for entry in allergies {
       guard let allergy = entry.activeAllergy else { continue }
-      let names = items(matching: allergy).map(\.name).joined(separator: " and ")
-      let match = "allergic to this very medicine: \(names) and the allergy have the same code or name"
-      switch (entry.isCertain, names.isEmpty) {
-      case (true, false):
-        let text = "the patient is recorded as \(match). Unless that is meant, stop the item and tell the patient"
-        matching.append(entry.warning(.allergyToItem, text))
-      case (false, false):
-        let text = "another record that may be this patient's says \(match). Ask the patient"
-        matching.append(entry.warning(.possibleAllergy, text))
-      case (true, true):
-        let text = "the patient has an active allergy, and Quartet knows no drug classes: check it against the items"
-        others.append(entry.warning(.allergy, text))
-      case (false, true): others += [entry.possibleAllergyWarning].compactMap(\.self)
-      }
+      let names: String = items(matching: allergy).map(\.name).joined(separator: " and ")
+      let hint: String = names.isEmpty ? "" : ". Hint: \(names) and the allergy have the same code or name"
+      let text = "the patient has an active allergy: check every item against it, because Quartet cannot"
+      let warning: EncounterWarning =
+        entry.isCertain
+        ? entry.warning(names.isEmpty ? .allergy : .allergyToItem, text + hint)
+        : entry.warning(.possibleAllergy, RecordEntry.possibleAllergyText + hint)
+      all.append((warning, !names.isEmpty))
     }
-    let all = matching + others
-    let rest = all.count - FoundAllergies.namedMax
-    guard rest > 0 else { return all }
-    return all.dropLast(rest) + [.allergiesUnchecked("\(rest) more are active than are named here")]
+    let rest: Int = all.count - SafetySummary.namedMax
+    guard rest > 0 else { return all.map(\.warning) }
+    // Released programs rely on the hints, so the limit drops those last.
+    let named = (all.indices.filter { all[$0].hasHint } + all.indices.filter { !all[$0].hasHint }).dropLast(rest)
+    return named.sorted().map { all[$0].warning } + [.allergiesUnchecked("\(rest) more are active than are named here")]
   }
 
   func items(matching allergy: R4.AllergyIntolerance) -> [Item] {
@@ -58,18 +53,18 @@ struct MedicineCheck {
         .sameMedicine,
         "\(whose) has the medicine of \(item.name) in another item, which is open or was given out lately: "
           + "cancel one unless both are meant",
-        about: same.filter { $0.resource.id != nil }.prefix(FoundAllergies.namedMax).map(\.name))
+        about: same.filter { $0.resource.id != nil }.prefix(SafetySummary.namedMax).map(\.name))
     }
   }
 }
 
 extension EncounterStore {
   /// - Parameter found: it must have been searched with the patient's items.
-  func medicineCheck(of items: [MedicineCheck.Item], _ found: FoundAllergies, near home: Nation, _ clock: Deadline)
+  func medicineCheck(of items: [MedicineCheck.Item], _ found: SafetySummary, near home: Nation, _ clock: Deadline)
     async -> MedicineCheck
   {
     let now = await now(orElse: self.clock(), of: home, within: clock) ?? self.clock()
-    let current = found.others.compactMap { entry -> MedicineCheck.Item? in
+    let current = found.items.compactMap { entry -> MedicineCheck.Item? in
       guard let item = R4.MedicationRequest(json: entry.resource.json), item.isCurrent(at: now) else { return nil }
       return MedicineCheck.Item(name: entry.reference, resource: item, isCertain: entry.isCertain)
     }

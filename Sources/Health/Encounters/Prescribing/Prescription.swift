@@ -61,7 +61,7 @@ extension R4 {
       json.setMember("dispenseRequest", to: request)
     }
 
-    mutating func setPartlyGiven() { json.setExtension(Self.givenURL, "valueBoolean", true) }
+    mutating func setPartlyGiven(_ isSo: Bool = true) { json.setExtension(Self.givenURL, "valueBoolean", isSo ? true : nil) }
 
     mutating func setStatus(_ status: PrescriptionStatus, reason: String? = nil) {
       json.setMember("status", to: .string(status.rawValue))

@@ -119,13 +119,15 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
 
     /// Items are compared by their task, because a new priority gives a task another key.
     private func update(_ items: [QueueItem], _ revision: Revision, _ origin: Origin?, isBehind: Bool) -> QueueUpdate {
+      let time: Instant? = origin?.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }
+      let items: [QueueItem] = items.withRetriesInPlace(at: time ?? feed.store.clock())
       let before = Dictionary((last?.items ?? []).map { ($0.task, $0) }) { first, _ in first }
       let tasks = Set(items.map(\.task))
       return QueueUpdate(
         items: items, entered: items.filter { before[$0.task] == nil },
         changed: items.filter { item in before[item.task].map(item.hasChanged) ?? false },
         left: (last?.items ?? []).filter { !tasks.contains($0.task) }, isBehind: isBehind,
-        clusterTime: origin?.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }, revision: revision)
+        clusterTime: time, revision: revision)
     }
   }
 }

@@ -13,6 +13,10 @@ public struct QueueItem: Hashable, Sendable {
   /// Since when it waits. If that is not known: the beginning of the day, month or year that is, or of 1970.
   public var clockStart: Instant
   public var deadline: Instant?
+  /// See ``R4/Task/originalDeadline``.
+  public var originalDeadline: Instant?
+  /// Whether a callback that was put back had reached its ``deadline`` when the queue was read.
+  public var isDueAgain = false
   /// Who has claimed it, under which number, until when.
   public var lease: Lease?
   /// Where the patient is now, if another place was told since the task was made.
@@ -50,6 +54,7 @@ public struct QueueItem: Hashable, Sendable {
     rank = task.rank ?? 9
     clockStart = task.clockStart ?? task.toldStart.earliest ?? SharedRow.epoch
     deadline = task.deadline
+    originalDeadline = task.originalDeadline
     lease = task.lease
     movedTo = task.movedTo
     isRankKnown = task.rank != nil

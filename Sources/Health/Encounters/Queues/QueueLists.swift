@@ -118,10 +118,11 @@ extension QueueItem: ListItem {
     self = QueueItem(task, id).shortened
   }
 
-  /// A row does not hold the intent of a hand-over.
-  var needsResource: Bool {
-    guard let lease, lease.isHeld else { return false }
-    return BorderIntent.mayBeHolder(lease.holder)
+  /// A row holds neither the intent of a hand-over nor a callback's original deadline, because released checkers accept
+  /// no further field in it. Only a task that was claimed can have either.
+  func needsResource(for row: ListedRow) -> Bool {
+    guard let lease else { return false }
+    return QueueKey(row)?.kind == .callback || lease.isHeld && BorderIntent.mayBeHolder(lease.holder)
   }
 
   /// A task stays in the list unless it says that it waits there no longer.

@@ -48,7 +48,8 @@ extension EncounterStore {
   /// - Returns: with each place, the resources that were read for it.
   package func placesWithSources(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval
-  ) async throws(EncounterError) -> [ResourceID: (text: String, danger: String?, sources: [ResourceID])] {
+  ) async throws(EncounterError) -> [ResourceID: (text: String, danger: String?, need: String?, sources: [ResourceID])]
+  {
     let clock = Deadline(timeout)
     var away: Set<Nation> = []
     func bodies(_ type: String, _ ids: [ResourceID]) async throws(EncounterError) -> [ResourceID: JSONValue] {
@@ -73,9 +74,8 @@ extension EncounterStore {
         let danger = read[task]?.danger.map { $0.text?.shortened(to: TextLimit.place) ?? "no details" }
         let request = read[task]?.movedTo == nil ? read[task]?.focus : nil
         let sources = [task, request, ids[task]].compactMap(\.self)
-        return (
-          task, (away.isDisjoint(with: sources.compactMap(\.home)) ? text : text.markedAsLastKnown, danger, sources)
-        )
+        let isCurrent = away.isDisjoint(with: sources.compactMap(\.home))
+        return (task, (isCurrent ? text : text.markedAsLastKnown, danger, keyPart(read[task]?.need), sources))
       })
   }
 

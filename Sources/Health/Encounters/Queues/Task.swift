@@ -102,6 +102,7 @@ extension R4 {
     /// Makes the task due no later than `limit`.
     mutating func bringForward(to limit: Instant, at: Instant) {
       if deadline.map({ limit < $0 }) ?? true { setClock(start: clockStart ?? at, deadline: limit) }
+      if let originalDeadline, limit < originalDeadline { setOriginalDeadline(limit) }
     }
 
     mutating func setClock(start: Instant, deadline: Instant?) {

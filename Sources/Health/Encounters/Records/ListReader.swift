@@ -20,9 +20,11 @@ struct ListReader: Sendable {
   /// Gives the rows of a range to `take` in pages of one revision, until it returns false.
   ///
   /// - Parameter expected: how many rows will be enough if all are sound.
+  /// - Returns: the cluster's time, if the nodes tell it.
+  @discardableResult
   func scan(
     _ range: KeyRange, expected: Int = .max, _ take: ([KeyValue]) async throws(QuartetError) -> Bool
-  ) async throws(QuartetError) {
+  ) async throws(QuartetError) -> Instant? {
     var query = RangeQuery(range: range, limit: max(1, min(expected, Self.pageKeysMax)))
     while true {
       let page = try await keyspace.range(query, options: clock.reading)
@@ -36,7 +38,9 @@ struct ListReader: Sendable {
       } else {
         rows = page.value.items.map { longRows.shortened($0, of: nation) }
       }
-      guard try await take(rows), page.value.more, let last = page.value.items.last else { return }
+      guard try await take(rows), page.value.more, let last = page.value.items.last else {
+        return page.origin.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }
+      }
       query.range.start = last.key.successor
       query.limit = Self.pageKeysMax
       // More long rows may follow. Their values need not be fetched again if they are remembered.

@@ -36,13 +36,13 @@ protocol ListItem: Sendable {
   /// Returns nil if the resource is damaged.
   init?(_ id: ResourceID, resource: JSONValue)
   /// Whether an item that its row gave lacks something that only the resource tells.
-  var needsResource: Bool { get }
+  func needsResource(for row: ListedRow) -> Bool
   /// Returns what is shown for a row that gives no item, and whose resource has no such row.
   static func stray(_ row: ListedRow, resource: JSONValue) -> Self?
 }
 
 extension ListItem {
-  var needsResource: Bool { false }
+  func needsResource(for row: ListedRow) -> Bool { false }
   static func stray(_ row: ListedRow, resource: JSONValue) -> Self? { nil }
 }
 
@@ -98,11 +98,13 @@ extension ListReader {
         damageReport?(DamagedRow(row.key, of: nation))
       }
     }
-    let unclear = entries.filter { $0.told?.needsResource ?? true }.map { Keys.body(Item.resourceType, $0.row.id) }
+    let unclear = entries.filter { $0.told?.needsResource(for: $0.row) ?? true }.map {
+      Keys.body(Item.resourceType, $0.row.id)
+    }
     var bodies: [Key: KeyValue] = [:]
     if !unclear.isEmpty { try await read(unclear, into: &bodies) }
     return entries.compactMap { row, told in
-      if let told, !told.needsResource { return Listed(row: row, item: told) }
+      if let told, !told.needsResource(for: row) { return Listed(row: row, item: told) }
       return judge(row, told: told, body: bodies[Keys.body(Item.resourceType, row.id)])
     }
   }

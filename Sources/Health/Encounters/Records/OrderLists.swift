@@ -13,6 +13,30 @@ public struct ListedOrder: Hashable, Sendable {
   /// Show them: the order was made for another record, its call was withdrawn, or the patient of an open item has an
   /// allergy. They name no substance.
   public var warnings: [EncounterWarning]
+  /// The allergies of the ``PatientRecord/SafetySummary``, if this is an open item.
+  public var allergies: [PatientRecord.SafetySummary.Allergy] = []
+  /// Nil unless this is an open item.
+  public var allergyStatus: PatientRecord.SafetySummary.AllergyStatus?
+  /// What was supplied of an item, in words, if its status does not tell: after a part supply or a voided dispense.
+  public var supplied: String?
+
+  /// ``warnings`` with the substances of the allergies that they name.
+  package var warningsWithSubstances: [EncounterWarning] {
+    warnings.map { warning in
+      guard let allergy = allergies.first(where: { warning.about.contains($0.resource.reference) }) else {
+        return warning
+      }
+      var named: EncounterWarning = warning
+      named.name(substanceOf: allergy.resource.json, on: allergy.record)
+      return named
+    }
+  }
+
+  package init(id: ResourceID, json: JSONValue, warnings: [EncounterWarning] = []) {
+    self.id = id
+    self.json = json
+    self.warnings = warnings
+  }
 }
 
 extension EncounterStore {
@@ -52,21 +76,39 @@ extension EncounterStore {
         warnings: standing.warnings(of: order.reference, order.json))
     }
     let records = await records(orders.map { (PatientReference(in: $0.json)?.record, $0.id.home) }, clock)
-    let allergies = await allergyWarnings(of: orders, clock)
-    for place in orders.indices {
-      orders[place].patient = records[place]
-      if let warning = allergies[place] { orders[place].warnings.append(warning) }
-    }
-    return orders
+    for place in orders.indices { orders[place].patient = records[place] }
+    return await addingSafetyFacts(to: orders, timeout: clock.rest)
   }
 
-  /// A dispense cannot be taken back, so the pharmacy must learn of an allergy from its list. Returns them by position.
-  private func allergyWarnings(of orders: [ListedOrder], _ clock: Deadline) async -> [Int: EncounterWarning] {
-    let open = orders.indices.filter { R4.MedicationRequest(json: orders[$0].json)?.status == .active }
-    return await Set(open).results { place in
-      guard let item = R4.MedicationRequest(json: orders[place].json) else { return nil }
-      return await allergyWarning(of: item, orders[place].id, clock)
+  /// Adds what a pharmacy must read before it dispenses: the patient's allergies, and what was supplied already.
+  ///
+  /// - Parameter orders: they name their right patients.
+  package func addingSafetyFacts(to orders: [ListedOrder], timeout: Interval) async -> [ListedOrder] {
+    let clock = Deadline(timeout)
+    let items: [R4.MedicationRequest?] = orders.map { R4.MedicationRequest(json: $0.json) }
+    let subjects: [SafetySubject?] = zip(orders, items).map { order, item in
+      item?.status == .active ? SafetySubject(ofOrder: order.json, in: order.id.home ?? .england) : nil
     }
+    async let supplies: [Int: String] = Set(orders.indices).results { place in
+      guard let item = items[place] else { return nil }
+      return await supplyText(of: item, orders[place].id, clock)
+    }
+    let summaries = await Set(subjects.compactMap(\.self)).results { await safetySummary(about: $0, adding: [], clock) }
+    var completed: [ListedOrder] = orders
+    for (place, text) in await supplies { completed[place].supplied = text }
+    for place in orders.indices {
+      guard let item = items[place], let subject = subjects[place], let summary = summaries[subject] else { continue }
+      let name = "\(R4.MedicationRequest.type)/\(orders[place].id)"
+      var warnings: [EncounterWarning] = summary.warnings.filter { $0.code == .unchecked }
+      if !summary.activeAllergies.isEmpty {
+        let check = await medicineCheck(of: [.init(name: name, resource: item)], summary, near: subject.home, clock)
+        warnings = check.warnings(of: summary.activeAllergies) + warnings
+      }
+      completed[place].warnings += warnings.map { EncounterWarning($0.code, $0.message, about: [name] + $0.about) }
+      completed[place].allergies = summary.allergies
+      completed[place].allergyStatus = summary.allergyStatus
+    }
+    return completed
   }
 
   /// A patient's nation must not hold up the list.

@@ -31,6 +31,18 @@ extension JSONValue {
       .compactMap { $0["value"]?.string }
   }
 
+  /// A Quantity such as `21 capsules`.
+  package var quantityText: String? {
+    self["value"]?.number.map { [$0.text, self["unit"]?.string].compactMap(\.self).joined(separator: " ") }
+  }
+
+  /// The medicine of an item or a statement as a CodeableConcept, unless it refers to a stored Medication.
+  var medicine: JSONValue? {
+    let reference: String? = self["medicationReference"]?["reference"]?.string
+    return self["medicationCodeableConcept"]
+      ?? elements("contained").first { "#\($0["id"]?.string ?? "")" == reference }?["code"]
+  }
+
   /// An AllergyIntolerance with its reactions.
   package var allergyText: String {
     let reactions = elements("reaction")

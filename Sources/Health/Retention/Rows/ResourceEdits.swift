@@ -46,7 +46,7 @@ struct ResourceEdits {
     let outdated: [IndexEntry] = replaced.resource(address).map(entries) ?? []
     var edits: [RowEdit] = [address.head, address.body].map { .replace($0, old: replaced[$0], new: rows[$0]) }
     edits += outdated.map { .removeEntry($0, of: address) }
-    edits += entries(of: resource).filter { needsFiling || !$0.key.isFiling }.map { .addEntry($0, of: address) }
+    edits += entries(of: resource).filter { needsFiling || !$0.key.isPatientFiling }.map { .addEntry($0, of: address) }
     // An archived call is too old to count for a repeat caller.
     guard address.type != R4.Encounter.type else { return edits }
     return edits + resource.sideRows.map { .replaceIfUnchanged($0, old: nil, new: rows[$0]) }

@@ -94,7 +94,9 @@ extension Call {
       let restriction = isForCare ? .unrestricted : clearance.restriction(of: [subject])
       if clearance.refusal(restriction) == nil,
         let entries = try? clearance.accesses(
-          to: [subject], restriction, shown: warnings[index].about.first ?? "", types: [R4.AllergyIntolerance.type])
+          to: [subject], restriction,
+          shown: warnings[index].about.first { $0.hasPrefix(R4.AllergyIntolerance.type) } ?? "",
+          types: [R4.AllergyIntolerance.type])
       {
         accesses += entries
       } else {

@@ -111,9 +111,9 @@ struct Disclosure: Sendable {
     let (name, json) = (item.version.name, item.version.json)
     let restriction = clearance.restriction(of: item.subjects)
     // A label in the answer itself needs no check that could fail.
-    if ([json] + json.elements("contained")).contains(where: {
-      R4.Patient(json: $0)?.alerts.contains(.restricted) == true
-    }) {
+    if json.holdsRestrictedPatient { return Restriction([restriction, .restricted(by: [])]) }
+    // A Binary may be anybody's letter, so it is guarded unless all its patients are known.
+    if name.type == "Binary", item.subjects?.contains(.everybody(name.id.home ?? .england)) == true {
       return Restriction([restriction, .restricted(by: [])])
     }
     guard restriction != .unrestricted, [R4.ServiceRequest.type, R4.Location.type].contains(name.type) else {
@@ -147,7 +147,7 @@ struct Disclosure: Sendable {
       if owner == nil {
         // These may be somebody's, but name no record.
         items = items.filter {
-          $0.version.name.type == R4.Location.type || PatientReference(in: $0.version.json) != nil
+          [R4.Location.type, "Binary"].contains($0.version.name.type) || PatientReference(in: $0.version.json) != nil
         }
         subjects = items.map { .everybody($0.version.name.id.home ?? .england) }
       }

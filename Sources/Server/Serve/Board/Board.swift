@@ -58,7 +58,18 @@ final class Board: Sendable {
       throw Problem.badRequest("'task' takes the id of a task")
     }
     let nation = try call.query().first { $0.name == "nation" }.flatMap { Nation($0.value) }
-    return try await CallDetails(call).json(of: task, near: nation)
+    do { return try await CallDetails(call).json(of: task, near: nation) } catch {
+      guard Problem(error).status == .serviceUnavailable else { throw error }
+    }
+    // A dispatcher without a quorum works by radio and telephone, and needs the call's details all the more.
+    var known: LastKnown<JSONValue> = try await call.cluster.lastKnown(maxAge: AbsenceWatch.staleAgeMax) { copies in
+      var stale: Call = call
+      stale.cluster = copies.erased
+      return try await CallDetails(stale).json(of: task, near: nation)
+    }
+    known.staleValue.setMember("age_ms", to: .integer(known.age.milliseconds))
+    known.staleValue.setMember("age_is_least", to: .bool(known.isAgeLeast))
+    return known.staleValue
   }
 
   static func queues(_ call: Call) async -> JSONValue {

@@ -53,6 +53,7 @@ struct BoardView: Sendable {
     json.setMember("complaints", to: texts.complaints(for: pass, hiding: hidden))
     json.setMember("telephones", to: texts.particulars(\.telephone, for: pass, hiding: guarded?.ids ?? []))
     json.setMember("notes", to: texts.particulars(\.notes, for: pass, hiding: guarded?.ids ?? []))
+    json.setMember("latest_notes", to: texts.particulars(\.latestNote, for: pass, hiding: guarded?.ids ?? []))
     let withheld = texts.withheldPlaces(from: pass).union(hidden)
     for list in ["tasks", "units"] where !withheld.isEmpty {
       let rows = json.elements(list).map { row -> JSONValue in
@@ -151,6 +152,9 @@ struct BoardView: Sendable {
       "danger": .text(texts.danger(of: item.task)), "encounter": .text(item.encounter?.text),
       "notes": texts.noteCount(of: item.task).map { .integer($0) }, "claim": claim,
       "patient": .text(texts.patient(of: item.task)?.text),
+      "need": .text(texts.need(of: item.task)),
+      "original_deadline": item.originalDeadline.map { .integer($0.milliseconds) },
+      "is_due_again": item.originalDeadline.map { _ in .bool(item.isDueAgain) },
       "handed_over": .bool(isHandedOver), "damaged": item.isDamaged ? true : nil,
     ])
   }
@@ -165,7 +169,7 @@ struct BoardView: Sendable {
       "danger": .text(texts.danger(of: unit.task)), "encounter": .text(unit.encounter?.text),
       "notes": texts.noteCount(of: unit.task).map { .integer($0) },
       "patient": .text(texts.patient(of: unit.task)?.text),
-      "since": unit.since.map { .integer($0.milliseconds) },
+      "need": .text(texts.need(of: unit.task)), "since": unit.since.map { .integer($0.milliseconds) },
     ])
   }
 }

@@ -41,7 +41,10 @@ struct CallDetails: Sendable {
       json.setMember("others", to: isHidden ? json["patient"] : overview.lines(besides: current.name.id))
       if !isHidden { json.setMember("earlier", to: await part { try await corrected(in: encounter, overview, $0) }) }
       let warnings = overview.warnings?.map {
-        ["at": .integer($0.at.milliseconds), "text": .string($0.warning.message)] as JSONValue
+        [
+          "at": .integer($0.at.milliseconds), "code": .string($0.warning.code.name),
+          "text": .string($0.warning.message),
+        ] as JSONValue
       }
       json.setMember("warnings", to: warnings.map { ["list": .array($0)] } ?? Self.unchecked)
       // A callback names no place itself, and only a crew needs a restricted patient's.
@@ -63,6 +66,9 @@ struct CallDetails: Sendable {
         json.setMember(member, to: Self.missing(error))
       }
     }
+    for member in ["medicines", "recent_calls"] where json[member] == nil {
+      json.setMember(member, to: json["patient"])
+    }
     if json["place"] == nil { json.setMember("place", to: await place) }
     var history = await versions
     var state = Self.state(of: current)
@@ -79,11 +85,13 @@ struct CallDetails: Sendable {
     json.setMember("history", to: history)
     json.setMember("task", to: state)
     if restriction != .unrestricted { json.setMember("is_glass_broken", to: .bool(mask == nil)) }
+    let hasAllergies: Bool = json["allergies"]?["missing"] == nil
+    let remark: String = hasAllergies ? ", with only its patient's allergies" : ", without its patient"
     await call.oversight?.record(
       try clearance.accesses(
         to: subjects.isEmpty ? [.everybody(home ?? .england)] : subjects, restriction,
-        shown: "the call \(current.name.reference)" + (isMasked ? ", without its patient" : ""),
-        types: isMasked ? ["call"] : ["call", R4.Patient.type]))
+        shown: "the call \(current.name.reference)" + (isMasked ? remark : ""),
+        types: isMasked ? (hasAllergies ? ["call", R4.AllergyIntolerance.type] : ["call"]) : ["call", R4.Patient.type]))
     return json
   }
 
@@ -93,6 +101,7 @@ struct CallDetails: Sendable {
       R4.Task(json: part.json).flatMap { $0.kind == .dispatch && $0.status?.isOpen == true ? $0.service : nil }
         .map { "\(part.nation)/\($0)" }
     }
+    let open: [R4.Task] = overview.parts.compactMap { R4.Task(json: $0.json) }.filter { $0.status?.isOpen == true }
     guard let encounter = R4.Encounter(json: stored.json) else { return [:] }
     let triage = [encounter.disposition, stored.json["priority"]?["coding"]?[0]?["code"]?.string].compactMap(\.self)
     return .object(present: [
@@ -100,7 +109,7 @@ struct CallDetails: Sendable {
       "is_open": .bool(encounter.status?.isTerminal != true),
       "patient": .text(encounter.patient?.text), "ambulance_service": .text(ambulance.first),
       "is_callers_record": .bool(caller != nil && caller == encounter.patient),
-      "repeat_caller": .text(encounter.repeatCaller?.rawValue),
+      "needs": .array(open.compactMap { .text($0.need) }), "repeat_caller": .text(encounter.repeatCaller?.rawValue),
       "triage": .text(triage.joined(separator: ", ").unlessBlank),
     ])
   }
@@ -177,23 +186,30 @@ struct CallDetails: Sendable {
     async -> JSONValue
   {
     let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
-    async let search = store.allergies(in: encounter.name.id, with: "Flag", timeout: Self.patience)
-    let records: [R4.Patient]
+    async let search = store.safetySummary(of: encounter.name.id, timeout: Self.patience)
+    let isForCare: Bool = call.needsAllergies(for: encounter)
+    var records: [R4.Patient] = []
+    var failure: JSONValue?
     do { records = try await read { try await self.records(of: encounter, in: $0) } } catch {
-      // Without the record nobody knows whether it is restricted.
-      return ["patient": Self.missing(error), "allergies": Self.missing(error)]
+      failure = Self.missing(error)
     }
-    let found = await search
-    let alerts = Set(records.flatMap(\.alerts)).subtracting([.merged])
+    let found: SafetySummary
+    do { found = try await search } catch { return ["patient": Self.missing(error), "allergies": Self.missing(error)] }
+    let alerts = Set(records.flatMap(\.alerts) + found.alerts).subtracting([.merged])
     let others = found.warnings.filter { $0.code != .unchecked }
-    var json: JSONValue = [
+    // The page hides a restricted patient even if the server has no guard. An unread record may be restricted too.
+    let hasLabel = alerts.contains(.restricted) || others.contains { $0.code == .restricted }
+    let hidden: JSONValue? = failure ?? mask ?? (hasLabel && call.breakGlass == nil ? Self.restricted : .none)
+    var json: JSONValue = .object(present: [
       "alerts": .array(alerts.map(\.name).sorted().map { .string($0) }),
       "other_alerts": .array(Set(others.map(\.message)).sorted().map { .string($0) }),
-      "patient": mask ?? Self.restricted, "allergies": mask ?? Self.restricted,
-    ]
-    // The page hides a restricted patient even if the server has no guard.
-    let hasLabel = alerts.contains(.restricted) || others.contains { $0.code == .restricted }
-    if mask != nil || hasLabel && call.breakGlass == nil { return json }
+      "patient": hidden, "allergies": hidden,
+    ])
+    if hidden == nil || isForCare {
+      json.setMember("allergies", to: found.boardAllergies)
+      shown += found.records.map { .patient($0, near: $0.home ?? .england) }
+    }
+    guard hidden == nil else { return json }
     let amended = R4.Encounter(json: encounter.json)
     let notes = (amended?.notes ?? []).map {
       JSONValue.object(present: [
@@ -204,29 +220,17 @@ struct CallDetails: Sendable {
     var caller: JSONValue?
     if let id = found.caller { caller = await part { try await stored(R4.Patient.type, id, near: nil, in: $0).json } }
     json.setMember("patient", to: Self.describe(records, caller: caller, telephone: amended?.telephone))
-    let flags = found.certainOthers.filter { $0["status"] == "active" }
-    json.setMember(
-      "flags", to: .array(flags.compactMap { .text(Self.text(ofFlag: $0, in: encounter, hasMoved: hasMoved)) }))
-    var doubts = found.warnings.filter { $0.code == .unchecked }.map(\.message)
-    if !found.unreadable.isEmpty { doubts.append("Your role may not read the patient's flags.") }
+    let flags: [String] = found.flags.compactMap { $0.resource.json.flagText(in: amended, hasMoved: hasMoved) }
+    json.setMember("flags", to: .array(flags.map { .string($0) }))
     json.setMember("candidates", to: .array(await candidates(among: found)))
-    json.setMember("has_possible_flags", to: .bool(found.possibleOthers.contains { $0["status"] == "active" }))
-    shown += found.owners.map { .patient($0, near: $0.home ?? .england) }
-    let possible = found.possible.map {
-      "Possibly allergic, by another record: \($0.substance ?? EncounterWarning.withheldSubstance)"
-    }
-    json.setMember(
-      "allergies",
-      to: [
-        "active": .array(found.active.map { .string($0.allergyText) }),
-        "possible": .array(possible.map { .string($0) }),
-        "unchecked": .array(doubts.map { .string($0) }),
-      ])
+    json.setMember("has_possible_flags", to: .bool(found.hasPossibleFlags))
+    json.setMember("medicines", to: found.boardMedicines)
+    json.setMember("recent_calls", to: found.boardCalls)
     return json
   }
 
   /// The other records that the call could be linked to. A restricted one shows only its alerts.
-  private func candidates(among found: FoundAllergies) async -> [JSONValue] {
+  private func candidates(among found: SafetySummary) async -> [JSONValue] {
     let named = found.related.filter { $0.patient.isActive && PersonIdentity(patient: $0.patient.json).isKnown }
     let clearance = await Clearance(
       for: call, about: Set(named.map { .patient($0.id, near: .england) }), in: call.cluster, timeout: Self.patience)
@@ -236,7 +240,7 @@ struct CallDetails: Sendable {
     }
     await call.oversight?.record(
       shown.compactMap { try? call.access(to: .patient($0.id, near: .england), shown: "a candidate for a call") })
-    return named.map { id, patient in
+    return named.map { ($0.id, $0.patient) }.map { id, patient in
       var json = shown.contains { $0.id == id } ? Self.identity(of: patient) : [:]
       json.setMember("id", to: .string(id.text))
       let alerts = Set(patient.alerts + (shown.contains { $0.id == id } ? [] : [.restricted]))
@@ -254,22 +258,6 @@ struct CallDetails: Sendable {
       "number": .text(patient.numbers.first?.number.digits), "given": .text(details.given),
       "family": .text(details.family), "postcode": .text(details.postcode),
     ])
-  }
-
-  /// An imported flag of a scene describes one place of one call.
-  private static func text(ofFlag flag: JSONValue, in encounter: StoredVersion, hasMoved: Bool) -> String? {
-    guard let code = flag["code"],
-      code.elements("coding").contains(where: { $0["system"]?.string == SceneSafety.system })
-    else {
-      return flag["code"]?.conceptText ?? "A flag has no text."
-    }
-    let scene = SceneSafety(code)
-    guard flag["encounter"]?["reference"]?.string == encounter.name.reference, !hasMoved else {
-      return scene?.isSafe == false
-        ? "An earlier scene of this patient was unsafe\(scene?.text.map { ": \($0)" } ?? "")" : nil
-    }
-    return scene?.isSafe == true && R4.Encounter(json: encounter.json)?.scene != nil
-      ? nil : scene?.words ?? code.conceptText
   }
 
   /// Returns the encounter's patient, and then the records into which that one was merged.

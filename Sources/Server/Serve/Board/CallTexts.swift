@@ -13,6 +13,7 @@ struct CallTexts: Sendable {
   private struct Place {
     let text: String
     let danger: String?
+    let need: String?
     /// The waiting task as it was when the text was read.
     let item: QueueItem?
     let keyspaces: Set<String>
@@ -22,6 +23,7 @@ struct CallTexts: Sendable {
   struct Particulars {
     let telephone: String
     let notes: String
+    let latestNote: String
     /// That of the patient.
     let keyspace: String
   }
@@ -45,6 +47,8 @@ struct CallTexts: Sendable {
 
   func place(of task: ResourceID) -> String? { places[task]?.text }
   func danger(of task: ResourceID) -> String? { places[task]?.danger }
+  /// Nil for the default need, which says nothing.
+  func need(of task: ResourceID) -> String? { places[task]?.need == "ambulance" ? nil : places[task]?.need }
   func noteCount(of task: ResourceID) -> Int? { complaints[task]?.notes }
   func patient(of task: ResourceID) -> ResourceID? { complaints[task]?.patient }
 
@@ -94,11 +98,14 @@ struct CallTexts: Sendable {
       let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
       let old = try? await copies.placesWithSources(
         of: wanted.filter { found[$0] == nil }, in: nation, timeout: timeout)
-      for (task, place) in old ?? [:] { found[task] = (place.text.markedAsLastKnown, place.danger, place.sources) }
+      for (task, place) in old ?? [:] {
+        found[task] = (place.text.markedAsLastKnown, place.danger, place.need, place.sources)
+      }
     }
     for (task, place) in found {
       let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
-      kept[task] = Place(text: place.text, danger: place.danger, item: items[task], keyspaces: keyspaces)
+      kept[task] = Place(
+        text: place.text, danger: place.danger, need: place.need, item: items[task], keyspaces: keyspaces)
     }
     places = kept
     placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }
@@ -176,7 +183,8 @@ struct CallTexts: Sendable {
     let known = patient.json.elements("contact").flatMap(\.phones) + patient.json.phones
     return Particulars(
       telephone: (call.telephone ?? known.joined(separator: ", ")).shortened(to: TextLimit.code),
-      notes: call.notes.reversed().map(\.text).joined(separator: "; ").cut(to: complaintLengthMax), keyspace: "\(home)")
+      notes: call.notes.reversed().map(\.text).joined(separator: "; ").cut(to: complaintLengthMax),
+      latestNote: call.notes.last?.text.cut(to: complaintLengthMax) ?? "", keyspace: "\(home)")
   }
 }
 

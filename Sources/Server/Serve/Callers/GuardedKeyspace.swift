@@ -21,6 +21,10 @@ final class Ledger: Sendable {
     /// The keyspaces that were found to have no leader in reach.
     var away: Set<String> = []
     var clusterTime: WallTime?
+    /// The time by which a callback queue was ordered, if its order depends on the time.
+    var orderedAt: Instant?
+    /// When that order changes without a write, because a callback becomes due again.
+    var reorderedAt: Instant?
     /// They become an outcome entry.
     var warnings: [EncounterWarning] = []
     /// Whether a search by patient has named nobody. Its empty answer must not read as "no allergies".
@@ -112,7 +116,7 @@ struct GuardedKeyspace: ChangeSource {
     }
     throw QuartetError(
       code: .unavailable, outcome: .notApplied,
-      message: "'\(name)' does not answer. With the header 'X-Max-Age-Ms', a FHIR read takes its last known state")
+      message: "'\(name)' does not answer")
   }
 
   func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)

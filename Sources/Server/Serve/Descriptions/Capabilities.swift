@@ -15,12 +15,12 @@ enum Capabilities {
     if path == ["openapi.json"] { return .json(OpenAPI.document(base: base)) }
     guard path.first == "OperationDefinition" else { return nil }
     if path.count == 2 {
-      return Operation.all.first { $0.name == path[1] }.map { .fhir(.ok, definition(of: $0, base: base)) }
+      return definitions(base: base).first { $0["id"]?.string == path[1] }.map { .fhir(.ok, $0) }
     }
     let page = try Page(try request.decodedQuery(), at: path[0])
     let members = ["_id": "id", "code": "code", "name": "name", "url": "url"]
     guard path.count == 1, page.criteria.allSatisfy({ members[$0.name] != nil }) else { return nil }
-    let found = Operation.all.map { definition(of: $0, base: base) }.filter { definition in
+    let found = definitions(base: base).filter { definition in
       page.criteria.allSatisfy { item in
         item.value.lowercased().split(separator: ",").contains(
           definition[members[item.name] ?? ""]?.string?.lowercased()[...] ?? "")
@@ -78,9 +78,11 @@ enum Capabilities {
       ["name": .string(filter.name), "type": .string(filter.kind.rawValue), "documentation": "It narrows a search."]
     }
     let reads = [R4.Patient.type: ["everything", "match"], R4.Encounter.type: ["everything"]][type] ?? []
+    let own: [String] =
+      Operation.all.filter { $0.type == type }.map(\.name) + (SafetyRead.types.contains(type) ? [SafetyRead.name] : [])
     let operations =
       reads.map { ($0, "http://hl7.org/fhir/OperationDefinition/\(type)-\($0)") }
-      + Operation.all.filter { $0.type == type }.map { ($0.name, "\(base)/OperationDefinition/\($0.name)") }
+      + own.map { ($0, "\(base)/OperationDefinition/\($0)") }
     return .object(present: [
       "type": .string(type), "interaction": .array(interactions.map { ["code": .string($0)] }),
       "versioning": isWritten ? "versioned-update" : "versioned", "readHistory": true,
@@ -92,17 +94,27 @@ enum Capabilities {
     ])
   }
 
-  static func definition(of operation: Operation, base: String) -> JSONValue {
+  private static func definitions(base: String) -> [JSONValue] {
+    var read: JSONValue = definition(
+      SafetyRead.name, SafetyRead.summary, on: SafetyRead.types, inputs: [], outputs: SafetyRead.outputs, base: base)
+    read.setMember("affectsState", to: false)
+    return Operation.all.map {
+      definition(
+        $0.name, $0.summary, on: [$0.type], takesID: $0.takesID, inputs: $0.inputs, outputs: $0.outputs, base: base)
+    } + [read]
+  }
+
+  private static func definition(
+    _ name: String, _ summary: String, on types: [String], takesID: Bool = true, inputs: [Parameter],
+    outputs: [Parameter], base: String
+  ) -> JSONValue {
     [
-      "resourceType": "OperationDefinition", "id": .string(operation.name),
-      "url": .string("\(base)/OperationDefinition/\(operation.name)"),
-      "name": .string(operation.name.prefix(1).uppercased() + operation.name.dropFirst()), "status": "active",
-      "kind": "operation", "description": .string(operation.summary), "affectsState": true,
-      "code": .string(operation.name),
-      "resource": [.string(operation.type)], "system": false, "type": .bool(!operation.takesID),
-      "instance": .bool(operation.takesID),
-      "parameter": .array(
-        operation.inputs.map { $0.definition(use: "in") } + operation.outputs.map { $0.definition(use: "out") }),
+      "resourceType": "OperationDefinition", "id": .string(name), "url": .string("\(base)/OperationDefinition/\(name)"),
+      "name": .string(name.prefix(1).uppercased() + name.dropFirst()), "status": "active",
+      "kind": "operation", "description": .string(summary), "affectsState": true, "code": .string(name),
+      "resource": .array(types.map { .string($0) }), "system": false, "type": .bool(!takesID),
+      "instance": .bool(takesID),
+      "parameter": .array(inputs.map { $0.definition(use: "in") } + outputs.map { $0.definition(use: "out") }),
     ]
   }
 }

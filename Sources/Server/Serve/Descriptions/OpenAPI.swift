@@ -82,6 +82,11 @@ enum OpenAPI {
       )
       paths.append(JSONMember("/\(type)/{id}/$everything", ["get": everything]))
     }
+    if SafetyRead.types.contains(type) {
+      let summary = route(
+        "\(SafetyRead.name)Of\(type)", type, SafetyRead.summary, [id], gives: content(parameters(SafetyRead.outputs)))
+      paths.append(JSONMember("/\(type)/{id}/$\(SafetyRead.name)", ["get": summary]))
+    }
     return paths
   }
 

@@ -24,7 +24,9 @@ enum Urgency: Comparable, Sendable {
   /// - Parameter path: what follows `/fhir/R4`.
   init(_ request: HTTPRequest, below path: [String]) {
     let route: FHIRRoute = FHIRRoute(path)
-    guard request.method == .get || request.method == .head || [.searchByForm, .match, .everything].contains(route)
+    guard
+      request.method == .get || request.method == .head
+        || [.searchByForm, .match, .everything, .safety].contains(route)
     else {
       self = route == .operation ? .operation : .write
       return
@@ -33,6 +35,7 @@ enum Urgency: Comparable, Sendable {
     let isUrgent: Bool =
       switch route {
       case .history, .version: false
+      case .safety: true
       case _ where type == R4.Task.type || type == R4.AllergyIntolerance.type: true
       case .resource, .everything: Self.partsOfCall.contains(type)
       default: type == R4.Encounter.type && request.queryItems?.contains { $0.name == "open-at" } == true

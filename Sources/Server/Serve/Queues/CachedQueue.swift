@@ -35,6 +35,8 @@ final class CachedQueue: Sendable {
   /// Each caller needs the right to these.
   let reads: [CallTexts.Read]
   let disclosure: Disclosure
+  /// See ``Ledger/Facts/reorderedAt``.
+  let expiry: Instant?
   private let response: HTTPResponse
   private let page: Page
   private let nextPosition: Range<Int>?
@@ -63,6 +65,7 @@ final class CachedQueue: Sendable {
     self.response = response
     self.page = page
     reads = facts.reads
+    expiry = facts.reorderedAt
     disclosure = facts.disclosure
     // The links come before the entries, and a caller's text in them is percent-encoded.
     nextPosition =

@@ -1,5 +1,7 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
+import QuartetNetwork
 import QuartetWire
 import Synchronization
 
@@ -86,10 +88,12 @@ final class QueueCache: Sendable {
     let answers: [(poll: Poll, hit: Hit?)]
     do {
       let reply: ChangeReply = try await keyspace(nation).changes(query, options: ReadOptions(timeout: Self.timeout))
+      let now: Int64 = (reply.origin.clusterTime ?? Clock.wall()).milliseconds
       answers = withState(of: nation) { state in
         state.table.endCheck(reply)
         return polls.map { poll in
-          let holds: Bool = state.table.queues[poll.name] === poll.queue
+          let holds: Bool =
+            state.table.queues[poll.name] === poll.queue && now < poll.queue.expiry?.milliseconds ?? .max
           return (poll, holds ? Hit(queue: poll.queue, revision: reply.page.through) : nil)
         }
       }

@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 import Synchronization
@@ -34,6 +35,9 @@ struct Page: Sendable {
   private(set) var offset: Int = 0
   /// How many candidates the earlier pages of a ``Scan`` have passed. Without it, a scan skips `offset` matches.
   private(set) var cursor: Int?
+  /// The time by which the earlier pages ordered a callback queue. With a later one, a callback that has become due
+  /// again would move onto those pages, and be skipped.
+  private(set) var orderedAt: Instant?
   private var needsTotal: Bool = false
   private let path: String
   private var query: [QueryItem]
@@ -64,6 +68,9 @@ struct Page: Sendable {
     }
     if !isFirst, let text = query.last(where: { $0.name == Self.cursorName })?.value, text.hasPrefix("\(offset).") {
       cursor = UInt32(text.trimmingPrefix("\(offset).")).map { Int($0) }
+    }
+    if !isFirst, let text = query.first(where: { $0.name == Self.cursorName && $0.value.hasPrefix("t") })?.value {
+      orderedAt = Int64(text.dropFirst()).flatMap { Instant(milliseconds: $0) }
     }
     if query.contains(where: { $0 == ("_summary", "count") }) { count = 0 }
     guard criteria.count <= Self.criteriaMax else {
@@ -105,6 +112,9 @@ struct Page: Sendable {
   func bundle(_ type: String, _ entries: [JSONValue], of extent: Extent, by reader: Reader) -> Reader.Answer {
     let pins = reader.ledger.facts.withLock { $0.pins }
     var next: [QueryItem] = offset + count < extent.count ? [("_page", nextPosition(at: pins))] : []
+    if !next.isEmpty, let time = reader.ledger.facts.withLock({ $0.orderedAt }) {
+      next.append((Self.cursorName, "t\(time.milliseconds)"))
+    }
     if let cursor = extent.nextCursor { next.append((Self.cursorName, "\(offset + count).\(cursor)")) }
     return bundle(type, entries, total: extent.isWhole ? extent.count : nil, next: next, by: reader)
   }

@@ -121,7 +121,9 @@ struct Reader: Sendable {
         "not-supported", code: "ignored", "the parameter \(Problem.naming($0)) is not served, and was ignored")
     }
     ledger.facts.withLock { $0.warnings += relinked }
-    let entries = found.map { entry($0) } + included + outcomeEntries(with: ignored)
+    let isPharmacyList: Bool = ledger.facts.withLock { $0.disclosure.list?.type == R4.MedicationRequest.type }
+    let own: [JSONValue] = isPharmacyList ? await pharmacyEntries(found) : found.map { entry($0) }
+    let entries = own + included + outcomeEntries(with: ignored)
     return page.bundle("searchset", entries, of: extent, by: self)
   }
 

@@ -170,6 +170,7 @@ struct Search: Sendable {
     func question(limit: Int) -> Question {
       Question(search: self, criteria: page.criteria, reader: reader, limit: limit)
     }
+    reader.ledger.facts.withLock { $0.orderedAt = page.orderedAt }
     if let make { return try await make(question(limit: page.rowsNeeded), page) }
     if type != R4.Slot.type, let item = page.criteria.first(where: { Self.listParameters.contains($0.name) }) {
       let nation = Nation(String(item.value.prefix { $0 != "/" })) ?? .england

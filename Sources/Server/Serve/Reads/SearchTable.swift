@@ -3,6 +3,7 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetIdentifiers
 import QuartetJSON
+import Synchronization
 
 // Lists have parameters of their own, because `status` or `owner` would promise more than the indexes hold.
 extension Search {
@@ -110,9 +111,17 @@ extension Search {
       }
       return try await $0.store.breaching(before: due, of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
     },
-    Search("Task", text("callback-queue")) {
-      try await $0.store.callbackQueue(of: try $0.value(Notation.service), limit: $0.limit, timeout: $0.timeout).map(
-        \.task)
+    Search("Task", text("callback-queue")) { question in
+      let (items, now) = try await question.store.callbacksInKeyOrder(
+        of: try question.value(Notation.service), atLeast: question.limit, timeout: question.timeout)
+      let retries: [Instant] = items.filter { $0.originalDeadline != nil }.compactMap(\.deadline)
+      let time: Instant = question.reader.ledger.facts.withLock { facts in
+        let time: Instant = facts.orderedAt ?? now
+        if !retries.isEmpty { facts.orderedAt = time }
+        facts.reorderedAt = retries.filter { $0 > time }.min()
+        return time
+      }
+      return items.withRetriesInPlace(at: time).prefix(question.limit).map(\.task)
     },
     Search("Task", text("unit", "NATION/ODS/CALLSIGN")) {
       try await $0.store.task(of: try $0.value(Notation.unit), timeout: $0.timeout).map { [$0] } ?? []

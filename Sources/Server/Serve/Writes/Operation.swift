@@ -58,18 +58,17 @@ struct Operation: Sendable {
     self.takesID = takesID
     self.summary = summary
     self.inputs = inputs + [Self.paperTime]
-    outputs = Output.outputs + [Self.warning]
+    let readsAllergies: Bool = [IssuePrescription.name, RecordDispense.name].contains(name)
+    let outputs: [Parameter] = Output.outputs + [Self.warning] + (readsAllergies ? [SafetyRead.allergyStatus] : [])
+    self.outputs = outputs
     perform = { order in
       let performed = try await run(order)
       let warnings = await order.writer.call.disclosing(performed.warnings, isForCare: true).map {
         JSONValue.coding("warning", $0.code.name, display: "\($0)").naming(substanceOf: $0)
       }
-      let parameters = zip(Output.outputs + [Self.warning], performed.result.values + [warnings]).flatMap {
-        output, values in
-        values.map { JSONValue.object([JSONMember("name", .string(output.name)), JSONMember(output.member, $0)]) }
-      }
-      return HTTPResponse.fhir(.ok, .object(present: ["resourceType": "Parameters", "parameter": .list(parameters)]))
-        .noting(performed)
+      let status: [JSONValue] = [performed.allergyStatus?.coding].compactMap(\.self)
+      return HTTPResponse.fhir(.ok, .parameters(outputs, performed.result.values + [warnings, status])).noting(
+        performed)
     }
   }
 

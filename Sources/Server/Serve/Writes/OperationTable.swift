@@ -99,9 +99,17 @@ extension Operation {
         ? .send(to: try $0.given.all("sendTo", \.string)) : .suppressed(reason: try $0.given.text("suppressed"))
       return try CloseEncounter($0.id, outcome: $0.given.coding("outcome"), message: message)
     },
-    Operation(on: "Encounter", "Cancels an encounter.", [reason, .reference("duplicateOf", to: "Encounter").optional]) {
-      try await CancelEncounter(
+    Operation(
+      on: "Encounter", "Cancels an encounter. A duplicate gives its priority, danger and details to the kept call.",
+      [
+        reason, .reference("duplicateOf", to: "Encounter").optional,
+        Parameter("standDown", "boolean", "Ends its waiting tasks and callbacks in the same transaction.").optional,
+      ]
+    ) {
+      var cancelling = try await CancelEncounter(
         $0.id, reason: $0.given.reason, duplicateOf: $0.optionalReference("duplicateOf", to: "Encounter"))
+      cancelling.standsDown = try $0.given.flag("standDown") == true ? true : nil
+      return cancelling
     },
     Operation(on: "Encounter", "Hides an encounter that should never have been recorded.", [reason]) {
       try MarkEnteredInError($0.id, reason: $0.given.reason)
@@ -177,7 +185,10 @@ extension Operation {
       "Asks a service of any nation for an ambulance. A second request for the same need raises the first.",
       [
         .service("service"), priority, Parameter("location", "Location", "The default is the call's.").optional,
-        Parameter("need", "string", "It is stored unencrypted, so put nothing about the patient in it.").optional,
+        Parameter(
+          "need", "string",
+          "Give another, such as backup, for a second task. It is stored unencrypted, so put nothing about the patient in it."
+        ).optional,
         Parameter("clockStart", "instant").optional,
       ]
     ) {
@@ -322,8 +333,20 @@ extension Operation {
       [
         Parameter("pharmacy", "string", "An ODS code."),
         Parameter("isWhole", "boolean", "The default is true.").optional,
+        Parameter("quantity", "Quantity", "How much was handed over this time: a value, and optionally a unit.")
+          .optional,
       ]
-    ) { try RecordDispense($0.id, by: $0.given.text("pharmacy"), isWhole: $0.given.flag("isWhole") ?? true) },
+    ) {
+      var dispense = try RecordDispense($0.id, by: $0.given.text("pharmacy"), isWhole: $0.given.flag("isWhole") ?? true)
+      dispense.quantity = try $0.given.all("quantity") { json -> RecordDispense.Quantity? in
+        guard let value = json["value"]?.number, json["comparator"] == nil else { return nil }
+        return RecordDispense.Quantity(value, unit: (json["unit"] ?? json["code"])?.string)
+      }.first
+      return dispense
+    },
+    Operation(on: "MedicationDispense", "Marks a dispense as entered in error. An ended item stays ended.", [reason]) {
+      try RecordDispense.Voiding($0.id, reason: $0.given.reason)
+    },
     Operation(on: "MedicationRequest", "Takes the whole prescription back.", [reason]) {
       try CancelPrescription($0.id, reason: $0.given.reason)
     },

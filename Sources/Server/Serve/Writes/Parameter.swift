@@ -37,7 +37,7 @@ struct Parameter: Sendable {
 
   /// The member of `Parameters.parameter` that holds the value.
   var member: String {
-    let isResource = type.first?.isUppercase == true && !["Reference", "Coding", "Period"].contains(type)
+    let isResource = type.first?.isUppercase == true && !["Reference", "Coding", "Period", "Quantity"].contains(type)
     return isResource ? "resource" : "value" + type.prefix(1).uppercased() + type.dropFirst()
   }
 
@@ -46,6 +46,16 @@ struct Parameter: Sendable {
       "name": .string(name), "use": .string(use), "min": .integer(min), "max": .string(max == .max ? "*" : "\(max)"),
       "documentation": documentation.map { .string($0) }, "type": .string(type),
     ])
+  }
+}
+
+extension JSONValue {
+  /// Returns a Parameters resource, given the values of each output.
+  static func parameters(_ outputs: [Parameter], _ values: [[JSONValue]]) -> JSONValue {
+    let parameters: [JSONValue] = zip(outputs, values).flatMap { output, values in
+      values.map { .object([JSONMember("name", .string(output.name)), JSONMember(output.member, $0)]) }
+    }
+    return .object(present: ["resourceType": "Parameters", "parameter": .list(parameters)])
   }
 }
 

@@ -32,6 +32,8 @@ package final class EncounterWishes {
   private var wishes: [(name: String, requests: [Identifier], send: () -> any RequestOnItsWay)] = []
   /// What goes over a border, of late: for other clients to find half done.
   private var crossings: [(wish: RequestOverBorder.Wish, request: Request)] = []
+  private var handedOver: (origin: ResourceID, successor: ResourceID)?
+  private var outdated: [ResourceID] = []
   /// The record that the latest wish merges into another nation's. An alert on it meets that merge half way.
   private var beingMerged: ResourceID?
   /// Who was given what is given once: claims by their number, numbers of prescriptions.
@@ -146,6 +148,8 @@ package final class EncounterWishes {
   package func draw() -> Int? {
     guard !pools.encounters.isEmpty else { return open() }
     if let duplicate = beingMerged.take(), random.oneIn(2) { return alert(on: duplicate) }
+    if let (origin, successor) = handedOver.take() { return upgrade(origin, replacedBy: successor) }
+    if let task = outdated.popLast() { return wish(SyncTask(task)) }
     switch random.below(16) {
     case 0: return open()
     case 1: return care()
@@ -343,7 +347,18 @@ package final class EncounterWishes {
       return cross(.rebook(RebookAppointment(booking, to: slot, reason: "nearer"))) { $0.appointments.add($1) }
     default:
       guard let task = any(pools.tasks), let nation = abroad(from: task.home) else { return nil }
-      return cross(.mutualAid(MutualAid(task, to: service(nation), reason: "nearer"))) { $0.tasks.add($1) }
+      return cross(.mutualAid(MutualAid(task, to: service(nation), reason: "nearer"))) { [unowned self] pools, made in
+        pools.tasks.add(made)
+        handedOver = (task, made)
+      }
+    }
+  }
+
+  /// Upgrades a task that was handed over. Two servers then race to synchronise the one that took its place.
+  private func upgrade(_ origin: ResourceID, replacedBy successor: ResourceID) -> Int? {
+    guard let home = origin.home else { return nil }
+    return wish(UpgradePriority(of: origin, to: priority(home, isHigher: true), reason: "worse")) {
+      [unowned self] _, _ in outdated = [successor, successor]
     }
   }
 

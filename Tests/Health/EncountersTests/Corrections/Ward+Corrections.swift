@@ -10,12 +10,15 @@ import Testing
 extension Ward {
   @discardableResult
   func perform<Work: EncounterOperation>(_ work: Work, role: String) async throws -> Performed<Work.Result> {
+    try await desk(role: role).perform(work, as: request())
+  }
+
+  func desk(role: String) throws -> EncounterStore<CallersKeyspace> {
     let caller = Caller(try #require(Principal("a/service/\(role)")))
     let rules = AccessRules(grants: ["\(caller.principal)": [role]])
-    let store = EncounterStore(clock: { Ward.now }) {
+    return EncounterStore(clock: { Ward.now }) {
       CallersKeyspace(store: keyspace($0), caller: caller, rules: rules, noteRefusal: { _ in })
     }
-    return try await store.perform(work, as: request())
   }
 
   /// An allergy to ``item``.

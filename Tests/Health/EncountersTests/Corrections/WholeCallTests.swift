@@ -189,7 +189,8 @@ struct WholeCallTests {
       try await isUpgrade
       ? ward.perform(UpgradePriority(of: task, to: priority(.england, "C1"), reason: "worse")).warnings
       : ward.perform(ambulance(call, "C1")).warnings
-    #expect(warnings.map(\.code) == [.tellCrew, .orderStands] && warnings.last?.about == [booking.reference])
+    #expect(Set(warnings.map(\.code)) == Set([.tellCrew, .orderStands] + (isUpgrade ? [] : [.alreadyAssigned])))
+    #expect(warnings.last?.about == [booking.reference])
   }
 
   @Test("A paper form undoes no newer decision, but other changes do not stop it")

@@ -25,6 +25,10 @@ import Testing
     let times = [SlotTimes(at, at.minutes(15))]
     var link = SourceLink(SourceID(source: "a", type: "Patient", id: "1"), to: one)
     link.isDisputed = true
+    var joining = CancelEncounter(one, reason: "why", duplicateOf: other)
+    joining.standsDown = true
+    var measured = RecordDispense(one, by: "FA001")
+    measured.quantity = .init(JSONNumber(14), unit: "tablets")
     return [
       RegisterPatient(at: .wales, resource()),
       AmendPatient(one, to: resource()),
@@ -32,7 +36,7 @@ import Testing
       FinishLink(of: one),
       MovePart(type: "Task", id: one),
       TellOfLink(encounter: one, type: "Appointment", order: other, message: one, recipient: [:]),
-      RaiseCall(encounter: one, priority: Priority(.routine)),
+      DuplicateJoin(one, into: other),
       TakeCall(at: Ward.service111, about: resource(), resource()),
       AmendEncounter(
         one, complaint: "a", location: resource() as R4.Location, telephone: "b", note: "c", scene: .danger("d")),
@@ -103,7 +107,7 @@ import Testing
       RecordAllergy(resource(), of: one, in: other),
       EndAllergy(one, as: .refuted, reason: "why"),
       MarkPartInError(type: "Condition", id: one),
-      PassOnToTask(task: one, priority: urgency, place: other, reason: "why"),
+      SyncTask(one), RetractMessage(message: one), RecordDispense.Voiding(one, reason: "why"), joining, measured,
     ]
   }()
 
@@ -126,7 +130,8 @@ import Testing
         return try LocalFiles.names(in: path).flatMap { try declared(under: "\(path)/\($0)") }
       }
       guard path.hasSuffix(".swift") else { return [] }
-      return try LocalFiles.text(of: path).split(separator: "\n").filter { $0.contains("static let name = \"") }
+      return try LocalFiles.text(of: path).split(separator: "\n")
+        .filter { $0.replacing(": String", with: "").contains("static let name = \"") }
         .map { $0.split(separator: "\"")[1] }
     }
     let names = try declared(under: ProjectFiles.root + "/Sources/Health/Encounters")

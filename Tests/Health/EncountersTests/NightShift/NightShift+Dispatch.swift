@@ -74,7 +74,8 @@ extension NightShift {
     job.nation = ShiftDesks.neighbour(of: job.nation)
     note("\(job.id) to \(job.nation)")
     let aid = MutualAid(job.id, to: ShiftDesks.trust(of: job.nation), reason: "nearer")
-    job.id = take(try await desks[.dispatch].mutualAid(aid, as: nextRequest())).id
+    let request = nextRequest()
+    job.id = try await performWithKills("mutualAid", as: .dispatch) { try await $0.mutualAid(aid, as: request) }.id
   }
 
   // MARK: Units

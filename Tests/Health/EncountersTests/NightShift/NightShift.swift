@@ -27,6 +27,10 @@ final class NightShift {
   var archive: TestArchive
   /// Each sends one of the shift's requests again.
   private(set) var repeats: [() async throws -> Void] = []
+  /// How often each operation was repeated on copies of the cluster, with its caller killed after each commit.
+  var killed: [String: Int] = [:]
+  /// Copies are slow, so only a long run kills every operation every time.
+  var killsMax = 0
   private var serial: UInt32 = 0
 
   init(seed: UInt64) throws {
@@ -185,7 +189,7 @@ final class NightShift {
     note("\(role.rawValue): \(Work.name)")
     let request = nextRequest()
     repeats.append { [desk = desks[role]] in try await desk.perform(work, as: request) }
-    return take(try await desks[role].perform(work, as: request))
+    return try await performWithKills(Work.name, as: role) { try await $0.perform(work, as: request) }
   }
 
   func take<Value: RecordedResult>(_ performed: Performed<Value>) -> Value {

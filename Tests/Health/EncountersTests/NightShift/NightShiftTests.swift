@@ -10,6 +10,7 @@ struct NightShiftTests {
     var unplayed = Set(ShiftStep.allCases)
     for seed in 1...UInt64(Self.isLong ? 60 : 3) {
       let shift = try NightShift(seed: seed)
+      shift.killsMax = Self.isLong ? .max : 1
       do {
         try await shift.run(steps: 72)
       } catch {
@@ -20,5 +21,17 @@ struct NightShiftTests {
       unplayed.subtract(shift.played.keys)
     }
     #expect(unplayed.isEmpty, "no shift played \(unplayed)")
+  }
+
+  @Test("Each operation with several commits completes from stored state, wherever its caller dies")
+  func kills() async throws {
+    let shift = try NightShift(seed: 1)
+    shift.killsMax = .max
+    try await shift.playOperationsWithSeveralCommits()
+    let expected = """
+      amendEncounter cancelEncounter linkPatient markEnteredInError merge mutualAid rebook requestAmbulance \
+      setDisposition upgradePriority
+      """
+    #expect(shift.killed.keys.sorted().joined(separator: " ") == expected)
   }
 }

@@ -17,8 +17,7 @@ struct ShiftDesks {
   let ward: Ward
   private var stores: [Role: EncounterStore<CallersKeyspace>] = [:]
 
-  init() {
-    let ward = Ward()
+  init(_ ward: Ward = Ward()) {
     self.ward = ward
     for role in Role.allCases {
       let caller = Caller(Principal("a/service/\(role.rawValue)")!)

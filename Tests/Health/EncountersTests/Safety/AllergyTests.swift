@@ -18,7 +18,7 @@ struct AllergyTests {
     try await ward.perform(ward.prescribing(for: call)).warnings.map { "\($0.code) \($0.about.joined())" }
   }
 
-  @Test("A prescription warns of every active allergy on the whole record, and of the same code first")
+  @Test("A prescription warns of every active allergy on the whole record, with a hint at the same code")
   func wholeRecord() async throws {
     let (old, patient) = (try await ward.register(.scotland), try await ward.register(.wales, "9434765919"))
     var expected = [try await ward.run(RecordAllergy(nuts, of: old))]
@@ -40,8 +40,10 @@ struct AllergyTests {
     )
     try await ward.run(RecordAllergy(sameCode, of: ward.register()))
     let warnings = try await warned(ward.call(of: patient))
-    #expect(warnings.first == "allergy-to-item \(matching.reference)")
-    #expect(warnings.dropFirst().sorted() == expected.map { "allergy \($0.reference)" }.sorted())
+    #expect(
+      warnings.sorted() == expected.map { "allergy \($0.reference)" }.sorted() + [
+        "allergy-to-item \(matching.reference)"
+      ])
     #expect(try await ward.store.record(of: old, only: "AllergyIntolerance").allergies.count { $0.isActive } == 5)
     #expect(try await ward.store.check().faults.filter { !$0.isNote } == [])
   }

@@ -114,7 +114,7 @@ struct UrgencyTests {
     #expect(try await cutOff.perform(disposing(call, "C1"), as: ward.request()).codes == [.notPassedOn])
     try await ward.run(asking(call, Ward.welsh, "green", at: "the park"))
     #expect(try await ward.store.perform(moving, as: request).codes == [])
-    #expect(try await queue(Ward.welsh) == ["orange the park"])
+    #expect(try await queue(Ward.welsh) == ["C1 the park"])
   }
 
   @Test(

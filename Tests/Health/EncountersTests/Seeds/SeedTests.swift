@@ -12,6 +12,7 @@ struct SeedTests {
     var done = 0
     var wishes = 0
     var faults = 0
+    var syncs = 0
     for seed in 1...UInt64(Self.isLong ? 2_000 : 60) {
       let world = EncounterWorld(seed: seed)
       try await world.run()
@@ -19,9 +20,11 @@ struct SeedTests {
       wishes += world.wishes.count
       done += world.results.count { !$0.isEmpty }
       faults += world.faults
+      syncs += world.results.indices.count { !world.results[$0].isEmpty && world.wishes.name(of: $0).hasPrefix("syncTask") }
       if !world.violations.isEmpty { break }
     }
     print("encounters in every order: \(wishes) requests, \(done) carried out, \(faults) faults")
+    #expect(syncs > 0, "no task was synchronised")
     #expect(done * 3 > wishes, "too much is refused to show anything")
   }
 

@@ -7,7 +7,7 @@ extension EncounterCommands {
     discussion: """
       Puts a task in the queue of a service, and prints the task's id. A second request for the same need is merged \
       into the open one, even after a handover: it updates the location, and raises the priority if the new one is \
-      higher.
+      higher. To queue a further unit, add --need backup.
 
       The service may be another nation's. If that nation does not answer, a warning says so, and the task waits in \
       the queue of the encounter's own service.

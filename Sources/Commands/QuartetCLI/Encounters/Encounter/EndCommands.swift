@@ -2,6 +2,9 @@ import QuartetEncounters
 import QuartetJSON
 
 extension EncounterCommands {
+  private static let standDown = OptionSpec(
+    "--stand-down", nil, "When cancelling: end its waiting tasks and callbacks too, within one nation.")
+
   static let close = DeskCommand(
     "close", "End an encounter",
     discussion: """
@@ -15,7 +18,7 @@ extension EncounterCommands {
       OptionSpec("--tell", "ODS[,ODS…]", "Who gets the post event message, the first for action.", .organisations),
       OptionSpec("--tell-nobody", "REASON", "Why nobody is notified."),
       OptionSpec("--cancel", nil, "Cancel the encounter; with --reason."),
-      OptionSpec("--duplicate-of", "ID", "With --cancel: the encounter that is kept."),
+      OptionSpec("--duplicate-of", "ID", "With --cancel: the encounter that is kept."), standDown,
       OptionSpec("--entered-in-error", nil, "It should never have been recorded; with --reason."), DeskWords.reason,
     ] + DeskWords.writing,
     examples: [
@@ -27,12 +30,13 @@ extension EncounterCommands {
   static let cancel = DeskCommand(
     "cancel", "Cancel an abandoned or duplicate encounter",
     discussion: """
-      For a duplicate, --duplicate-of names the encounter to keep, which is raised to this one's priority. Orders stand, \
-      and a warning names them. It is refused while work \
-      is outstanding. The same as 'quartet encounter close --cancel'.
+      For a duplicate, --duplicate-of names the encounter to keep, which gets this one's priority, danger and \
+      details. Orders stand, and a warning names them. It is refused while work is outstanding, unless --stand-down \
+      ends that. The same as 'quartet encounter close --cancel'.
       """,
     arguments: [DeskWords.encounter],
-    options: [DeskWords.reason, OptionSpec("--duplicate-of", "ID", "The encounter that is kept.")] + DeskWords.writing,
+    options: [DeskWords.reason, OptionSpec("--duplicate-of", "ID", "The encounter that is kept."), standDown]
+      + DeskWords.writing,
     examples: [
       .init("quartet encounter cancel ID --reason 'caller hung up'", "An abandoned call."),
       .init("quartet encounter cancel ID --reason 'two callers' --duplicate-of OTHER", "OTHER is kept."),
@@ -96,7 +100,9 @@ extension EncounterDesk {
     let reason = try need("--reason", "why it is cancelled")
     let encounter = try await subject(R4.Encounter.type, "ENCOUNTER")
     let duplicate = try await resource(R4.Encounter.type, option: "--duplicate-of")
-    let done = try await perform(CancelEncounter(encounter, reason: reason, duplicateOf: duplicate))
+    var cancelling = CancelEncounter(encounter, reason: reason, duplicateOf: duplicate)
+    if invocation.has("--stand-down") { cancelling.standsDown = true }
+    let done = try await perform(cancelling)
     report(done, DeskAnswer("encounter", done.result, "cancelled"))
     return .ok
   }

@@ -81,7 +81,7 @@ extension EncounterDesk {
         JSONMember("earlier", .array(caller.earlier.map { .string("Encounter/\($0)") })),
         JSONMember("unheard", .array(unheard.map { .string($0) })),
       ],
-      "\(opened.encounter.id)", "patient \(opened.patient)", "repeat caller: \(caller.answer.rawValue)\(earlier)")
+      "\(opened.encounter.id)", "patient \(opened.patient)", "repeat caller: \(caller.answer.text)\(earlier)")
     if !unheard.isEmpty {
       answer.lines.append("not all earlier calls are known, ask the caller: \(unheard.joined(separator: ", "))")
     }

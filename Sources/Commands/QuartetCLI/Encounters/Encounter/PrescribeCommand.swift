@@ -11,8 +11,9 @@ extension EncounterCommands {
       electronic prescription's number is derived from the request id, so a retry gets the same one. Electronic \
       numbers must be unique across all nations, and paper serial numbers within their nation.
 
-      It warns of the patient's active allergies, of the same medicine in another item, and of a missing quantity or \
-      prescriber, but still issues the prescription. Quartet knows no drug classes.
+      Read 'quartet encounter safety' first: Quartet does not judge whether a medicine is safe. This command names the \
+      patient's active allergies and warns of a missing quantity or prescriber, but only after it has issued the \
+      prescription.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -73,16 +74,19 @@ extension EncounterDesk {
     }
     let medicine = Coding(system: "https://dmd.nhs.uk", code: code, display: invocation.text("--display"))
     var item = R4.MedicationRequest(medicine, dosage: try need("--dosage", "as the patient is to read it"))
-    if let text = invocation.text("--quantity")?.trimmed {
-      let digits = String(text.prefix { $0.isNumber || $0 == "." || $0 == "," })
-      let unit = String(text.dropFirst(digits.count)).trimmed
-      guard let number = JSONNumber(digits), Double(digits) ?? 0 > 0, !unit.contains(where: \.isNumber) else {
-        throw CommandFailure.usage("--quantity takes one number above zero and its unit, as '21 capsules' or '2.5 ml'")
-      }
-      item.setQuantity(number, unit: unit.unlessBlank)
-    }
+    if let (number, unit) = try quantity() { item.setQuantity(number, unit: unit) }
     if let end = try moment("--valid-until") { item.setValidity(until: end) }
     return [item]
+  }
+
+  func quantity() throws(CommandFailure) -> (number: JSONNumber, unit: String?)? {
+    guard let text = invocation.text("--quantity")?.trimmed else { return nil }
+    let digits = String(text.prefix { $0.isNumber || $0 == "." || $0 == "," })
+    let unit = String(text.dropFirst(digits.count)).trimmed
+    guard let number = JSONNumber(digits), Double(digits) ?? 0 > 0, !unit.contains(where: \.isNumber) else {
+      throw .usage("--quantity takes one number above zero and its unit, as '21 capsules' or '2.5 ml'")
+    }
+    return (number, unit.unlessBlank)
   }
 
   /// A number that follows from the request, so that a repeat has the same.

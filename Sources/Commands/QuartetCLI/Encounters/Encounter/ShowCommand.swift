@@ -126,7 +126,7 @@ extension EncounterDesk {
       ("status", encounter.status?.rawValue), ("service", encounter.service),
       ("start", encounter.start?.shown ?? encounter.json["period"]?["start"]?.string),
       ("disposition", encounter.disposition), ("rank", encounter.rank.map { "\($0)" }),
-      ("repeat caller", encounter.repeatCaller?.rawValue), ("patient", encounter.patient?.text),
+      ("repeat caller", encounter.repeatCaller?.text), ("patient", encounter.patient?.text),
       ("alerts", alerts.text), ("part of", encounter.partOf?.text), ("archive file", encounter.archiveFile),
     ]
     if invocation.has("--details") {

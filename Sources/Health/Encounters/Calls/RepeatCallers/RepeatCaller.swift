@@ -7,6 +7,9 @@ public struct RepeatCaller: Hashable, Sendable {
     case yes
     /// Two or more, if those are counted that agree in three of five: ask the caller.
     case partial
+
+    /// The answer for people. `no` says only what is recorded: the caller may have given other details, or none.
+    package var text: String { self == .no ? "not established from the calls recorded here" : rawValue }
   }
 
   public var answer: Answer

@@ -25,6 +25,9 @@ struct RecordSearch<Store: KeyValueStore> {
   /// The records that were merged into each record, as a scan has found them.
   private var scannedMerges: [ResourceID: [ResourceID]] = [:]
 
+  /// The record that stands for the person, unless it is not stored.
+  var own: RecordReader<Store>.Record? { records.first }
+
   private var store: EncounterStore<Store> { reader.store }
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
@@ -173,6 +176,7 @@ struct RecordSearch<Store: KeyValueStore> {
     names += try await filed(under: narrowed(prefixes))
     names += try await listedEncounters().map { ResourceName(type: R4.Encounter.type, id: $0) }
     guard let type else { return names }
+    if type == R4.Encounter.type { return names.filter { $0.type == type } }
     let calls = names.filter { $0.type == R4.Encounter.type }.map(\.id)
     return try await names.filter { $0.type == type } + parts(type, of: calls)
   }

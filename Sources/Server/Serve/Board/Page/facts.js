@@ -81,8 +81,8 @@ function allergyLines({ status, text, active, possible = [], other = [], uncheck
   return lines;
 }
 
-function medicineLines({ lines, gaps }) {
-  return recorded(lines.map(plain), gaps, "Nothing is recorded here for the last 90 days.");
+function medicineLines({ list, gaps }) {
+  return recorded(list.map(({ at, text }) => line(at ? `${when(at)} ${text}` : text)), gaps, "Nothing is recorded here for the last 90 days.");
 }
 
 function recentCallLines({ list, gaps }) {

@@ -105,7 +105,5 @@ export function ask(path, { signal = AbortSignal.timeout(8000), headers = {}, ..
 
 export async function reason(answer) {
   const outcome = await answer.json().catch(() => null);
-  // The server's advice about a request header is meant for programmers.
-  const text = outcome?.issue?.[0].details.text?.replace(/\. With the header 'X-Max-Age-Ms'[^.]*/g, "");
-  return text ?? `the server answered with the status ${answer.status}`;
+  return outcome?.issue?.[0].details.text ?? `the server answered with the status ${answer.status}`;
 }

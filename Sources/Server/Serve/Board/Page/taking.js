@@ -165,7 +165,9 @@ async function submit(call) {
   if (isStillHere) openCall(task, kind);
   // A unit may have gone already, so no other desk must send one.
   const claiming = isClaimed && claim(task);
-  const warnings = [...call.warnings, ...outcome.warnings];
+  // Another service's first task is no housekeeping, because its code may be mistyped.
+  const requested = outcome.warnings.map((warning) => (other && warning.code === "first-task" ? { text: warning.text } : warning));
+  const warnings = [...call.warnings, ...requested];
   // These follow the request for help, so that they cannot hold it up.
   if (Object.keys(facts).length > 0) {
     warnings.unshift(...warningsOf(await perform(`${call.encounter}/$amendEncounter`, facts), `amend the call, which may lack ${danger ? `the danger "${danger}"` : "its place"}`));

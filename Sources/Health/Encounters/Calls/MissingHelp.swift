@@ -1,0 +1,81 @@
+import QuartetBase
+
+// Every operation that ends a call checks for help that the triage asked for and nobody requested.
+//
+// A decision cannot see tasks that have ended, so it always warns. The step after the transaction reads the tasks, and
+// removes the warnings that they disprove. A failed read therefore leaves a warning, and never a false silence.
+extension DecisionView {
+  private static let reopeningsMax: Int = 8
+
+  /// - Parameter kept: the call that goes on in place of this duplicate, so that its tasks count too.
+  mutating func warnOfUnrequestedHelp(_ call: Loaded<R4.Encounter>, kept: ResourceID? = nil) throws(DecisionStop) {
+    // A reopened call has the triage of the one that it continues, until it gets its own.
+    var calls: [Loaded<R4.Encounter>] = [call]
+    while let last = calls.last, last.resource.json["priority"] == nil, calls.count <= Self.reopeningsMax,
+      let id = last.resource.partOf, let earlier = try loadUnlessDamaged(R4.Encounter.self, id)
+    {
+      calls.append(earlier)
+    }
+    guard let stated = calls.last?.resource.json["priority"],
+      let triage = stated.statedPriority ?? stated.priorityCode.flatMap({ Priority(home, $0) })
+    else { return }
+    let about: [String] = calls.map(\.reference) + (kept.map { ["\(R4.Encounter.type)/\($0)"] } ?? [])
+    if triage.isAmbulance {
+      let text = "the triage gave an ambulance's priority, and no request for one is known: check that none is needed"
+      warnings.append(EncounterWarning(.noAmbulance, text, about: about))
+    } else if triage.rank <= Priority.clinicianCallbackRank, !calls.contains(where: \.resource.wasAttended) {
+      let text = "the triage asked for a callback, and no request for one is known: check that none is needed"
+      warnings.append(EncounterWarning(.noCallback, text, about: about))
+    }
+  }
+
+  /// A repeat caller is owed a clinician.
+  mutating func warnUnlessAttended(_ encounter: Loaded<R4.Encounter>) {
+    guard encounter.resource.repeatCaller == .yes, !encounter.resource.wasAttended else { return }
+    warnings.append(
+      EncounterWarning(
+        .noClinician,
+        "this is a repeat caller, and no clinician is known to have called back or attended: "
+          + "reopen the encounter and ask for a callback", about: [encounter.reference]))
+  }
+}
+
+extension EncounterStore {
+  /// Removes each warning of missing help that the calls named in it disprove.
+  func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ clock: Deadline) async {
+    for warning in performed.warnings where [.noAmbulance, .noCallback, .noClinician].contains(warning.code) {
+      for call in warning.about.compactMap({ LocalReference($0)?.id }) {
+        guard await hasHelp(call, in: call.home ?? performed.nation, against: warning.code, clock) else { continue }
+        performed.warnings.removeAll { $0 == warning }
+        break
+      }
+    }
+  }
+
+  private func hasHelp(_ call: ResourceID, in home: Nation, against code: EncounterWarning.Code, _ clock: Deadline)
+    async -> Bool
+  {
+    guard let tasks = try? await resources(R4.Task.self, of: call, in: home, clock).map(\.resource) else {
+      return false
+    }
+    if code == .noAmbulance { return tasks.contains { $0.kind == .dispatch } }
+    if code == .noCallback, tasks.contains(where: { $0.kind != nil }) { return true }
+    return await hasReachedClinician(call, in: home, tasks, clock)
+  }
+
+  /// Whether a callback was made, a crew has been there, or somebody has prescribed.
+  private func hasReachedClinician(_ encounter: ResourceID, in home: Nation, _ own: [R4.Task], _ clock: Deadline) async
+    -> Bool
+  {
+    var tasks = own
+    for _ in 0..<SyncTask.handOversMax where !tasks.isEmpty {
+      if tasks.contains(where: { $0.kind != nil && $0.status == .completed }) { return true }
+      let successors = try? await bodies(R4.Task.type, tasks.compactMap(\.successor), near: home, clock)
+      tasks = (successors ?? [:]).values.compactMap { R4.Task(json: $0) }
+    }
+    var hasItem = false
+    let items = KeyRange(prefix: Keys.ofEncounter(encounter, R4.MedicationRequest.type))
+    try? await scan(items, of: home, clock.rest, limit: 1) { _ in hasItem = true }
+    return hasItem
+  }
+}

@@ -1,0 +1,54 @@
+import QuartetBase
+
+// Rule 19: work that spans transactions is complete. The second transaction may still be under way, so these are notes.
+extension RowCheck {
+  /// Compares an open task that was taken over with its call and request.
+  mutating func checkCopiedFacts(_ name: ResourceName, _ task: Facts) {
+    guard task.kind == .dispatch, task.isOpenTask, task.intent == nil, task.origin != nil, let id = task.encounter,
+      let call = facts(R4.Encounter.type, id)
+    else { return }
+    let places: [ResourceID] = task.focus.flatMap { facts(R4.ServiceRequest.type, $0) }?.places ?? []
+    let isElsewhere: Bool = !places.isEmpty && (task.places.first ?? places.last) != places.first
+    let danger: SceneSafety? = call.scene?.isSafe == false ? call.scene : nil
+    guard isElsewhere || danger != task.scene else { return }
+    report(
+      19, "its \(isElsewhere ? "address" : "danger") differs from its call's: ring its service, and amend the call",
+      name,
+      ["\(R4.Encounter.type)/\(id)"], isNote: true)
+  }
+
+  /// Follows each change that a task holds to the open task that must apply it.
+  mutating func checkRequestedChanges(_ holder: ResourceName, _ facts: Facts) {
+    for change in facts.requestedChanges {
+      var next: ResourceID? = change.target
+      for _ in 0..<SyncTask.handOversMax {
+        guard let id = next, let task = self.facts(R4.Task.type, id),
+          task.appliedChanges[holder.id] ?? SharedRow.epoch < change.sequence
+        else { break }
+        next = task.successor
+        guard task.isOpenTask, change.priority?.rank ?? -1 < task.rank ?? .max else { continue }
+        let kind: String = change.priority == nil ? "an amendment" : "an upgrade"
+        report(
+          19, "\(kind) of its call has not reached it: ring its service", ["\(R4.Task.type)/\(id)", "\(holder)"],
+          isNote: true)
+      }
+    }
+  }
+
+  /// Looks for the second transaction of a request that cancelled a duplicate, while the kept call is open.
+  mutating func checkJoin(_ record: RequestRecord) {
+    guard record.leavesJoinForLater, let duplicate = record.encounter,
+      let kept = facts(R4.Encounter.type, duplicate)?.duplicateOf, let home = kept.home,
+      facts(R4.Encounter.type, kept)?.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == false
+    else { return }
+    let step: Request = Request(record.request, by: record.agent, at: record.at).step(DuplicateJoin.stepLabel)
+    guard !rows.isThere(Keys.request(step.id), of: home) else { return }
+    report(
+      19, "the kept call may lack this duplicate's priority and danger: cancel it as that call's duplicate again",
+      [duplicate, kept].map { "\(R4.Encounter.type)/\($0)" }, isNote: true)
+  }
+}
+
+extension Facts {
+  fileprivate var isOpenTask: Bool { status.flatMap { TaskStatus(rawValue: $0) }?.isOpen == true }
+}

@@ -1,0 +1,95 @@
+package import QuartetBase
+import QuartetClient
+package import QuartetModel
+import Synchronization
+
+/// Chooses the keys of a store that was given none, over TLS, while `QUARTET_INDEX_KEYS` names a file.
+///
+/// Released programs ignored that variable, and may have bound their cluster to the development keys. They must keep
+/// working, so the choice depends on the cluster's key fingerprints. It is made once, before the first read or write.
+final class DefaultKeys: Sendable {
+  static let variable: String = "QUARTET_INDEX_KEYS"
+
+  private let path: String
+  private let keyspaces: [any KeyValueStore]
+  private let chosen: Mutex<IndexKeys?> = Mutex(nil)
+
+  /// - Parameter keyspaces: in the order of `Nation.allCases`.
+  init(file path: String, for keyspaces: [any KeyValueStore]) {
+    self.path = path
+    self.keyspaces = keyspaces
+  }
+
+  /// A failure is not remembered, so a file that is repaired needs no restart.
+  func keys(timeout: Interval) async throws(QuartetError) -> IndexKeys {
+    if let keys = chosen.withLock({ $0 }) { return keys }
+    let keys: IndexKeys = try choose(for: try await seals(timeout: min(timeout / 4, .seconds(1))))
+    return chosen.withLock { chosen in
+      chosen = chosen ?? keys
+      return chosen ?? keys
+    }
+  }
+
+  private func choose(for seals: [Nation: Value]) throws(QuartetError) -> IndexKeys {
+    if seals.contains(where: { IndexKeys.isDevelopmentSeal($0.value, of: $0.key) }) { return .development }
+    let keys: IndexKeys
+    do { keys = try IndexKeys(path: path) } catch { throw refusal("cannot be used: \(error)") }
+    // One false fingerprint must not stop the work in the other nations.
+    let misfits: [String] = seals.compactMap { keys.misfit(with: $0.value, at: Keys.indexKeys, of: $0.key) }
+    if misfits.count == seals.count, let misfit = misfits.min() { throw refusal(misfit) }
+    return keys
+  }
+
+  private func refusal(_ cause: String) -> QuartetError {
+    QuartetError(
+      code: .wrongDataKeys, outcome: .notApplied, message: "the key file \(path) (\(Self.variable)) \(cause)")
+  }
+
+  /// Returns the stored fingerprints of the nations that answer. They do not change, so a stale read will do if there
+  /// is no quorum.
+  private func seals(timeout: Interval) async throws(QuartetError) -> [Nation: Value] {
+    let options = ReadOptions(timeout: timeout)
+    let answers = await Set(Nation.allCases).results { [keyspaces] nation -> Result<Value?, QuartetError>? in
+      let keyspace: any KeyValueStore = keyspaces[Int(nation.rawValue) - 1]
+      return await Self.seal(in: keyspace, options)
+    }
+    var seals: [Nation: Value] = [:]
+    var failures: [QuartetError] = []
+    for (nation, answer) in answers {
+      do throws(QuartetError) { seals[nation] = try answer.get() } catch { failures.append(error) }
+    }
+    if failures.count == answers.count, let failure = failures.first { throw failure }
+    return seals
+  }
+
+  private static func seal(in keyspace: some KeyValueStore, _ options: ReadOptions) async -> Result<
+    Value?, QuartetError
+  > {
+    if let reply = try? await keyspace.get(Keys.indexKeys, options: options) { return .success(reply.value?.value) }
+    do {
+      let reply = try await keyspace.stale(maxAge: AbsenceWatch.staleAgeMax).get(Keys.indexKeys, options: options)
+      return .success(reply.staleValue?.value)
+    } catch {
+      return .failure(error)
+    }
+  }
+}
+
+extension IndexKeys {
+  /// What to do about a cluster that is bound to the development keys.
+  package static let developmentAdvice: String =
+    "store no real patients, and see 'The cluster has the development keys' in RECOVERY.md"
+
+  package static func isDevelopmentSeal(_ stored: Value, of nation: Nation) -> Bool {
+    (try? RowCipher(development, of: nation).open(stored, at: Keys.indexKeys))?.bytes == development.seal
+  }
+}
+
+extension EncounterWarning {
+  static func developmentKeys(in nation: Nation) -> EncounterWarning {
+    EncounterWarning(
+      .developmentKeys,
+      "this store was given no keys, and has bound '\(nation)' to the public development keys, without encryption: "
+        + IndexKeys.developmentAdvice)
+  }
+}

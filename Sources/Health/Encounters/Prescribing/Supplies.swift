@@ -1,0 +1,152 @@
+public import QuartetBase
+public import QuartetJSON
+import QuartetModel
+
+// What was supplied of an item is derived from its dispenses. A total on the item would be wrong as soon as a released
+// program recorded a dispense.
+
+extension RecordDispense {
+  /// An amount of a medicine, such as 14 of the unit `tablets`.
+  public struct Quantity: Hashable, Sendable, Encodable {
+    /// As a FHIR Quantity.
+    public let json: JSONValue
+
+    /// - Parameter unit: nil for the unit in which the item was prescribed.
+    public init(_ value: JSONNumber, unit: String? = nil) {
+      json = .object(present: ["value": .number(value), "unit": .text(unit?.unlessBlank)])
+    }
+  }
+
+  /// Returns the quantity to store. It is compared with the prescribed one if all dispenses state theirs in that unit.
+  func checked(_ quantity: Quantity, against item: Loaded<R4.MedicationRequest>, _ view: inout DecisionView)
+    throws(DecisionStop) -> JSONValue
+  {
+    let prescribed: JSONValue? = item.resource.json["dispenseRequest"]?["quantity"]
+    var stated: JSONValue = quantity.json
+    try view.require(stated.amount ?? 0 > 0, "quantity", "it is a number above zero")
+    try view.require(stated.quantityText?.utf8.count ?? 0 <= TextLimit.code, "quantity", "it has 64 bytes at most")
+    if let unit = prescribed?["unit"] { stated.fillMember("unit", with: unit) }
+    let earlier: [R4.MedicationDispense] = item.resource.isPartlyGiven ? try view.dispenses(of: item.id) : []
+    let amounts: [Double] = (earlier.map { $0.json["quantity"] } + [stated]).compactMap {
+      $0?.amount(inUnitOf: prescribed)
+    }
+    guard let whole = prescribed?.amount, amounts.count == earlier.count + 1 else { return stated }
+    let share: Double = amounts.reduce(0, +) / whole
+    let tolerance: Double = 1e-9
+    if share > 1 + tolerance {
+      let text = "the recorded dispenses add up to more than was prescribed: check them, and void a wrong one"
+      view.warnings.append(EncounterWarning(.overSupplied, text, about: [item.reference]))
+    }
+    // A completed item cannot be reopened, so the rest must not be lost by a forgotten flag.
+    guard isWhole, share < 1 - tolerance, try view.knowsAllDispenses(of: item.id, having: earlier) else {
+      return stated
+    }
+    throw .refused(
+      .invalid(
+        "quantity",
+        "it is less than what is left: record it as a part supply, and cancel the item if the rest will not follow"))
+  }
+}
+
+extension JSONValue {
+  fileprivate var amount: Double? {
+    self["value"]?.number.flatMap { Double($0.text) }.flatMap { $0.isFinite ? $0 : nil }
+  }
+
+  /// Returns the amount of a Quantity, unless the other has another unit. Letter case and a plural s do not count.
+  fileprivate func amount(inUnitOf other: JSONValue?) -> Double? {
+    guard let own = self["unit"]?.string?.lowercased(), let unit = other?["unit"]?.string?.lowercased() else {
+      return amount
+    }
+    return own == unit || own + "s" == unit || own == unit + "s" ? amount : nil
+  }
+}
+
+extension R4.MedicationDispense {
+  package var pharmacy: String? { json["performer"]?[0]?["actor"]?.organisationCode }
+  package var handedOver: Instant? { json["whenHandedOver"]?.instant }
+  var item: ResourceID? { json["authorizingPrescription"]?[0]?.referenced(R4.MedicationRequest.type) }
+}
+
+extension DecisionView {
+  /// Each dispense that is read costs two of a transaction's conditions.
+  private static let dispensesMax: Int = 32
+
+  /// Returns the latest dispenses of an item that are not voided, latest first. Each has made a version of the item, and
+  /// its id follows from that version's request.
+  mutating func dispenses(of item: ResourceID, limit: Int = dispensesMax) throws(DecisionStop) -> [R4
+    .MedicationDispense]
+  {
+    var found: [R4.MedicationDispense] = []
+    var next: ResourceHead? = try stored(R4.MedicationRequest.type, item)?.head
+    while let head = next {
+      let id = ResourceID(home: home, request: head.request, role: "dispense")
+      if let dispense = try load(R4.MedicationDispense.self, id)?.resource, !dispense.json.isEnteredInError {
+        found.append(dispense)
+      }
+      guard found.count < limit, head.version > 1 else { break }
+      next = try row(Keys.oldHead(R4.MedicationRequest.type, item, head.version - 1)).flatMap { ResourceHead($0) }
+      if next?.version != head.version - 1 { break }
+    }
+    return found
+  }
+
+  /// Whether ``dispenses(of:limit:)`` found all of them. It finds none from before an item was imported.
+  mutating func knowsAllDispenses(of item: ResourceID, having found: [R4.MedicationDispense]) throws(DecisionStop)
+    -> Bool
+  {
+    guard found.count < Self.dispensesMax else { return false }
+    return try firstVersion(of: item)?.isPartlyGiven == false
+  }
+
+  mutating func firstVersion(of item: ResourceID) throws(DecisionStop) -> R4.MedicationRequest? {
+    guard let current = try stored(R4.MedicationRequest.type, item) else { return nil }
+    let bytes = current.head.version == 1 ? current.bytes : try row(Keys.oldBody(R4.MedicationRequest.type, item, 1))
+    return bytes.flatMap { try? JSONValue(parsing: $0) }.flatMap { R4.MedicationRequest(json: $0) }
+  }
+}
+
+extension EncounterStore {
+  /// Returns the dispenses of an item, oldest first. Voided ones have the status `entered-in-error`.
+  public func dispenses(of item: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
+    -> [R4.MedicationDispense]
+  {
+    let clock = Deadline(timeout)
+    let found = try await read(R4.MedicationRequest.self, item, includingHidden: true, timeout: clock.rest)
+    // The item's history leads to the dispenses that were recorded here, and its call to imported ones.
+    let versions: [VersionNote] = try await history(R4.MedicationRequest.type, found.id, timeout: clock.rest)
+    var ids: Set<ResourceID> = Set(
+      versions.map { ResourceID(home: found.nation, request: $0.request, role: "dispense") })
+    if let call = found.resource.encounter {
+      let range = KeyRange(prefix: Keys.ofEncounter(call, R4.MedicationDispense.type))
+      try await scan(range, of: found.nation, clock.rest) { row in
+        if let name = row.key.resource(at: found.nation) { ids.insert(name.id) }
+      }
+    }
+    let keys: [Key] = ids.sorted().map { Keys.body(R4.MedicationDispense.type, $0) }
+    var dispenses: [R4.MedicationDispense] = []
+    for case let row? in try await RecordReader(self, timeout: { clock.rest }).rows(keys, of: found.nation) {
+      guard let dispense = row.json.flatMap({ R4.MedicationDispense(json: $0) }) else {
+        throw .damaged("the row \(DamagedRow(row.key, of: found.nation)) cannot be read")
+      }
+      if dispense.item == item { dispenses.append(dispense) }
+    }
+    return dispenses.sorted { $0.handedOver ?? SharedRow.epoch < $1.handedOver ?? SharedRow.epoch }
+  }
+
+  /// See ``ListedOrder/supplied``.
+  func supplyText(of item: R4.MedicationRequest, _ id: ResourceID, _ clock: Deadline) async -> String? {
+    guard item.hasVoidedDispense || item.isPartlyGiven && item.status != .completed else { return nil }
+    let voiding: [String] = item.hasVoidedDispense ? ["a dispense was voided"] : []
+    guard let all = try? await dispenses(of: id, timeout: clock.rest) else {
+      return ((item.isPartlyGiven ? ["part"] : []) + voiding + ["the dispenses could not be read"]).joined(
+        separator: "; ")
+    }
+    let unstated = "an unstated quantity"
+    let amounts: [String] = all.filter { !$0.json.isEnteredInError }.map {
+      $0.json["quantity"]?.quantityText ?? unstated
+    }
+    let sum: String? = amounts.joined(separator: " + ").unlessBlank ?? (item.isPartlyGiven ? unstated : nil)
+    return ([sum.map { "part: \($0)" }].compactMap(\.self) + voiding).joined(separator: "; ")
+  }
+}

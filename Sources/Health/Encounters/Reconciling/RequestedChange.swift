@@ -1,0 +1,105 @@
+import QuartetBase
+import QuartetJSON
+
+/// A change for a task in another nation, which the requesting transaction cannot write.
+///
+/// The transaction stores the change on a task of its own nation, the holder. That is usually the ended task that was
+/// handed over. ``SyncTask`` applies the change later, and records its sequence number on the target. So a change
+/// survives the death of its caller, and is applied only once: a later downgrade stands.
+struct RequestedChange: Hashable, Sendable {
+  /// The change is for this task, or for the one that has taken its place since.
+  var target: ResourceID
+  /// Increases with each change on one holder. It is a time and not a count, so that it keeps increasing after the
+  /// holder's nation was restored from a backup.
+  var sequence: Instant
+  var request: Identifier
+  /// Nil for an amendment, whose content is read from the call.
+  var priority: Priority?
+  var reason: String?
+
+  fileprivate static let url: String = Vocabulary.extensionBase + "requested-change"
+  fileprivate static let appliedURL: String = Vocabulary.extensionBase + "applied-changes"
+
+  fileprivate func supersedes(_ earlier: RequestedChange) -> Bool {
+    guard target == earlier.target else { return false }
+    guard let priority, let other = earlier.priority else { return priority == earlier.priority }
+    return priority.rank <= other.rank
+  }
+
+  fileprivate var json: JSONValue {
+    var parts: [JSONValue] = [
+      ["url": "task", "valueId": .string(target.text)],
+      ["url": "sequence", "valueInstant": .instant(sequence)],
+      ["url": "request", "valueString": .string(request.hex)],
+    ]
+    if let priority {
+      parts.append(["url": "priority", "valueCodeableConcept": .concept(priority.system, priority.code)])
+    }
+    if let reason { parts.append(["url": "reason", "valueString": .string(reason)]) }
+    return ["url": .string(Self.url), "extension": .array(parts)]
+  }
+}
+
+extension RequestedChange {
+  fileprivate init?(_ json: JSONValue) {
+    guard let target = json.extension("task")?["valueId"]?.string.flatMap({ ResourceID($0) }),
+      let sequence = json.extension("sequence")?["valueInstant"]?.instant,
+      let request = json.extension("request")?["valueString"]?.string.flatMap({ Identifier($0) })
+    else { return nil }
+    self.init(
+      target: target, sequence: sequence, request: request,
+      priority: json.extension("priority")?["valueCodeableConcept"]?.statedPriority,
+      reason: json.extension("reason")?["valueString"]?.string)
+  }
+}
+
+extension R4.Task {
+  /// The changes that this task holds for others, oldest first.
+  var requestedChanges: [RequestedChange] { json.extensions(RequestedChange.url).compactMap { RequestedChange($0) } }
+
+  /// The last sequence number of each holder that was applied to this task.
+  var appliedChanges: [ResourceID: Instant] {
+    get {
+      json.extensions(RequestedChange.appliedURL).reduce(into: [:]) { applied, entry in
+        guard let holder = entry.extension("task")?["valueId"]?.string.flatMap({ ResourceID($0) }) else { return }
+        applied[holder] = entry.extension("sequence")?["valueInstant"]?.instant
+      }
+    }
+    set {
+      let entries: [JSONValue] = newValue.sorted { $0.key < $1.key }.map { holder, sequence in
+        let parts: JSONValue = [
+          ["url": "task", "valueId": .string(holder.text)], ["url": "sequence", "valueInstant": .instant(sequence)],
+        ]
+        return ["url": .string(RequestedChange.appliedURL), "extension": parts]
+      }
+      json.setExtensions(RequestedChange.appliedURL, to: entries)
+    }
+  }
+}
+
+extension DecisionView {
+  /// Stores a change for `target` on `holder`, which is a task of this nation.
+  mutating func requestChange(of target: ResourceID, to priority: Priority?, reason: String?, on holder: ResourceID)
+    throws(DecisionStop)
+  {
+    guard let loaded = try loadUnlessDamaged(R4.Task.self, holder) else { return }
+    var task: R4.Task = loaded.resource
+    let earlier: [RequestedChange] = task.requestedChanges
+    let change = RequestedChange(
+      target: target, sequence: max(now, earlier.last?.sequence.adding(milliseconds: 1) ?? now), request: request.id,
+      priority: priority, reason: reason?.unlessBlank)
+    let kept: [RequestedChange] = earlier.filter { !change.supersedes($0) }
+    task.json.setExtensions(RequestedChange.url, to: (kept + [change]).map(\.json))
+    try update(loaded, task)
+  }
+}
+
+extension JSONValue {
+  fileprivate func extensions(_ url: String) -> [JSONValue] {
+    elements("extension").filter { $0["url"]?.string == url }
+  }
+
+  fileprivate mutating func setExtensions(_ url: String, to entries: [JSONValue]) {
+    setMember("extension", to: .array(elements("extension").filter { $0["url"]?.string != url } + entries))
+  }
+}

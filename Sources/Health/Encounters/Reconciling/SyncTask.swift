@@ -1,0 +1,188 @@
+package import QuartetBase
+package import QuartetJSON
+
+/// Brings an ambulance task up to date with what other nations have stored for it: the call's address and danger, and
+/// each ``RequestedChange``.
+///
+/// The result depends on stored state alone, so any client may run this at any time. It writes nothing if the task is up
+/// to date. Each attempt reads the task before the other nations' rows, and commits only if the task is unchanged. So of
+/// two concurrent runs, the one that read the older state cannot overwrite the other.
+package struct SyncTask: EncounterOperation, Reconciling {
+  package static let name: String = "syncTask"
+  /// A chain of handovers has this many tasks at most.
+  static let handOversMax: Int = 32
+
+  var task: ResourceID
+
+  package init(_ task: ResourceID) { self.task = task }
+
+  package var home: Nation? { task.home }
+
+  private typealias Link = (id: ResourceID, task: R4.Task)
+
+  package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Outcome {
+    var loaded: Loaded<R4.Task> = try view.task(task, .dispatch)
+    var outcome = Outcome(
+      task: VersionedID(type: R4.Task.type, id: task, version: loaded.version), rank: loaded.resource.rank,
+      hasCrew: loaded.resource.lead != nil, isOpen: loaded.resource.status?.isOpen == true,
+      successor: loaded.resource.successor)
+    guard outcome.isOpen, let call = loaded.resource.encounter else { return outcome }
+    try readAhead(for: loaded.resource, of: call, &view)
+    guard let chain = try chain(endingIn: loaded, &view), let callHome = chain.last?.id.home else { return outcome }
+    outcome.otherTargets = chain.flatMap(\.task.requestedChanges).map(\.target).filter { target in
+      !chain.contains { $0.id == target }
+    }
+    // A task that has not been received yet would later take its origin's older address.
+    if let intent = loaded.resource.intent, intent.origin != task {
+      loaded = try view.received(loaded, by: intent)
+      loaded.resource.setStatus(.requested, at: view.at)
+    }
+    let before: R4.Task = loaded.resource
+    let holders: [Link] = try chain + otherHandedOverTasks(of: call, in: callHome, besides: chain, &view)
+    let changes: [RequestedChange] = takeChanges(from: holders, for: chain, into: &loaded.resource)
+    if callHome != view.home { try copyFacts(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
+    guard loaded.resource != before else { return outcome }
+
+    view.correlation = changes.last?.request
+    loaded.resource.json.setMember("lastModified", to: .instant(view.at))
+    let isAmended: Bool = changes.contains { $0.priority == nil }
+    outcome.hasNews = isAmended || loaded.resource.movedTo != before.movedTo || loaded.resource.danger != before.danger
+    if outcome.hasNews { view.warnOfCrew(on: loaded) }
+    let upgrade: RequestedChange? = changes.min { $0.priority?.rank ?? .max < $1.priority?.rank ?? .max }
+    if let priority = upgrade?.priority, priority.isAmbulance, priority.rank < before.rank ?? .max {
+      outcome.task = try view.reprioritise(loaded, to: priority, reason: upgrade?.reason)
+      outcome.rank = priority.rank
+      outcome.wasRaised = true
+      outcome.hasNews = true
+    } else {
+      outcome.task = try view.update(loaded, loaded.resource)
+    }
+    outcome.wasWritten = true
+    return outcome
+  }
+
+  /// Asks in one round trip for everything that a task needs after a single handover.
+  private func readAhead(for task: R4.Task, of call: ResourceID, _ view: inout DecisionView) throws(DecisionStop) {
+    guard let home = call.home, let origin = task.origin, let focus = task.focus else { return }
+    let keys: [Key] = [
+      Keys.body(R4.Encounter.type, call), Keys.openWork(call), Keys.body(R4.ServiceRequest.type, focus),
+    ]
+    let originRow = RowAddress(origin.home ?? home, Keys.body(R4.Task.type, origin))
+    try view.needEvidence(keys.map { RowAddress(home, $0) } + [originRow], mustAnswer: false)
+  }
+
+  /// Returns the task and those whose place it took, latest first. Returns nil unless each of them belongs to the same
+  /// call and ended in favour of the next, which is not so while a handover is undecided.
+  private func chain(endingIn last: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop) -> [Link]? {
+    var chain: [Link] = [(last.id, last.resource)]
+    while let next = chain.last, let named = next.task.origin {
+      let nation: Nation = try view.home(of: R4.Task.type, named)
+      guard chain.count < Self.handOversMax, let id = ResourceID(named.text, at: nation),
+        let origin = try current(R4.Task.self, id, in: nation, &view), origin.successor == next.id,
+        origin.encounter == last.resource.encounter
+      else { return nil }
+      chain.append((id, origin))
+    }
+    return chain
+  }
+
+  /// Returns the call's other tasks in other nations, whose upgrades raise this one too. An unreachable one is skipped.
+  private func otherHandedOverTasks(
+    of call: ResourceID, in nation: Nation, besides chain: [Link], _ view: inout DecisionView
+  ) throws(DecisionStop) -> [Link] {
+    guard case .row(let bytes?) = try view.elsewhere(nation, Keys.openWork(call), mustAnswer: false) else { return [] }
+    var unread: [ResourceID] = (SharedRow(bytes)?.entries ?? []).compactMap { HandedOver($0.value)?.successor }
+    var seen: Set<ResourceID> = Set(chain.map(\.id))
+    var found: [Link] = []
+    while let id = unread.popLast(), found.count < Self.handOversMax {
+      guard seen.insert(id).inserted, let home = id.home else { continue }
+      do {
+        guard let other = try current(R4.Task.self, id, in: home, &view), other.encounter == call else { continue }
+        found.append((id, other))
+        if let successor = other.successor { unread.append(successor) }
+      } catch {
+        if case .incomplete = error { throw error }
+      }
+    }
+    return found
+  }
+
+  /// Returns the changes that no task of the chain has applied, and records them on `task` as applied.
+  private func takeChanges(from holders: [Link], for chain: [Link], into task: inout R4.Task) -> [RequestedChange] {
+    var changes: [RequestedChange] = []
+    for holder in holders {
+      let applied: Instant = chain.compactMap { $0.task.appliedChanges[holder.id] }.max() ?? SharedRow.epoch
+      for change in holder.task.requestedChanges
+      where change.sequence > applied && chain.contains(where: { $0.id == change.target }) {
+        changes.append(change)
+        task.appliedChanges[holder.id] = change.sequence
+      }
+    }
+    return changes
+  }
+
+  /// Copies the address and the danger. After the call's nation was restored from a backup, the task may have later
+  /// ones than the call. So what the call knows nothing of stays, until somebody changes the call again.
+  private func copyFacts(
+    of id: ResourceID, in nation: Nation, to task: inout R4.Task, after changes: [RequestedChange],
+    _ view: inout DecisionView
+  ) throws(DecisionStop) {
+    guard let call = try current(R4.Encounter.self, id, in: nation, &view), call.archiveFile == nil else { return }
+    if call.scene != nil || changes.contains(where: { $0.priority == nil }) { task.setDanger(call.scene) }
+    var places: [ResourceID] = []
+    if let focus = task.focus { places = try current(R4.ServiceRequest.self, focus, in: nation, &view)?.places ?? [] }
+    let present: ResourceID? = task.movedTo ?? places.last
+    guard let latest = places.first ?? call.place, latest != present else { return }
+    if let present, !places.contains(present), changes.isEmpty { return }
+    task.setMovedTo(latest, at: view.at)
+  }
+
+  /// Reads a resource with a quorum, or refuses. Returns nil if there is none.
+  private func current<Resource: R4Resource>(
+    _ type: Resource.Type, _ id: ResourceID, in nation: Nation, _ view: inout DecisionView
+  ) throws(DecisionStop) -> Resource? {
+    guard case .row(let bytes) = try view.elsewhere(nation, Keys.body(type.type, id), mustAnswer: false),
+      !view.isStale(type.type, id)
+    else { throw .refused(EncounterError(.unavailable, "'\(nation)' is unreachable or has no quorum")) }
+    guard let bytes else { return nil }
+    guard let json = try? JSONValue(parsing: bytes), let resource = Resource(json: json) else {
+      throw .refused(.damaged("a stored resource cannot be read", ["\(type.type)/\(id)"]))
+    }
+    return resource
+  }
+}
+
+extension SyncTask {
+  /// The task after the operation.
+  package struct Outcome: RecordedResult {
+    var task: VersionedID
+    var rank: Int?
+    var hasCrew: Bool
+    var isOpen: Bool = true
+    var successor: ResourceID?
+    var wasWritten: Bool = false
+    var wasRaised: Bool = false
+    /// Whether the task got something that a dispatcher must read.
+    var hasNews: Bool = false
+    /// The call's other tasks for which this one holds changes.
+    var otherTargets: [ResourceID] = []
+
+    package var recorded: JSONValue {
+      .object(present: [
+        "task": task.recorded, "rank": rank.map { .integer($0) }, "crew": .bool(hasCrew), "raised": .bool(wasRaised),
+        "news": .bool(hasNews), "others": .array(otherTargets.map { .string($0.text) }),
+      ])
+    }
+  }
+}
+
+extension SyncTask.Outcome {
+  /// Only a run that wrote an open task has a request record.
+  package init?(recorded: JSONValue, home: Nation) {
+    guard let task = recorded["task"].flatMap({ VersionedID(recorded: $0, home: home) }) else { return nil }
+    self.init(
+      task: task, rank: recorded["rank"]?.int64.map { Int($0) }, hasCrew: recorded["crew"] == true, wasWritten: true,
+      wasRaised: recorded["raised"] == true, hasNews: recorded["news"] == true,
+      otherTargets: recorded.elements("others").compactMap(\.string).compactMap { ResourceID($0) })
+  }
+}

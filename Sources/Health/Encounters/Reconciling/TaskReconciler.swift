@@ -1,0 +1,90 @@
+package import QuartetBase
+package import QuartetClient
+import QuartetModel
+
+/// Completes what dead or partitioned callers have left undone for one nation's open ambulance tasks.
+///
+/// It settles overdue handovers, and runs ``SyncTask`` on the tasks that were taken over from another nation. Both
+/// depend on stored state alone, so any number of processes may run it at once, without a leader.
+package struct TaskReconciler<Store: KeyValueStore>: Sendable {
+  package struct Report: Sendable {
+    /// How many tasks were updated or settled.
+    package var repaired: Int = 0
+    /// Why others could not be checked or repaired.
+    package var failures: [EncounterError] = []
+  }
+
+  private let store: EncounterStore<Store>
+  private let nation: Nation
+  private let agent: Agent
+  /// Whether each open task was taken over. That never changes, so a pass reads only the tasks that are new.
+  private var isTakenOver: [ResourceID: Bool] = [:]
+
+  package init(_ store: EncounterStore<Store>, in nation: Nation, as agent: Agent) {
+    self.store = store
+    self.nation = nation
+    self.agent = agent
+  }
+
+  /// Makes one pass.
+  ///
+  /// - Parameter timeout: for the lists, and for each task.
+  package mutating func run(timeout: Interval) async -> Report {
+    var report = Report()
+    let waiting: [QueueItem]
+    do {
+      waiting = try await store.queue(Keys.queues(.dispatch, nation), of: nation, .max, timeout)
+      try await classify(waiting.map(\.task) + tasksOfBusyUnits(timeout), timeout)
+    } catch {
+      return Report(failures: [error])
+    }
+    let halfDone: Set<ResourceID> = Set(waiting.filter(\.isBeingHandedOver).map(\.task))
+    let reports = await halfDone.union(isTakenOver.filter(\.value).keys).results { [self] task in
+      await reconcile(task, isBeingHandedOver: halfDone.contains(task), Deadline(timeout))
+    }
+    for part in reports.values {
+      report.repaired += part.repaired
+      report.failures += part.failures
+    }
+    return report
+  }
+
+  private func tasksOfBusyUnits(_ timeout: Interval) async throws(EncounterError) -> [ResourceID] {
+    var tasks: [ResourceID] = []
+    try await store.scan(Keys.units, of: nation, timeout) { row in
+      if let task = row.holder(R4.Task.type, at: nation) { tasks.append(task) }
+    }
+    return tasks
+  }
+
+  private mutating func classify(_ open: [ResourceID], _ timeout: Interval) async throws(EncounterError) {
+    let new: [ResourceID] = open.filter { isTakenOver[$0] == nil }
+    let bodies = try await store.details(R4.Task.type, new, near: nation, Deadline(timeout)).found
+    var classified: [ResourceID: Bool] = [:]
+    for task in open { classified[task] = isTakenOver[task] ?? bodies[task].map { R4.Task(json: $0)?.origin != nil } }
+    isTakenOver = classified
+  }
+
+  private func reconcile(_ task: ResourceID, isBeingHandedOver: Bool, _ clock: Deadline) async -> Report {
+    var report = Report()
+    var request = Request(by: agent, at: store.clock())
+    request.isNew = true
+    do throws(EncounterError) {
+      if isBeingHandedOver {
+        guard let left = try await store.unfinished(R4.Task.self, task, timeout: clock.rest),
+          let now = await store.now(orElse: request.at, of: nation, within: clock), left.isDue(at: now)
+        else { return report }
+        try await store.settle(left, by: agent, at: now, timeout: clock.rest)
+        report.repaired += 1
+      }
+      guard let own = try await store.sync(task, as: request, clock)?.result else { return report }
+      if own.wasWritten { report.repaired += 1 }
+      for other in own.otherTargets where other.home != nil {
+        if try await store.sync(other, as: request, clock)?.result.wasWritten == true { report.repaired += 1 }
+      }
+    } catch {
+      report.failures.append(error)
+    }
+    return report
+  }
+}

@@ -1,0 +1,113 @@
+import QuartetBase
+package import QuartetJSON
+
+// Turns the resources that a search has found into the parts of a summary.
+extension SafetySummary {
+  mutating func take<Store>(records own: RecordReader<Store>.Record?, related others: [RecordReader<Store>.Related]) {
+    let certain: [R4.Patient] = ([own].compactMap(\.self) + others.filter(\.isCertain).map(\.record)).map(\.resource)
+    alerts = [.deceased, .restricted].filter { alert in certain.contains { $0.alerts.contains(alert) } }
+    if own?.resource.alerts.contains(.inactive) == true { alerts.append(.inactive) }
+    related = others.map { RelatedRecord(id: $0.record.id, patient: $0.record.resource) }
+    possibleRecords = others.filter { !$0.isCertain }.map(\.record.id)
+    for other in others where other.isCertain || other.isCaller {
+      warnings += EncounterWarning.of(other.record.resource.alerts, inLookalike: other.record.id)
+    }
+  }
+
+  /// Another record's "no known allergy" is left out, because it must not reassure anybody about this patient.
+  mutating func take(allergies found: [RecordEntry]) {
+    func order(_ entry: RecordEntry) -> Int {
+      guard entry.activeAllergy != nil else { return 2 }
+      return entry.resource.json["criticality"] == "high" ? 0 : 1
+    }
+    let shown: [RecordEntry] = found.filter {
+      $0.activeAllergy != nil || $0.isCertain && !$0.resource.json.isEnteredInError
+    }
+    allergyEntries = shown.sorted { order($0) < order($1) }
+  }
+
+  mutating func take(flags found: [RecordEntry], of call: R4.Encounter?) {
+    let active: [RecordEntry] = found.filter { $0.resource.json["status"] == "active" }
+    hasPossibleFlags = active.contains { !$0.isCertain }
+    flags = active.filter(\.isCertain).compactMap { entry in
+      entry.resource.json.flagText(in: call, hasMoved: call?.place != nil).map { Entry(entry, text: $0) }
+    }
+  }
+
+  /// A call that is still open, or has no date, counts as recent.
+  mutating func take(calls found: [RecordEntry], since: Instant) {
+    calls = found.filter(\.isCertain).compactMap { entry in
+      guard let call = R4.Encounter(json: entry.resource.json),
+        call.status?.isTerminal == false || call.toldStart.latest ?? since >= since
+      else { return nil }
+      let complaint: String = call.json.complaint.unlessBlank ?? "complaint not recorded"
+      var shown = Entry(entry, text: call.archiveFile == nil ? complaint : "archived", time: call.start)
+      shown.danger = call.scene?.danger
+      return shown
+    }
+    calls.sort(by: Entry.isLater)
+  }
+
+  /// - Parameter medications: the stored Medications that the entries refer to.
+  mutating func take(medicines found: [RecordEntry], _ standings: [OrderStanding], medications: [ResourceID: JSONValue])
+  {
+    medicines += zip(found, standings).map { entry, standing in
+      let json: JSONValue = entry.resource.json
+      let item = R4.MedicationRequest(json: json)
+      let reference: JSONValue? = json["medicationReference"]
+      let concept: JSONValue? =
+        json.medicine ?? reference?.referenced("Medication").flatMap { medications[$0]?["code"] }
+      let name: String =
+        concept?.conceptText ?? reference?["display"]?.string ?? "a medicine whose name could not be read"
+      let dosages: [String?] = (json.elements("dosageInstruction") + json.elements("dosage")).map { $0["text"]?.string }
+      let details: [String] = ([name, json["dispenseRequest"]?["quantity"]?.quantityText] + dosages).compactMap(\.self)
+      let states: [String?] = [
+        json["status"]?.string, json["doNotPerform"] == true ? "must not be given" : nil,
+        item?.isPartlyGiven == true && item?.status != .completed ? "part supplied" : nil,
+        item?.hasVoidedDispense == true ? "a dispense was voided" : nil,
+        standing.callStatus == .enteredInError ? "its call was entered in error" : nil,
+      ]
+      let text = "\(details.joined(separator: ", ")) [\(states.compactMap(\.self).joined(separator: ", "))]"
+      return Entry(entry, text: text, time: item?.issued)
+    }
+    medicines.sort(by: Entry.isLater)
+  }
+}
+
+extension SafetySummary.Entry {
+  fileprivate init(_ entry: RecordEntry, text: String, time: Instant? = nil) {
+    self.init(
+      resource: entry.resource, record: entry.owner, text: text.shortened(to: AmendEncounter.textBytesMax), time: time)
+  }
+
+  fileprivate static func isLater(_ one: Self, _ other: Self) -> Bool {
+    one.time ?? SharedRow.epoch > other.time ?? SharedRow.epoch
+  }
+}
+
+extension SceneSafety {
+  /// Nil if the scene is safe.
+  var danger: String? { isSafe ? nil : text?.shortened(to: AmendEncounter.textBytesMax) ?? "no details" }
+}
+
+extension JSONValue {
+  /// Whether a prescription item or a medication statement is in force, or the item was dispensed since then.
+  func isMedicine(takenSince since: Instant) -> Bool {
+    R4.MedicationRequest(json: self)?.isOpenOrDispensed(since: since)
+      ?? ["active", "intended", "on-hold", "unknown"].contains(self["status"]?.string)
+  }
+
+  /// Returns a Flag in words. An imported flag of a scene describes one place of one call, so "the scene is safe" gives
+  /// nil anywhere else.
+  package func flagText(in call: R4.Encounter?, hasMoved: Bool) -> String? {
+    guard let code = self["code"], code.code(in: SceneSafety.system) != nil else {
+      return self["code"]?.conceptText ?? "A flag has no text."
+    }
+    let scene = SceneSafety(code)
+    guard let call, encounterReferred == call.id, !hasMoved else {
+      return scene?.isSafe == false
+        ? "An earlier scene of this patient was unsafe\(scene?.text.map { ": \($0)" } ?? "")" : nil
+    }
+    return scene?.isSafe == true && call.scene != nil ? nil : scene?.words ?? code.conceptText
+  }
+}

@@ -1,0 +1,172 @@
+import QuartetBase
+import QuartetJSON
+
+package typealias SafetySummary = PatientRecord.SafetySummary
+
+extension PatientRecord {
+  /// What is recorded about a call's patient, to be read before prescribing, dispensing or sending a unit.
+  ///
+  /// The summary holds facts and no verdicts. An empty list means that nothing is recorded here, or that ``gaps`` names
+  /// that part. It never means that the patient has none. **This is patient data**: show it, but never log it.
+  public struct SafetySummary: Hashable, Sendable {
+    /// How far back ``medicines`` and ``calls`` reach.
+    public static let recentDays: Int64 = 90
+    /// Warnings are part of a request's record, which has a size limit.
+    static let namedMax: Int = 100
+
+    /// The record that the call names. Nil if it could not be found.
+    public internal(set) var patient: ResourceID?
+    /// The alerts of all records that are certainly the patient's.
+    public internal(set) var alerts: [PatientAlert] = []
+    /// The patient's active Flag resources.
+    public package(set) var flags: [Entry] = []
+    /// Prescription items that are open or were dispensed recently, and active medication statements. Latest first.
+    public package(set) var medicines: [Entry] = []
+    /// The patient's other recent calls, latest first.
+    public package(set) var calls: [Entry] = []
+    /// The danger at the scene of this call.
+    public package(set) var danger: String?
+    /// The records that are only possibly the patient's. They contribute nothing but ``allergies``.
+    public package(set) var possibleRecords: [ResourceID] = []
+    /// What could not be read. Show these as prominently as an allergy.
+    public package(set) var gaps: [Gap] = []
+
+    /// The allergies of all related records, in the order of ``allergies``.
+    var allergyEntries: [RecordEntry] = []
+    /// The prescription items of all related records, for the operations' hints.
+    var items: [RecordEntry] = []
+    /// The items that the caller's roles may not read, as `Type/id`.
+    var unreadableItems: [String] = []
+    var silent: [Nation] = []
+    /// The warnings of an operation: `unchecked` for an incomplete search, and the alerts of unmerged records.
+    package var warnings: [EncounterWarning] = []
+    /// The unmerged records that are the patient's, or may be.
+    package var related: [RelatedRecord] = []
+    /// The record that was made with the call, if a link has replaced it.
+    package var caller: ResourceID?
+    package var hasPossibleFlags: Bool = false
+
+    /// Every allergy that was not entered in error, and the active ones of possible records. Active ones come first,
+    /// and among those the ones that are recorded as of high criticality.
+    public var allergies: [Allergy] { allergyEntries.compactMap { Allergy($0) } }
+
+    public var allergyStatus: AllergyStatus {
+      let statuses: [AllergyStatus] =
+        allergies.map(\.status) + gaps.filter { $0.part == .allergies }.map { _ in .unread }
+      return [.active, .possible, .unread, .noKnownAllergy, .ended].first(where: statuses.contains) ?? .nothingRecorded
+    }
+
+    /// The records whose data the summary shows. Log an ``Access`` to each.
+    public var records: [ResourceID] {
+      let owners: [ResourceID] = allergyEntries.map(\.owner) + (flags + medicines + calls).map(\.record)
+      return Set(owners + [patient].compactMap(\.self)).sorted()
+    }
+
+    var activeAllergies: [RecordEntry] { allergyEntries.filter { $0.activeAllergy != nil } }
+
+    /// Removes all but the allergies, the alerts and this call's danger, and names what it removes.
+    package mutating func withholdDetails(because reason: String) {
+      flags = []
+      medicines = []
+      calls = []
+      possibleRecords = possibleRecords.filter { record in allergyEntries.contains { $0.owner == record } }
+      gaps =
+        gaps.filter { $0.part == .allergies } + [Part.alerts, .medicines, .calls].map { Gap(part: $0, reason: reason) }
+    }
+  }
+}
+
+extension PatientRecord.SafetySummary {
+  /// What is recorded about allergies. Later versions may add values.
+  public struct AllergyStatus: Hashable, Sendable, CustomStringConvertible {
+    public let name: String
+    /// The status of a whole summary as a sentence for people.
+    public let text: String
+
+    public static let active: Self = Self(name: "active", text: "Active allergies are recorded.")
+    public static let possible: Self = Self(
+      name: "possible", text: "A record that may be this patient's has an active allergy: ask the patient.")
+    /// No active allergy was found, but the search was incomplete.
+    public static let unread: Self = Self(name: "unread", text: "Not all allergies could be read: ask the patient.")
+    /// Somebody has recorded a statement such as "no known drug allergy".
+    public static let noKnownAllergy: Self = Self(
+      name: "no-known-allergy", text: "A statement of 'no known allergy' is recorded: check its date and scope.")
+    public static let ended: Self = Self(
+      name: "ended", text: "Only ended allergies are recorded here: ask the patient.")
+    public static let nothingRecorded: Self = Self(
+      name: "nothing-recorded", text: "Nothing about allergies is recorded here: ask the patient.")
+
+    public var description: String { name }
+  }
+
+  public struct Allergy: Hashable, Sendable {
+    public var resource: StoredJSON
+    /// The patient record that has it.
+    public var record: ResourceID
+    /// `active`, `possible`, `no-known-allergy` or `ended`.
+    public var status: AllergyStatus
+    /// The substance, criticality and reactions as recorded. Unless it is active, also its status and date.
+    public var text: String
+
+    /// ``text``, marked if the allergy is only possibly the patient's.
+    package var line: String { status == .possible ? "Possibly allergic, by another record: \(text)" : text }
+
+    fileprivate init?(_ entry: RecordEntry) {
+      guard let allergy = R4.AllergyIntolerance(json: entry.resource.json) else { return nil }
+      resource = entry.resource
+      record = entry.owner
+      text = allergy.json.allergyText.shortened(to: AmendEncounter.textBytesMax)
+      guard !allergy.isActive else {
+        status = entry.isCertain ? .active : .possible
+        return
+      }
+      status = allergy.ending == nil ? .noKnownAllergy : .ended
+      let date: String? = allergy.json["recordedDate"]?.string.map { "recorded \($0.prefix(10))" }
+      text += " [\([date ?? "undated", allergy.ending].compactMap(\.self).joined(separator: ", "))]"
+    }
+  }
+
+  /// A flag, a medicine or a call.
+  public struct Entry: Hashable, Sendable {
+    public var resource: StoredJSON
+    /// The patient record that has it.
+    public var record: ResourceID
+    /// A flag's text, a medicine with its dosage and status, or a call's complaint.
+    public var text: String
+    /// When an item was prescribed or a call began, if the exact time is recorded.
+    public var time: Instant?
+    /// The danger at the scene of a call.
+    public var danger: String?
+
+    /// The whole entry as one line. The danger comes before the complaint, so that it is not cut off.
+    package func line(time format: (Instant) -> String) -> String {
+      [time.map(format), danger.map { "UNSAFE SCENE (\($0))" }, text].compactMap(\.self).joined(separator: ": ")
+    }
+  }
+
+  /// Later versions may add parts.
+  public struct Part: Hashable, Sendable, CustomStringConvertible {
+    public let name: String
+
+    public static let allergies: Self = Self(name: "allergies")
+    /// Alerts and flags.
+    public static let alerts: Self = Self(name: "alerts")
+    public static let medicines: Self = Self(name: "medicines")
+    public static let calls: Self = Self(name: "calls")
+
+    public var description: String { name }
+  }
+
+  /// Says that a part may be incomplete. It holds no patient data.
+  public struct Gap: Hashable, Sendable, CustomStringConvertible {
+    public var part: Part
+    public var reason: String
+
+    public var description: String { "Not all \(part) could be read, because \(reason)." }
+  }
+
+  package struct RelatedRecord: Hashable, Sendable {
+    package var id: ResourceID
+    package var patient: R4.Patient
+  }
+}

@@ -1,0 +1,135 @@
+import QuartetBase
+import QuartetEncounters
+import QuartetJSON
+import Synchronization
+
+/// Answers `$safetySummary` on a call or a prescription item.
+enum SafetyRead {
+  static let name: String = "safetySummary"
+  static let types: [String] = [R4.Encounter.type, R4.MedicationRequest.type]
+  static let summary: String =
+    "Reads what is recorded about the patient: allergies, alerts, recent medicines and recent calls. It names what it "
+    + "could not read, and judges nothing."
+
+  static let allergyStatus: Parameter = Parameter(
+    "allergyStatus", "Coding",
+    "active, possible, unread, no-known-allergy, ended or nothing-recorded. Show its display.")
+  static let outputs: [Parameter] = [
+    Parameter("patient", "Reference").optional, allergyStatus,
+    list("allergy", "An active allergy. Those of high criticality come first."),
+    list("possibleAllergy", "An active allergy on a record that may be the patient's."),
+    list("allergyHistory", "An ended allergy, or a recorded 'no known allergy'."),
+    Parameter("alert", "code", "deceased, restricted or inactive").times(0, .max),
+    list("flag", "An active Flag."),
+    Parameter("danger", "string", "The danger at the scene of this call.").optional,
+    list("medicine", "An open or recently dispensed item, or an active medication statement."),
+    list("recentCall", "Another recent call, with its complaint and danger."),
+    list("possibleRecord", "A record that may be the patient's."),
+    Parameter(
+      "unread", "Coding", "A part that may be incomplete: allergies, alerts, medicines or calls. Show its display."
+    )
+    .times(0, .max),
+  ]
+
+  private static func list(_ name: String, _ documentation: String) -> Parameter {
+    Parameter(name, "Reference", documentation).times(0, .max)
+  }
+
+  static func answer(_ type: String, _ id: ResourceID, by reader: Reader) async throws -> Reader.Answer {
+    let call: Call = reader.call
+    let stored: StoredVersion = try await reader.store.newest(type, id, timeout: reader.timeout)
+    let home: Nation = stored.name.id.home ?? .england
+    // The reader's own store fails the whole answer if any read fails.
+    let store: GuardedStore = Ledger(call.pass, pins: nil).guarding(reader.unpinned)
+    var summary: SafetySummary =
+      type == R4.Encounter.type
+      ? try await store.safetySummary(of: stored.name.id, timeout: reader.timeout)
+      : try await store.safetySummary(ofItem: stored.name.id, timeout: reader.timeout)
+
+    let subjects: [Access.Subject] = Access.Subject.all(of: stored) + summary.records.map { .patient($0, near: home) }
+    let clearance = await Clearance(for: call, about: Set(subjects), in: reader.unpinned, timeout: reader.timeout / 2)
+    let restriction: Restriction = clearance.restriction(of: subjects)
+    var isWhole: Bool = true
+    if let refusal = clearance.refusal(restriction) {
+      guard call.needsAllergies(for: stored) else {
+        clearance.noteRefusal(restriction)
+        throw refusal
+      }
+      summary.withholdDetails(because: refusal.message)
+      if type != R4.Encounter.type || call.pass?.works(on: R4.Task.type, in: home) == false { summary.danger = nil }
+      isWhole = false
+    }
+    await call.oversight?.record(
+      try clearance.accesses(
+        to: subjects, restriction, shown: "the \(isWhole ? "safety summary" : "allergies") of \(stored.name.reference)",
+        types: [isWhole ? name : R4.AllergyIntolerance.type]))
+    return Reader.Answer(json: .parameters(outputs, values(of: summary)))
+  }
+
+  /// The values of each output, in the order of ``outputs``.
+  private static func values(of summary: SafetySummary) -> [[JSONValue]] {
+    func reference(_ resource: StoredJSON, _ text: String) -> JSONValue {
+      .object(present: ["reference": .string(resource.reference), "display": .text(text.unlessBlank)])
+    }
+    func allergies(_ statuses: SafetySummary.AllergyStatus...) -> [JSONValue] {
+      summary.allergies.filter { statuses.contains($0.status) }.map { reference($0.resource, $0.text) }
+    }
+    func entries(_ entries: [SafetySummary.Entry]) -> [JSONValue] {
+      entries.map { reference($0.resource, $0.line(time: \.description)) }
+    }
+    func patients(_ ids: [ResourceID?]) -> [JSONValue] {
+      ids.compactMap(\.self).map { ["reference": .string("\(R4.Patient.type)/\($0)")] }
+    }
+    return [
+      patients([summary.patient]), [summary.allergyStatus.coding],
+      allergies(.active), allergies(.possible), allergies(.noKnownAllergy, .ended),
+      summary.alerts.map { .string($0.name) }, entries(summary.flags), [.text(summary.danger)].compactMap(\.self),
+      entries(summary.medicines), entries(summary.calls), patients(summary.possibleRecords),
+      summary.gaps.map { .coding("safety-part", $0.part.name, display: "\($0)") },
+    ]
+  }
+}
+
+extension SafetySummary.AllergyStatus {
+  var coding: JSONValue { .coding("allergy-status", name, display: text) }
+}
+
+extension Call {
+  /// Whether care needs a patient's allergies now, so that the guard must not withhold them: the call or the item is
+  /// open, and the caller works with allergies.
+  func needsAllergies(for work: StoredVersion) -> Bool {
+    let isOpen: Bool =
+      R4.Encounter(json: work.json)?.status?.isTerminal == false
+      || R4.MedicationRequest(json: work.json)?.status == .active
+    return isOpen && pass?.works(on: R4.AllergyIntolerance.type, in: work.name.id.home ?? .england) != false
+  }
+}
+
+extension Reader {
+  /// Returns the entries of a pharmacy's list with each item's allergy status and part supplies, and warns of every
+  /// allergy.
+  func pharmacyEntries(_ items: [StoredVersion]) async -> [JSONValue] {
+    // The guard may mask an auditor's entries, and these facts would stand beside them.
+    let isForCare: Bool = items.allSatisfy {
+      call.pass?.works(on: $0.name.type, in: $0.name.id.home ?? .england) != false
+    }
+    guard isForCare || !call.isGuarded else { return items.map { entry($0) } }
+    let orders: [ListedOrder] = await Ledger(call.pass, pins: nil).guarding(unpinned).addingSafetyFacts(
+      to: items.map { ListedOrder(id: $0.name.id, json: $0.json) }, timeout: timeout / 2)
+    let warnings = await call.disclosing(orders.flatMap(\.warningsWithSubstances), isForCare: true)
+    ledger.facts.withLock { $0.warnings += warnings }
+    let base = "https://quartet.example/StructureDefinition/"
+    return zip(items, orders).map { item, order in
+      var facts: [JSONValue] = []
+      if let status = order.allergyStatus {
+        facts.append(["url": .string(base + "allergy-status"), "valueCoding": status.coding])
+      }
+      if let supplied = order.supplied {
+        facts.append(["url": .string(base + "supplied"), "valueString": .string(supplied)])
+      }
+      var entry: JSONValue = entry(item)
+      entry.setMember("search", to: .object(present: ["extension": .list(facts), "mode": "match"]))
+      return entry
+    }
+  }
+}
