@@ -25,6 +25,26 @@ import Testing
     }
   }
 
+  @Test("A list that --limit cuts says so")
+  func cutLists() async throws {
+    for _ in 1...2 {
+      let call = try await shift.call()
+      _ = (try await shift.ambulance(for: call), try await shift.item(for: call))
+      try await shift.json("callback", "request", call, "--service", "england/X26", "--priority", "callback-4h")
+    }
+    for line in [
+      "dispatch list england/RX6", "callback list england/X26", "encounter list --open england/X26",
+      "prescription list FQ111", "outbox list --nation england",
+    ] {
+      for limit in 1...2 {
+        let recorder = Recorder()
+        _ = try await shift.run("\(line) --limit \(limit)".split(separator: " ").map(String.init), recorder)
+        #expect(recorder.output.split(separator: "\n").count == limit + 1, "\(line)")
+        #expect(recorder.errors.contains("there are more") == (limit == 1), "\(line)")
+      }
+    }
+  }
+
   @Test("The summary and the pharmacy's list show every allergy and a part supply, and assert no absence")
   func safety() async throws {
     let opened = try await shift.json("encounter", "open", "--service", "england/X26")

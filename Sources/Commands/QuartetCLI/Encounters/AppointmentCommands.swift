@@ -136,14 +136,15 @@ enum AppointmentCommands {
 extension EncounterDesk {
   /// - Parameter status: nil for all.
   func listSlots(_ service: String, in nation: Nation, status: SlotStatus?) async throws {
-    let (limit, timeout, from) = (try limit(), try invocation.timeout(), try await clusterTime(nation))
+    let (limit, timeout, from) = (try readLimit(), try invocation.timeout(), try await clusterTime(nation))
     let dosService = try await healthcareService(service, timeout)
     let within = try invocation.interval("--within") ?? .seconds(7 * 86_400)
-    let slots = try await reading { () async throws(EncounterError) in
+    let found = try await reading { () async throws(EncounterError) in
       try await store.slots(
         ofService: dosService, at: nation, from: from, before: from.adding(seconds: within.milliseconds / 1_000),
         status: status, limit: limit, timeout: timeout)
     }
+    let slots = try limited(found)
     let warnings = try await store.archiveWarnings(in: [nation], since: from, timeout: timeout)
     if invocation.isJSON {
       print(warning: warnings, [

@@ -132,10 +132,10 @@ enum CallbackCommands {
 extension EncounterDesk {
   func listCallbacks(_ provider: Service) async throws {
     if invocation.has("--follow") { return try await follow(store.callbackFeed(of: provider, timeout: try invocation.timeout())) }
-    let (limit, timeout, now) = (try limit(), try invocation.timeout(), try await clusterTime(provider.nation))
-    printQueue(
-      try await reading { () async throws(EncounterError) in
-        try await store.callbackQueue(of: provider, limit: limit, timeout: timeout)
-      }, at: now)
+    let (limit, timeout, now) = (try readLimit(), try invocation.timeout(), try await clusterTime(provider.nation))
+    let items = try await reading { () async throws(EncounterError) in
+      try await store.callbackQueue(of: provider, limit: limit, timeout: timeout)
+    }
+    printQueue(try limited(items), at: now)
   }
 }

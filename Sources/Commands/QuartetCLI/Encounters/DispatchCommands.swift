@@ -196,7 +196,7 @@ extension EncounterDesk {
     if invocation.has("--follow") {
       return try await follow(store.dispatchFeed(of: service, timeout: try invocation.timeout()), placesOf: service)
     }
-    let (limit, timeout, now) = (try limit(), try invocation.timeout(), try await clusterTime(service.nation))
+    let (limit, timeout, now) = (try readLimit(), try invocation.timeout(), try await clusterTime(service.nation))
     let late = try invocation.interval("--breaching-in")
     let agent = try agent()
     func list() async throws(EncounterError) -> [QueueItem] {
@@ -206,6 +206,7 @@ extension EncounterDesk {
     }
     var items = try await list()
     if await store.settleHandOvers(in: items, by: agent, at: now, timeout: timeout) { items = try await list() }
+    items = try limited(items)
     printQueue(items, at: now, places: try await store.places(of: items.map(\.task), in: service.nation, timeout: timeout))
   }
 

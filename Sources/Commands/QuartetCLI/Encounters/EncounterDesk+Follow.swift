@@ -38,6 +38,7 @@ extension EncounterDesk {
       }
       guard isDue || places != placesBefore else { continue }
       shown = (free, update.isBehind)
+      defer { if update.items.count > limit { warnOfMore() } }
       if invocation.isJSON {
         func names(_ items: [QueueItem]) -> JSONValue { .array(items.map { .string("Task/\($0.task)") }) }
         console.jsonLine([

@@ -6,6 +6,20 @@ import QuartetJSON
 extension EncounterDesk {
   func limit() throws(CommandFailure) -> Int { try invocation.integer("--limit", in: 1...100_000) ?? 100 }
 
+  /// Lists read one entry beyond `--limit`, so that ``limited(_:)`` can tell whether there are more.
+  func readLimit() throws(CommandFailure) -> Int { try limit() + 1 }
+
+  func limited<Entry>(_ entries: [Entry]) throws(CommandFailure) -> [Entry] {
+    if entries.count > (try limit()) { warnOfMore() }
+    return Array(entries.prefix(try limit()))
+  }
+
+  func warnOfMore() {
+    let message = "there are more: raise --limit"
+    guard invocation.isJSON else { return console.say("warning: \(message)") }
+    console.say(json: ["warning": "more", "message": .string(message)])
+  }
+
   /// In a table, for a time or rank that the record does not tell.
   static let unknown = "unknown"
 

@@ -27,7 +27,7 @@ enum MessageCommands {
     work: { desk in
       let nation = try desk.neededNation("whose outbox")
       let channels = try desk.member("--channel", of: OutboxChannel.self).map { [$0] } ?? OutboxChannel.allCases
-      let (limit, timeout) = (try desk.limit(), try desk.invocation.timeout())
+      let (limit, timeout) = (try desk.readLimit(), try desk.invocation.timeout())
       let within = try desk.invocation.interval("--within") ?? .zero
       let end = try await desk.clusterTime(nation).adding(seconds: within.milliseconds / 1_000 + 1)
       var due: [(channel: OutboxChannel, found: MessageFound)] = []
@@ -36,7 +36,7 @@ enum MessageCommands {
           (channel, $0)
         }
       }
-      due = Array(due.sorted { $0.found.due < $1.found.due }.prefix(limit))
+      due = try desk.limited(due.sorted { $0.found.due < $1.found.due })
       if desk.invocation.isJSON {
         let rows: [JSONValue] = due.map {
           [

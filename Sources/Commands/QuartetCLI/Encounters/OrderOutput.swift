@@ -32,10 +32,9 @@ extension ListedOrder {
     func words(_ reference: JSONValue?) -> String? {
       (reference?["display"] ?? reference?["identifier"]?["value"] ?? reference?["reference"])?.string
     }
-    let dosages = json.elements("dosageInstruction").compactMap { $0["text"]?.string }
     return [("number", json["groupIdentifier"]?["value"]?.string)] + patientColumns + [
       ("medicine", R4.MedicationRequest(json: json)?.medicine?.conceptText ?? words(json["medicationReference"])),
-      ("quantity", quantity), ("dosage", dosages.joined(separator: "; ").unlessBlank),
+      ("quantity", quantity), ("dosage", json.dosageText),
       ("prescriber", words(json["requester"])), ("supplied", supplied),
     ]
   }
@@ -50,7 +49,7 @@ extension ListedOrder {
   var allergyText: String {
     let isIncomplete: Bool = allergyStatus != nil && warnings.contains { $0.code == .unchecked }
     let texts: [String] = allergies.map(\.line) + (isIncomplete ? ["not all could be read"] : [])
-    return texts.joined(separator: "; ").unlessBlank ?? (allergyStatus == nil ? "-" : "nothing recorded here")
+    return texts.joined(separator: "; ").unlessBlank ?? (allergyStatus == nil ? "not listed" : "nothing recorded here")
   }
 }
 
@@ -113,7 +112,7 @@ extension EncounterDesk {
     }
     console.write(table.text)
     show(orders.flatMap(\.warnings) + warnings)
-    if hasMore { console.say("warning: there are more: raise --limit") }
+    if hasMore { warnOfMore() }
     return .ok
   }
 }

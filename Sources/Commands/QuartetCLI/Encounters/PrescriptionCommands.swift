@@ -111,7 +111,7 @@ enum PrescriptionCommands {
 extension EncounterDesk {
   /// A pharmacy near a border is sent prescriptions from both sides, so all nations are asked unless one is named.
   func listPrescriptions(_ pharmacy: String) async throws -> ExitCode {
-    let (limit, timeout) = (try limit(), try invocation.timeout())
+    let (limit, timeout) = (try readLimit(), try invocation.timeout())
     var (items, silent): ([PrescriptionFound], [Nation]) = ([], [])
     if let nation = try FHIRCommands.nation(invocation) {
       items = try await store.prescriptions(forPharmacy: pharmacy, issuedIn: nation, limit: limit, timeout: timeout)
@@ -119,9 +119,10 @@ extension EncounterDesk {
       let found = try await store.prescriptions(forPharmacy: pharmacy, limit: limit, timeout: timeout)
       (items, silent) = (found.value, found.silent)
     }
+    items = try limited(items)
     let orders = try await orders(R4.MedicationRequest.type, items.map(\.item))
     let asked = try FHIRCommands.nation(invocation).map { [$0] } ?? Nation.allCases.filter { !silent.contains($0) }
-    let oldest = items.count < limit ? nil : items.last?.issued
+    let oldest = items.count < limit - 1 ? nil : items.last?.issued
     let warnings = try await store.archiveWarnings(in: asked, since: oldest, timeout: timeout)
     let byID = Dictionary(grouping: orders, by: \.id)
     func order(_ item: PrescriptionFound) -> ListedOrder? { byID[item.item]?.first { $0.id.home == item.item.home } }

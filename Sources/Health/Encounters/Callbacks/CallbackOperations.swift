@@ -35,6 +35,10 @@ public struct RequestCallback: EncounterOperation {
     {
       let waiting = try view.require(R4.Task.self, id)
       view.warnUnless(waiting, isWith: provider)
+      if waiting.resource.lease?.isRunning(at: view.now) == true {
+        let text = "the request joined a callback that a clinician has claimed, and may have made already: tell them"
+        view.warnings.append(EncounterWarning(.alreadyAssigned, text, about: [waiting.reference]))
+      }
       let task = try view.raiseCallback(waiting, to: priority, rank: rank, deadline: deadline)
       return Arranged(encounter: unchanged, made: ["task": task], wasMerged: true)
     }

@@ -110,6 +110,7 @@ extension EncounterStore {
     for nation in [home] + Nation.allCases.filter({ $0 != home }) { warnings += await withdrawal.run(in: nation) }
     warnings += await self.warnings(
       ofUnmarkedContextPartsOf: encounter, Deadline(min(withdrawal.clock.rest, .seconds(1))))
+    warnings += await withdrawal.nameOtherParts(in: home)
     for row in damage.rows {
       let isOrder = row.key.parts.contains { Withdrawal<Store>.orderTypes.contains($0) }
       warnings.append(
@@ -153,6 +154,21 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
         group.addTask { (type, await withdraw(type, ids, in: nation)) }
       }
       return await group.reduce(into: []) { $0.append($1) }.sorted { $0.type < $1.type }.flatMap(\.warnings)
+    }
+  }
+
+  /// The mistake may lie in one part of a reopened call alone, so a person must decide about the others.
+  func nameOtherParts(in home: Nation) async -> [EncounterWarning] {
+    let type: String = R4.Encounter.type
+    do throws(EncounterError) {
+      let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
+      let later = try await store.resources(R4.Encounter.self, of: encounter, in: home, clock)
+      let ids: [ResourceID] = later.map(\.id) + [call.resource.partOf].compactMap(\.self)
+      let standing = try await store.bodies(type, ids, near: home, clock).filter { !$0.value.isEnteredInError }
+      let text = "another part of the same call stands, with its orders: mark it too if it is wrong"
+      return standing.keys.sorted().map { EncounterWarning(.notMarked, text, about: ["\(type)/\($0)"]) }
+    } catch {
+      return [EncounterWarning(.notMarked, "other parts of the call could not be read, and may stand")]
     }
   }
 

@@ -24,7 +24,7 @@ extension DecisionView {
       let text = "the triage gave an ambulance's priority, and no request for one is known: check that none is needed"
       warnings.append(EncounterWarning(.noAmbulance, text, about: about))
     } else if triage.rank <= Priority.clinicianCallbackRank, !calls.contains(where: \.resource.wasAttended) {
-      let text = "the triage asked for a callback, and no request for one is known: check that none is needed"
+      let text = "the triage asked for a callback, and no request of that urgency is known: check that none is needed"
       warnings.append(EncounterWarning(.noCallback, text, about: about))
     }
   }
@@ -59,8 +59,14 @@ extension EncounterStore {
       return false
     }
     if code == .noAmbulance { return tasks.contains { $0.kind == .dispatch } }
-    if code == .noCallback, tasks.contains(where: { $0.kind != nil }) { return true }
-    return await hasReachedClinician(call, in: home, tasks, clock)
+    guard code == .noCallback else { return await hasReachedClinician(call, in: home, tasks, clock) }
+    // Triage raises an open callback, so a less urgent one does not answer the latest triage.
+    let stored = try? await read(R4.Encounter.self, call, includingHidden: true, timeout: clock.rest)
+    let rank: Int = stored?.resource.triage?.rank ?? .max
+    if tasks.contains(where: { $0.kind == .dispatch || $0.kind == .callback && $0.rank ?? .max <= rank }) {
+      return true
+    }
+    return await hasReachedClinician(call, in: home, [], clock)
   }
 
   /// Whether a callback was made, a crew has been there, or somebody has prescribed.

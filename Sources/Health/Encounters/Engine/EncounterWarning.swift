@@ -15,7 +15,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let noAmbulance = Code("no-ambulance")
     /// An encounter with a callback's priority has ended, and none was requested.
     public static let noCallback = Code("no-callback")
-    /// The request joined a task that already has its unit, so nothing was queued.
+    /// The request joined a task that already has its unit or clinician, so nothing was queued.
     public static let alreadyAssigned = Code("already-assigned")
     /// A supporting unit has left the task, and nothing is queued in its place.
     public static let notRequeued = Code("not-requeued")
@@ -27,6 +27,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let taskChanged = Code("task-changed")
     /// The recorded dispenses add up to more than was prescribed.
     public static let overSupplied = Code("over-supplied")
+    /// A claimed message would issue items that were cancelled, or dispensed elsewhere.
+    public static let superseded = Code("superseded")
     /// A dispense was voided, and its item stays ended.
     public static let notReopened = Code("not-reopened")
     /// A cluster with TLS is bound to the public development keys.

@@ -52,6 +52,35 @@ extension ClaimMessage: Reducible {
   }
 }
 
+extension ClaimMessage: FollowedUp {
+  /// A sender need not be allowed to read items, so the transaction leaves them out.
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Claimed>
+  ) async {
+    do throws(EncounterError) {
+      let claimed = try await store.read(R4.Communication.self, message, timeout: clock.rest).resource
+      guard claimed.topic == .issue, let call = claimed.encounter else { return }
+      let items = try await store.resources(R4.MedicationRequest.self, of: call, in: performed.nation, clock)
+      let first: ResourceID? = claimed.json["about"]?[0]?.referenced(R4.MedicationRequest.type)
+      guard let number = items.first(where: { $0.id == first })?.resource.group?.value else { return }
+      let recipient: String? = claimed.json["recipient"]?[0]?.organisationCode
+      let changed = items.filter { item in
+        let hasMoved: Bool = recipient != nil && item.resource.pharmacy != recipient
+        return item.resource.group?.value == number
+          && (hasMoved || [.cancelled, .stopped].contains(item.resource.status))
+      }
+      guard !changed.isEmpty else { return }
+      let text =
+        "these items were cancelled, or dispensed elsewhere: leave them out, and give the message up if none is left"
+      performed.warnings.append(
+        EncounterWarning(.superseded, text, about: changed.map { "\(R4.MedicationRequest.type)/\($0.id)" }))
+    } catch {
+      performed.warnings.append(
+        EncounterWarning(.unchecked, "what the message is about could not be read, and may have been cancelled"))
+    }
+  }
+}
+
 /// Queues the cancellation of the prescription that a message issues, without changing the items.
 struct RetractMessage: EncounterOperation {
   static let name: String = "retractMessage"

@@ -141,6 +141,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     return other.numbers.contains { schemes.contains($0.scheme) } ? false : nil
   }
 
+  var hasNameOrBirthDate: Bool { birthDate != nil || !names.isEmpty }
+
   /// Nil if one is unknown. A year agrees with each of its days.
   public func agreesInBirthDate(with other: PersonIdentity) -> Bool? {
     guard let one = birthDate, let another = other.birthDate else { return nil }

@@ -110,7 +110,7 @@ public struct RecordDispense: EncounterOperation {
     try view.requireAlive(loaded.resource.patient, isOverridden: true)
     try warnIfGivenOut(&view, loaded)
     var given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
-    if let quantity { given.json.setMember("quantity", to: try checked(quantity, against: loaded, &view)) }
+    if let stated = try checkedQuantity(against: loaded, &view) { given.json.setMember("quantity", to: stated) }
     var changed = loaded.resource
     changed.setStatus(status)
     changed.setLastDispensed(max(view.at, changed.lastDispensed ?? view.at))

@@ -17,28 +17,32 @@ extension RecordDispense {
     }
   }
 
-  /// Returns the quantity to store. It is compared with the prescribed one if all dispenses state theirs in that unit.
-  func checked(_ quantity: Quantity, against item: Loaded<R4.MedicationRequest>, _ view: inout DecisionView)
-    throws(DecisionStop) -> JSONValue
+  /// Returns the quantity to store, after comparing the dispenses that state the prescribed unit with the item.
+  func checkedQuantity(against item: Loaded<R4.MedicationRequest>, _ view: inout DecisionView)
+    throws(DecisionStop) -> JSONValue?
   {
     let prescribed: JSONValue? = item.resource.json["dispenseRequest"]?["quantity"]
-    var stated: JSONValue = quantity.json
-    try view.require(stated.amount ?? 0 > 0, "quantity", "it is a number above zero")
-    try view.require(stated.quantityText?.utf8.count ?? 0 <= TextLimit.code, "quantity", "it has 64 bytes at most")
-    if let unit = prescribed?["unit"] { stated.fillMember("unit", with: unit) }
+    var stated: JSONValue? = quantity?.json
+    if let stated {
+      try view.require(stated.amount ?? 0 > 0, "quantity", "it is a number above zero")
+      try view.require(stated.quantityText?.utf8.count ?? 0 <= TextLimit.code, "quantity", "it has 64 bytes at most")
+    }
+    if let unit = prescribed?["unit"] { stated?.fillMember("unit", with: unit) }
+    guard let whole = prescribed?.amount else { return stated }
     let earlier: [R4.MedicationDispense] = item.resource.isPartlyGiven ? try view.dispenses(of: item.id) : []
     let amounts: [Double] = (earlier.map { $0.json["quantity"] } + [stated]).compactMap {
       $0?.amount(inUnitOf: prescribed)
     }
-    guard let whole = prescribed?.amount, amounts.count == earlier.count + 1 else { return stated }
+    let areAllKnown: Bool = amounts.count == earlier.count + 1
     let share: Double = amounts.reduce(0, +) / whole
     let tolerance: Double = 1e-9
-    if share > 1 + tolerance {
+    // An unknown amount is above zero.
+    if share > (areAllKnown ? 1 + tolerance : 1 - tolerance) {
       let text = "the recorded dispenses add up to more than was prescribed: check them, and void a wrong one"
       view.warnings.append(EncounterWarning(.overSupplied, text, about: [item.reference]))
     }
     // A completed item cannot be reopened, so the rest must not be lost by a forgotten flag.
-    guard isWhole, share < 1 - tolerance, try view.knowsAllDispenses(of: item.id, having: earlier) else {
+    guard isWhole, areAllKnown, share < 1 - tolerance, try view.knowsAllDispenses(of: item.id, having: earlier) else {
       return stated
     }
     throw .refused(

@@ -10,8 +10,8 @@ public struct ListedOrder: Hashable, Sendable {
   public var json: JSONValue
   /// The record that stayed after all merges. It is nil if it could not be read.
   public var patient: R4.Patient?
-  /// Show them: the order was made for another record, its call was withdrawn, or the patient of an open item has an
-  /// allergy. They name no substance.
+  /// Show them: the order was made for another record, its call was withdrawn, or an open item is not valid, or its
+  /// patient has an allergy or has died. They name no substance.
   public var warnings: [EncounterWarning]
   /// The allergies of the ``PatientRecord/SafetySummary``, if this is an open item.
   public var allergies: [PatientRecord.SafetySummary.Allergy] = []
@@ -84,6 +84,7 @@ extension EncounterStore {
   ///
   /// - Parameter orders: they name their right patients.
   package func addingSafetyFacts(to orders: [ListedOrder], timeout: Interval) async -> [ListedOrder] {
+    guard let home = orders.first.map({ $0.id.home ?? .england }) else { return [] }
     let clock = Deadline(timeout)
     let items: [R4.MedicationRequest?] = orders.map { R4.MedicationRequest(json: $0.json) }
     let subjects: [SafetySubject?] = zip(orders, items).map { order, item in
@@ -93,6 +94,7 @@ extension EncounterStore {
       guard let item = items[place] else { return nil }
       return await supplyText(of: item, orders[place].id, clock)
     }
+    let time: Instant = await now(orElse: self.clock(), of: home, within: Deadline(clock.rest / 4)) ?? self.clock()
     let summaries = await Set(subjects.compactMap(\.self)).results { await safetySummary(about: $0, adding: [], clock) }
     var completed: [ListedOrder] = orders
     for (place, text) in await supplies { completed[place].supplied = text }
@@ -104,6 +106,10 @@ extension EncounterStore {
         let check = await medicineCheck(of: [.init(name: name, resource: item)], summary, near: subject.home, clock)
         warnings = check.warnings(of: summary.activeAllergies) + warnings
       }
+      if summary.alerts.contains(.deceased) {
+        warnings.append(EncounterWarning(.deceased, "the patient is recorded as dead"))
+      }
+      if let warning = item.validityWarning(at: time, about: name) { completed[place].warnings.append(warning) }
       completed[place].warnings += warnings.map { EncounterWarning($0.code, $0.message, about: [name] + $0.about) }
       completed[place].allergies = summary.allergies
       completed[place].allergyStatus = summary.allergyStatus

@@ -36,6 +36,13 @@ extension JSONValue {
     self["value"]?.number.map { [$0.text, self["unit"]?.string].compactMap(\.self).joined(separator: " ") }
   }
 
+  /// The dosages of an item or a statement. A structured one is only mentioned, because a partial rendering could mislead.
+  package var dosageText: String? {
+    let dosages: [JSONValue] = elements("dosageInstruction") + elements("dosage")
+    return dosages.map { $0["text"]?.string ?? "structured dosage: read the resource" }.joined(separator: "; ")
+      .unlessBlank
+  }
+
   /// The medicine of an item or a statement as a CodeableConcept, unless it refers to a stored Medication.
   var medicine: JSONValue? {
     let reference: String? = self["medicationReference"]?["reference"]?.string

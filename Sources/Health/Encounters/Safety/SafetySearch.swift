@@ -218,7 +218,7 @@ struct SafetySearch<Store: KeyValueStore> {
         let source: EncounterStore<AnsweringKeyspace<Store>> = store.without(summary.silent)
         let named = try? await source.bodies("Medication", ids, near: subject.home, clock)
         let standings = await source.standings(ofOrders: recent.map { ($0.resource.json, $0.resource.nation) }, clock)
-        summary.take(medicines: recent, standings, medications: named ?? [:])
+        summary.take(medicines: recent, standings, medications: named ?? [:], at: now)
       }
     } catch {
       noteGap(Self.reason(for: error), in: extra.part)

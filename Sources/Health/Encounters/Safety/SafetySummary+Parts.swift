@@ -49,8 +49,9 @@ extension SafetySummary {
   }
 
   /// - Parameter medications: the stored Medications that the entries refer to.
-  mutating func take(medicines found: [RecordEntry], _ standings: [OrderStanding], medications: [ResourceID: JSONValue])
-  {
+  mutating func take(
+    medicines found: [RecordEntry], _ standings: [OrderStanding], medications: [ResourceID: JSONValue], at now: Instant
+  ) {
     medicines += zip(found, standings).map { entry, standing in
       let json: JSONValue = entry.resource.json
       let item = R4.MedicationRequest(json: json)
@@ -59,12 +60,14 @@ extension SafetySummary {
         json.medicine ?? reference?.referenced("Medication").flatMap { medications[$0]?["code"] }
       let name: String =
         concept?.conceptText ?? reference?["display"]?.string ?? "a medicine whose name could not be read"
-      let dosages: [String?] = (json.elements("dosageInstruction") + json.elements("dosage")).map { $0["text"]?.string }
-      let details: [String] = ([name, json["dispenseRequest"]?["quantity"]?.quantityText] + dosages).compactMap(\.self)
+      let details: [String] = [name, json["dispenseRequest"]?["quantity"]?.quantityText, json.dosageText].compactMap(
+        \.self)
       let states: [String?] = [
         json["status"]?.string, json["doNotPerform"] == true ? "must not be given" : nil,
         item?.isPartlyGiven == true && item?.status != .completed ? "part supplied" : nil,
         item?.hasVoidedDispense == true ? "a dispense was voided" : nil,
+        item?.status == .active && item?.validityWarning(at: now, about: entry.reference) != nil
+          ? "not valid now" : nil,
         standing.callStatus == .enteredInError ? "its call was entered in error" : nil,
       ]
       let text = "\(details.joined(separator: ", ")) [\(states.compactMap(\.self).joined(separator: ", "))]"

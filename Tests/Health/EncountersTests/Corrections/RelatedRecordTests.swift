@@ -29,6 +29,17 @@ struct RelatedRecordTests {
     try await ward.perform(TakeCall(at: Ward.service111, about: patient, R4.Encounter(.virtual)), id: id)
   }
 
+  @Test("A record with only a number that two people have is certain for neither")
+  func bareNumber() async throws {
+    let own = try await take(Self.person()).result.patient
+    _ = try await take(Self.person("Tom", born: "1970-01-01"))
+    let bare = try await take(R4.Patient(unknown: nil).with(["identifier": Self.person().json["identifier"]!]))
+    try await ward.run(RecordAllergy(Ward.allergy, of: bare.result.patient))
+    let again = try await take(Self.person()).result
+    #expect(again.patient == own)
+    #expect(try await ward.perform(ward.prescribing(for: again.encounter.id)).codes == [.possibleAllergy])
+  }
+
   @Test(
     "A possible record's allergy is a warning, and never a match",
     arguments: [

@@ -22,6 +22,19 @@ struct WaitingWorkTests {
       RequestAmbulance(for: call, from: Ward.ambulance, priority(.england, "C2"), at: place, need: need))
   }
 
+  @Test("A callback that is under way or done does not silently absorb a later need")
+  func laterNeed() async throws {
+    let call = try await ward.openCall().encounter.id
+    let asking = RequestCallback(for: call, by: Ward.service111, Priority(.callbackWithin4Hours))
+    let task = try #require(try await ward.run(asking).task)
+    #expect(try await ward.perform(asking).codes == [])
+    let lease = try await ward.run(ClaimCallback(task, holder: "nurse")).lease
+    #expect(try await ward.perform(asking).codes == [.alreadyAssigned])
+    try await ward.run(CompleteCallback(task, lease: lease, outcome: "advice"))
+    try await ward.run(SetDisposition(call, Ward.triage, priority: Priority(.callbackWithin20Minutes)))
+    #expect(try await ward.perform(CancelEncounter(call, reason: "done")).codes == [.noCallback])
+  }
+
   @Test("A callback returns to its place once it is due again, in a short list and in a feed too")
   func putBack() async throws {
     var tasks: [ResourceID] = []

@@ -46,7 +46,9 @@ extension NightShift {
     if ["rebook", "merge"].contains(name) { try await copy.settleAll(at: later) }
     let difference = state(of: copy).symmetricDifference(state(of: desks.ward))
     guard !difference.isEmpty else { return }
-    let rule = [LinkPatient.name: 18, FinishLink.name: 18, MarkEnteredInError.name: 17, CancelEncounter.name: 19][name]
+    // Dispensing and attendance have further commits only to finish a link.
+    let links = [LinkPatient.name, FinishLink.name, RecordDispense.name, MarkAttendance.name]
+    let rule = links.contains(name) ? 18 : [MarkEnteredInError.name: 17, CancelEncounter.name: 19][name]
     let reported = try await copy.store.check(timeout: Self.patience).faults.filter { fault in
       let nations = Set(fault.about.compactMap { LocalReference($0)?.id.home })
       return fault.rule == rule && (rule != 19 || nations.count == 2 && fault.about[0].hasPrefix("Encounter/"))

@@ -40,6 +40,45 @@ struct SupplyTests {
     #expect(try await listed().supplied == "part: 3 tablets + 5 tablets + an unstated quantity")
   }
 
+  @Test("A dispense without a quantity warns once the parts add up to the whole")
+  func unstatedExcess() async throws {
+    #expect(try await ward.perform(dispense(7)).codes == [])
+    #expect(try await ward.perform(dispense(nil, isWhole: true)).codes == [.overSupplied])
+  }
+
+  @Test("A list warns of an expired item before it is dispensed")
+  func expired() async throws {
+    for (hours, codes) in [(Int64(1), []), (5_000, [EncounterWarning.Code.notValid])] {
+      let store = EncounterStore(clock: { Ward.morning.hours(hours) }, keyspace: ward.keyspace)
+      let order = try await store.orders("MedicationRequest", [item], timeout: .seconds(600))[0]
+      #expect(order.warnings.map(\.code) == codes)
+    }
+  }
+
+  @Test("Claiming a prescription's message names the items that no longer go to its pharmacy")
+  func superseded() async throws {
+    let token = try PrescriptionNumber(first: 1, organisation: "A83008", last: 1).text
+    let call = try await ward.openCall().encounter.id
+    let made = try await ward.run(
+      IssuePrescription(for: call, number: token, .electronic, [Ward.item, Ward.item, Ward.item], to: "FA001")
+    ).resources
+    try await ward.run(RecordDispense(made[0].id, by: "FA001"))
+    try await ward.run(RecordDispense(made[1].id, by: "FA002"))
+    try await ward.run(CancelItem(made[2].id, reason: "allergy"))
+    let claimed = try await ward.perform(ClaimMessage(made[3].id, holder: "sender"), role: "prescribing")
+    #expect(Set(claimed.named(by: .superseded)) == [made[1].reference, made[2].reference])
+  }
+
+  @Test("Entered in error names the other part of a reopened call", arguments: [0, 1])
+  func otherPart(marked: Int) async throws {
+    let first = try await ward.openCall().encounter.id
+    try await ward.run(CancelEncounter(first, reason: "hung up"))
+    let parts = [first, try await ward.run(ReopenEncounter(first, status: .inProgress)).encounter.id]
+    let marking = try await ward.perform(MarkEnteredInError(parts[marked], reason: "wrong patient"))
+    #expect(marking.named(by: .notMarked) == ["Encounter/\(parts[1 - marked])"])
+    #expect(try await ward.perform(MarkEnteredInError(parts[1 - marked], reason: "wrong patient")).codes == [])
+  }
+
   @Test("Voiding frees an open item for its first pharmacy, and never reopens an ended one")
   func voiding() async throws {
     let wrong = try await ward.run(dispense(3, by: "FA002")).resources[1]

@@ -29,7 +29,7 @@ extension EncounterDesk {
     let ways = ["--open", "--patient", "--dispatch", "--callbacks", "--slots", "--pharmacy"]
     let given = ways.filter { invocation.text($0) != nil }
     guard given.count == 1 else { throw CommandFailure.usage("give one of \(ways.joined(separator: ", "))") }
-    let limit = try limit()
+    let limit = try readLimit()
     let timeout = try invocation.timeout()
     switch given[0] {
     case "--open":
@@ -38,7 +38,7 @@ extension EncounterDesk {
       let open = try await store.openEncounters(at: service, limit: limit, timeout: timeout)
       // The question fails if no nation answers it in time.
       let silent = (await absent ?? Nation.allCases).filter { $0 != service.nation }
-      listEncounters(open, silent: silent)
+      listEncounters(try limited(open), silent: silent)
       for nation in silent {
         console.say(
           "warning: '\(nation)' does not answer or may not be read, "
@@ -49,7 +49,7 @@ extension EncounterDesk {
       let found = try await despiteSilence { try await $0.encounters(of: patient, limit: limit, timeout: timeout) }
       try noteAccess(to: patient)
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")
-      listEncounters(found.value, silent: found.silent)
+      listEncounters(try limited(found.value), silent: found.silent)
       return report(silent: found.silent)
     case "--slots":
       let nation = try neededNation("where the service is")

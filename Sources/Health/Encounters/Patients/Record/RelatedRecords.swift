@@ -75,16 +75,18 @@ extension RecordReader {
       if place == nil { found.append(related) }
       if let place, related.isCertain { found[place] = related }
     }
-    return (Self.doubtingContradictory(found), Array(candidates.dropFirst(examined.count)))
+    return (Self.doubtingContradictory(found, for: identity), Array(candidates.dropFirst(examined.count)))
   }
 
-  /// A bare number fits two people who have it by mistake equally well.
-  private static func doubtingContradictory(_ all: [Related]) -> [Related] {
-    all.map { one in
+  /// A bare number fits two people who have it by mistake equally well, whether it is the patient's or a record's.
+  private static func doubtingContradictory(_ all: [Related], for patient: PersonIdentity) -> [Related] {
+    let strangers = all.map(\.record.identity).filter { !patient.contradictions(with: $0).isEmpty }
+    return all.map { one in
       var one = one
       let own = one.record.identity
       let others = all.filter { $0.isCertain && $0.record.identity.agreesInNumber(with: own) == true }
       if !others.allSatisfy({ $0.record.identity.sharesNumberBeyondDoubt(with: own) }) { one.isCertain = false }
+      if !own.hasNameOrBirthDate, strangers.contains(where: own.sharesNumberBeyondDoubt) { one.isCertain = false }
       return one
     }
   }
