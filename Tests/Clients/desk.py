@@ -21,6 +21,10 @@ def parameter(name, value):
     return {"name": name, KINDS.get(name, "valueString"): value}
 
 
+def row(page, name):
+    return page.locator(f"#call-facts dt:text-is('{name}') + dd")
+
+
 class DeskTest(ClusterTest):
     options = ["--tls"]
 

@@ -3,15 +3,11 @@
 import datetime
 import re
 
-from desk import DeskTest
+from desk import DeskTest, row
 from playwright.sync_api import expect
 
 PURPLE = "rgb(106, 27, 138)"
 UNCHECKED = {"missing": "unchecked"}
-
-
-def row(page, name):
-    return page.locator(f"#call-facts dt:text-is('{name}') + dd")
 
 
 def in_minutes(minutes):

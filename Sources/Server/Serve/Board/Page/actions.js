@@ -1,11 +1,26 @@
 // Sends operations. A request keeps its id until it has an answer, so it is never carried out twice.
 import { pause, tell } from "./elements.js";
 import { ask, currentServer, leave, reason } from "./servers.js";
-import { reference, state } from "./state.js";
+import { knownCalls, reference, state } from "./state.js";
 
 const RESEND_MAX_MS = 30000;
 // These warnings are about keeping records tidy. Every other code is prominent, including one that this page does not know.
 const HOUSEKEEPING = ["first-task", "new-record", "possible-record", "also-changed", "not-merged", "facts-left-out", "doubtful-code"];
+const NOUNS = {
+  AllergyIntolerance: ["allergy", "allergies"],
+  Appointment: ["appointment", "appointments"],
+  Communication: ["message", "messages"],
+  Condition: ["condition", "conditions"],
+  Encounter: ["call", "calls"],
+  Flag: ["alert", "alerts"],
+  Location: ["address", "addresses"],
+  MedicationDispense: ["dispense", "dispenses"],
+  MedicationRequest: ["prescription item", "prescription items"],
+  Observation: ["observation", "observations"],
+  Patient: ["patient record", "patient records"],
+  Procedure: ["procedure", "procedures"],
+};
+const OTHER_NOUNS = ["record", "records"];
 let underWay = 0;
 
 export const isSending = () => underWay > 0;
@@ -18,14 +33,25 @@ async function codesOf(answer) {
 
 const withReferences = (text) => text.replace(/Task\/([\w.-]+)/g, (_, task) => `call ${reference(task)}`);
 
-// A warning ends with the ids that it is about, in brackets. Only those of tasks mean something to a dispatcher.
+function taskOf(resource) {
+  const [type, id] = resource.split("/");
+  if (type === "Encounter") return knownCalls().find(({ encounter }) => encounter === id)?.task;
+  return type === "Task" ? id : undefined;
+}
+
+// Ids mean nothing to a dispatcher, so calls are named by their references, and the rest is counted.
+export function warningText(message, about = []) {
+  const calls = new Set(about.map(taskOf).filter(Boolean).map((task) => `call ${reference(task)}`));
+  const kinds = Map.groupBy(about.filter((id) => !taskOf(id)), (id) => NOUNS[id.split("/")[0]] ?? OTHER_NOUNS);
+  const counts = [...kinds].map(([[one, many], { length }]) => `${length} ${length === 1 ? one : many}`);
+  return withReferences(message) + (about.length > 0 ? ` (${[...calls, ...counts].join(", ")})` : "");
+}
+
+// A warning ends with the ids that it is about, in brackets. A substance says more than they do.
 function readWarning({ code, display, extension }) {
-  const message = display.replace(/ \(([A-Z]\w+\/[^\s,)]+(, )?)+\)$/, (ids) => {
-    const tasks = ids.match(/Task\/[\w.-]+/g);
-    return tasks ? ` (${tasks.join(", ")})` : "";
-  });
-  const substance = extension ? `${extension[0].valueString}: ` : "";
-  return { code, text: substance + withReferences(message) };
+  const [, message, ids] = display.match(/^(.*?)(?: \(((?:[A-Z]\w+\/[^\s,)]+(?:, )?)+)\))?$/s);
+  const about = ids?.split(", ");
+  return { code, about, text: extension ? `${extension[0].valueString}: ${warningText(message)}` : warningText(message, about) };
 }
 
 export const text = (valueString) => ({ valueString });

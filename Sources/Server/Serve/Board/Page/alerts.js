@@ -1,7 +1,7 @@
 // Tells of changes that a desk must not miss. An alert stays until somebody has seen it.
 import { byID, setDisabled, setText } from "./elements.js";
 import { ask } from "./servers.js";
-import { describe, isStale, isUrgent, reference, service, state, unmarked } from "./state.js";
+import { describe, isRed, isStale, isUrgent, reference, service, state, unmarked } from "./state.js";
 
 const TITLE = "Quartet dispatch board";
 // The first of these is shown first.
@@ -78,7 +78,8 @@ async function explainLeaving(call, units) {
 export function notice(before, after) {
   for (const call of after.values()) {
     const { task } = call;
-    const old = before.get(task);
+    if (call.isPassing) continue;
+    const old = before.get(task)?.isPassing ? undefined : before.get(task);
     if (isUrgent(call) && (!isUrgent(old) || call.rank < old.rank || (call.waiting && !old.waiting))) {
       const change = !old ? "New" : call.rank < old.rank ? "Upgraded" : "Waits again";
       raise(task, "urgent", "Category 1", () => `${change}: ${describe(task)}.`);
@@ -110,9 +111,10 @@ export function drawAlerts() {
   const [shown, ...rest] = alerts;
   const behind = rest.length ? ` Next: ${[...new Set(rest.map(({ title }) => title))].join(", ")}.` : "";
   setDisabled(byID("alert-seen"), performance.now() - displacedAt < READING_MS);
-  const urgent = [...state.calls.values()].filter((call) => call.waiting && isUrgent(call)).length;
-  byID("alert").className = shown ? `raised ${shown.kind}` : urgent ? "reminder" : "";
-  const quiet = urgent ? `Category 1 calls waiting: ${urgent}` : "F2 takes a call, F3 searches, F4 opens an alert's call, and Esc hides a panel.";
+  const urgent = [...state.calls.values()].filter((call) => call.waiting && isUrgent(call));
+  byID("alert").className = shown ? `raised ${shown.kind}` : urgent.length ? "reminder" : "";
+  byID("alert").classList.toggle("red", isRed(shown ? state.calls.get(shown.task) : urgent[0]));
+  const quiet = urgent.length ? `Category 1 calls waiting: ${urgent.length}` : "F2 takes a call, F3 searches, F4 opens an alert's call, and Esc hides a panel.";
   setText(byID("alert-text"), shown ? `⚠ ${shownText(shown)}${behind}` : state.view ? quiet : "");
   byID("alert-open").hidden = byID("alert-seen").hidden = !shown || !state.view?.tasks;
   if (!state.view) byID("arrivals").replaceChildren();

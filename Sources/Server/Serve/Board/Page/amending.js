@@ -4,7 +4,7 @@ import { openCall, readDetails } from "./call.js";
 import { act } from "./claims.js";
 import { choice, input, option, optional, question, reasonField } from "./dialogs.js";
 import { byID, tell } from "./elements.js";
-import { describe, reference, service, serviceName, state, unmarked } from "./state.js";
+import { describe, keepSent, keepWarnings, reference, service, serviceName, state, unmarked } from "./state.js";
 
 export const CALLBACKS = { "callback-20m": "Ring in 20 min", "callback-1h": "Ring in 1 hour", "callback-4h": "Ring in 4 hours" };
 
@@ -85,6 +85,43 @@ export function askForBackup(task, { call: { id, needs = [] } }, cause = "") {
   });
 }
 
+// Returns a function that requests help for the task's call. An ended call is reopened first, and only once if the
+// request is refused and made again. `done` is given the new task and its encounter.
+function helpRequester(task, details, kind) {
+  let reopened;
+  return async (values, { what, done }) => {
+    const { call = details.call } = await readDetails(task);
+    if (!call.is_open && !reopened?.results) {
+      reopened = await perform(`Encounter/${call.id}/$reopenEncounter`, {}, reopened?.id);
+      if (!reopened.results) return report(reopened, what);
+    }
+    const encounter = reopened ? resultID(reopened, "encounter") : call.id;
+    return act(task, kind === "callback" ? "requestCallback" : "requestAmbulance", values, {
+      on: `Encounter/${encounter}`, keepsClaim: true, what,
+      next: () => reopened?.warnings ?? [],
+      done: (outcome) => {
+        const made = resultID(outcome, "task");
+        keepWarnings(made, outcome.warnings);
+        // A second press here would reopen the call a second time.
+        if (reopened) openCall(made, kind);
+        return done(made, encounter);
+      },
+    });
+  };
+}
+
+export function askToRingAgain(task, details) {
+  const request = helpRequester(task, details, "callback");
+  question({
+    title: `Queue callback ${reference(task)} again`, confirm: "Put it in the queue", isAskedAgain: true,
+    fields: [choice("priority", "Urgency", Object.entries(CALLBACKS))],
+    run: ({ priority }) => request({ provider: text(service()), priority: { valueCode: priority } }, {
+      what: `queue callback ${reference(task)} again`,
+      done: (made) => `Callback ${reference(made)} is in the queue.`,
+    }),
+  });
+}
+
 // It names no task in its question, because that may have ended.
 export function askForAmbulance(task, details) {
   // A clinicians' service has no ambulances, so it is no default.
@@ -94,29 +131,21 @@ export function askForAmbulance(task, details) {
   const fields = [categoryChoice("Category", state.view.categories), address, input("to", "Ambulance service, as england/RX6", { value: usual })];
   if (details.task.kind === "dispatch" && details.task.start) fields.push(option("checkbox", "keepsTime", "It keeps the time that it has waited", { checked: true }));
   const what = `ask for an ambulance for ${reference(task)}`;
-  let encounter = details.call.id;
+  const request = helpRequester(task, details, "dispatch");
   question({
     title: `Send an ambulance for ${reference(task)}`, confirm: "Put it in the queue", isAskedAgain: true, fields,
-    run: async ({ priority, address: typed, to, keepsTime }) => {
-      const { call = details.call } = await readDetails(task);
-      if (!call.is_open && encounter === call.id) {
-        const reopened = await perform(`Encounter/${details.call.id}/$reopenEncounter`, {});
-        if (!reopened.results) return report(reopened, what);
-        encounter = resultID(reopened, "encounter");
-      }
+    run: ({ priority, address: typed, to, keepsTime }) => {
       const values = {
         service: text(serviceName(to.trim())), priority: { valueCode: priority }, ...(typed !== before && { location: place(typed.trim()) }),
         need: text(state.departed.get(task)?.need ?? "ambulance"),
         ...(keepsTime && { clockStart: { valueInstant: new Date(details.task.start).toISOString() } }),
       };
-      return act(task, "requestAmbulance", values, {
-        on: `Encounter/${encounter}`, keepsClaim: true, what,
-        done: (outcome) => {
-          // A second press here would reopen the call a second time.
-          if (encounter !== call.id) openCall(resultID(outcome, "task"));
-          return `${to.trim()} is asked for an ambulance: call ${reference(resultID(outcome, "task"))}.`;
-        },
-      });
+      const done = (made, encounter) => {
+        const texts = { priority, place: typed.trim(), complaint: details.complaint?.text, telephone: details.patient?.phones?.[0]?.number };
+        keepSent({ task: made, encounter, ...texts }, serviceName(to.trim()));
+        return `${to.trim()} is asked for an ambulance: call ${reference(made)}.`;
+      };
+      return request(values, { what, done });
     },
   });
 }

@@ -1,9 +1,9 @@
 // The panel of one call: reads its details, keeps them through an outage, and offers the actions that apply.
-import { askForAmbulance, askForBackup, askForCategory, askToAmend, askToRingSooner } from "./amending.js";
+import { askForAmbulance, askForBackup, askForCategory, askToAmend, askToRingAgain, askToRingSooner } from "./amending.js";
 import { claim, isMine, runningClaim } from "./claims.js";
 import * as dialogs from "./dialogs.js";
 import { button, byID, category, element, hidePanel, setChildren, setDisabled, showPanel, span, words } from "./elements.js";
-import { askToComplete, askToJoin, askToStandDown } from "./ending.js";
+import { askToComplete, askToEnd, askToJoin, askToStandDown, isOwnOpenCall } from "./ending.js";
 import { facts, harm, line } from "./facts.js";
 import { ENDS } from "./history.js";
 import { askForPatient } from "./patients.js";
@@ -11,6 +11,7 @@ import { ask, reason } from "./servers.js";
 import { isStale, reference, service, state } from "./state.js";
 
 const REREAD_MS = 3000;
+const LOOKUP_MAX_MS = 2000;
 const NO_QUORUM = "The cluster does not answer";
 const WITHHELD = Object.fromEntries(["place", "complaint", "patient", "allergies", "history", "others", "warnings"].map((name) => [name, { missing: "withheld" }]));
 
@@ -25,29 +26,37 @@ const canAmend = (call, details) => isRead(call, details) || isOpen(call, detail
 const canBackUp = (call, details) => hasUnit(call) && isRead(call, details);
 const canChangeCategory = (call, details) => call || (details?.task?.rank > 0 && !ENDS[details.task.status]);
 const hasEnded = (call, details) => !call && details?.call && ENDS[details.task.status] && !details.task.successor;
+const canGetAmbulance = (call, details) => isOpen(call, details) || hasEnded(call, details);
+const hasOpenTask = ({ id, needs = [] }) => needs.length > 0 || [...state.calls.values()].some(({ encounter }) => encounter === id);
+const canEnd = (call, details) => hasEnded(call, details) && isOwnOpenCall(details.call) && !hasOpenTask(details.call);
+const wasServed = ({ task, warnings }) => task.status === "completed" && !warnings?.list?.some(({ code }) => code === "not-reached");
+
+const OPEN_KEPT = ["Kept call", (_, details) => details?.kept?.task, (_, { kept }) => openCall(kept.task, kept.kind)];
+const OPEN_SUCCESSOR = ["Follow", (_, details) => details?.task?.successor, (_, { task }) => openCall(task.successor, task.kind)];
+const END = ["End call", canEnd, askToEnd];
 
 // Each line is one place in the grid of buttons, and shows the first of its actions that applies.
 // A place without such an action stays empty, so that the other buttons do not move.
 const ACTIONS = {
   dispatch: [
-    [["Claim", isFree, claim], ["Send a unit", isHeld, dialogs.askToSend], ["Second unit", hasUnit, dialogs.askForSecondUnit], ["Queue again", hasEnded, askForAmbulance]],
-    [["Send a unit", isFree, dialogs.askToSend], ["Release", isHeld, dialogs.release], ["Backup", canBackUp, askForBackup]],
+    [["Claim", isFree, claim], ["Send a unit", isHeld, dialogs.askToSend], ["Second unit", hasUnit, dialogs.askForSecondUnit], OPEN_KEPT, OPEN_SUCCESSOR],
+    [["Send a unit", isFree, dialogs.askToSend], ["Release", isHeld, dialogs.release], ["Backup", canBackUp, askForBackup], ["Queue again", hasEnded, askForAmbulance]],
     [["Amend", canAmend, askToAmend]],
     [["Patient", canAmend, askForPatient]],
     [["Mutual aid", isOurs, dialogs.askForMutualAid]],
     [["Duplicate", isOurs, askToJoin]],
     [["Category", canChangeCategory, askForCategory]],
-    [["Stand down", Boolean, askToStandDown]],
+    [["Stand down", Boolean, askToStandDown], END],
   ],
   callback: [
-    [["Claim", isFree, claim], ["Complete", isHeld, askToComplete]],
-    [["Put back", isHeld, dialogs.askToPutBack]],
+    [["Claim", isFree, claim], ["Complete", isHeld, askToComplete], OPEN_KEPT, OPEN_SUCCESSOR],
+    [["Put back", isHeld, dialogs.askToPutBack], ["Queue again", hasEnded, askToRingAgain]],
     [["Amend", canAmend, askToAmend]],
     [["Patient", canAmend, askForPatient]],
-    [["Ambulance", isOpen, askForAmbulance]],
+    [["Ambulance", canGetAmbulance, askForAmbulance]],
     [],
     [["Sooner", isRead, askToRingSooner]],
-    [["Stand down", isOurs, askToStandDown]],
+    [["Stand down", isOurs, askToStandDown], END],
   ],
 };
 
@@ -92,6 +101,32 @@ export function readDetails(task) {
   return requestDetails(task).then((answer) => (answer.ok ? answer.json() : {})).catch(() => ({}));
 }
 
+async function readResource(path) {
+  const answer = await ask(`fhir/R4/${path}`, { signal: AbortSignal.timeout(LOOKUP_MAX_MS) });
+  if (!answer.ok) throw new Error(await reason(answer));
+  return answer.json();
+}
+
+const linkOf = (resource, name) => resource.extension?.find(({ url }) => url.endsWith(`/${name}`))?.valueReference.reference;
+
+// Returns `{ encounter, task, kind }` of the call that a duplicate was joined to. That may have no readable task.
+async function readKept(duplicate) {
+  const encounter = linkOf(await readResource(`Encounter/${duplicate}`), "duplicate-of");
+  if (!encounter) return undefined;
+  const listed = [...state.calls.values()].find((call) => `Encounter/${call.encounter}` === encounter);
+  if (listed) return { encounter, task: listed.task, kind: listed.kind };
+  const { entry = [] } = await readResource(`Task?encounter=${encounter}`).catch(() => ({}));
+  const tasks = entry.map(({ resource }) => resource).filter(({ resourceType }) => resourceType === "Task");
+  const task = tasks.find(({ status }) => !ENDS[status]) ?? tasks.at(-1);
+  return { encounter, task: task?.id, kind: task && (await readDetails(task.id)).task?.kind };
+}
+
+// An outage must neither delay the details nor take away the kept call that was shown.
+async function withKept(details, shown) {
+  const mayBeJoined = details.call?.is_open === false && details.age_ms === undefined;
+  return { ...details, kept: mayBeJoined ? await readKept(details.call.id).catch(() => shown) : shown };
+}
+
 const isHidden = (details) => ["restricted", "withheld"].includes(details?.patient.missing) || details?.alerts?.includes("restricted");
 
 function takeDetails(own, details) {
@@ -113,7 +148,7 @@ async function read(own) {
   try {
     const headers = own.breakGlass ? { "x-break-glass": encodeURIComponent(own.breakGlass) } : {};
     const answer = await requestDetails(own.task, headers);
-    if (answer.ok) takeDetails(own, await answer.json());
+    if (answer.ok) takeDetails(own, await withKept(await answer.json(), own.details?.kept));
     else if (answer.status === 403) takeDetails(own, WITHHELD);
     else own.problem = answer.status === 503 ? NO_QUORUM : await reason(answer);
   } catch {
@@ -169,9 +204,15 @@ function problemLines({ problem, details, readAt }) {
 }
 
 // The first action that applies is the primary one, unless the call has a unit, whose next step takes that part.
+// A call that has been served only needs ending.
+function primaryAction(call, offered) {
+  if (hasUnit(call)) return undefined;
+  return offered.includes(END) && wasServed(opened.details) ? END : offered.find(Boolean);
+}
+
 function drawActions(call) {
   const offered = opened.actions.map((choices) => choices.find(([, applies]) => applies(call, opened.details)));
-  const primary = hasUnit(call) ? undefined : offered.find(Boolean);
+  const primary = primaryAction(call, offered);
   offered.forEach((action, place) => {
     const box = byID("call-actions").children[place];
     if (!action) return setChildren(box, []);

@@ -2,7 +2,7 @@
 import { resultID, text } from "./actions.js";
 import { act } from "./claims.js";
 import { byID, element, setDisabled, setText } from "./elements.js";
-import { clusterNow, complaintOf, describe, isStale, reference, service, state } from "./state.js";
+import { clusterNow, complaintOf, describe, isStale, keepSent, reference, service, state } from "./state.js";
 
 let asked = null;
 
@@ -95,7 +95,12 @@ export function askForSecondUnit(task) {
 
 function handOver(task, to, reason) {
   const call = describe(task);
-  const done = (outcome) => `${to} has ${call}. Its reference there is ${reference(resultID(outcome, "resource"))}.`;
+  const listed = state.calls.get(task);
+  const done = (outcome) => {
+    const successor = resultID(outcome, "resource");
+    keepSent({ ...listed, task: successor }, to);
+    return `${to} has ${call}. Its reference there is ${reference(successor)}.`;
+  };
   return act(task, "mutualAid", { service: text(to), reason: text(reason) }, { what: `hand ${call} to ${to}`, done });
 }
 

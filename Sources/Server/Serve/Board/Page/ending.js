@@ -14,20 +14,40 @@ export const NEXT_STATUSES = {
 const crewOf = (call) => call.units.map(({ callsign, status }) => `${callsign} (${words(status ?? "allocated")})`).join(", ");
 const endField = () => option("checkbox", "ends", "End the call too, if it is this service's and nothing else is open for it", { checked: true });
 
-// With an outcome it closes the encounter, and otherwise cancels it. Returns warnings.
+export const isOwnOpenCall = (call) => call.is_open && call.service === service().split("/")[1];
+
+// With an outcome it closes the encounter, and otherwise cancels it.
+function endEncounter({ call, patient }, { outcome, reason }) {
+  if (!outcome) return perform(`Encounter/${call.id}/$cancelEncounter`, { reason: text(reason) });
+  const valueCoding = { system: "https://quartet.example/CodeSystem/call-outcome", code: outcome };
+  const message = patient.practice ? { sendTo: text(patient.practice) } : { suppressed: text("the board knows no practice") };
+  return perform(`Encounter/${call.id}/$closeEncounter`, { outcome: { valueCoding }, ...message });
+}
+
+// A call outlasts its last task if, for example, another service has ended that.
+export function askToEnd(task, details) {
+  const { status, kind } = details.task;
+  const outcome = status === "completed" && (kind === "callback" ? "called-back" : "crew-cleared");
+  question({
+    task, mayBeUnlisted: true, title: "End the call", effect: "It leaves this service's open encounters.",
+    fields: outcome ? [] : [reasonField()], confirm: "End it", isEnding: true,
+    run: ({ reason }) => act(task, outcome ? "closeEncounter" : "cancelEncounter", {}, {
+      send: () => endEncounter(details, { outcome, reason }), what: `end ${describe(task)}`, done: `Call ${reference(task)} has ended.`,
+    }),
+  });
+}
+
+// Follows the end of a task, and returns warnings.
 async function endCall(task, { outcome, reason }) {
   const { call, patient } = await readDetails(task);
   if (!call) return [{ text: "the call could not be read, and stays in the list of open encounters" }];
-  if (!call.is_open || call.service !== service().split("/")[1]) return [];
+  if (!isOwnOpenCall(call)) return [];
   // The crew's desk then ends it with its task.
   if (call.ambulance_service && call.ambulance_service !== service()) {
     const transfer = { service: text(call.ambulance_service), reason: text("its ambulance is on the call") };
     return warningsOf(await perform(`Encounter/${call.id}/$transferCare`, transfer), "the call stays in the list of open encounters");
   }
-  const message = patient.practice ? { sendTo: text(patient.practice) } : { suppressed: text("the board knows no practice") };
-  const ended = outcome
-    ? await perform(`Encounter/${call.id}/$closeEncounter`, { outcome: { valueCoding: { system: "https://quartet.example/CodeSystem/call-outcome", code: outcome } }, ...message })
-    : await perform(`Encounter/${call.id}/$cancelEncounter`, { reason: text(reason) });
+  const ended = await endEncounter({ call, patient }, { outcome, reason });
   // The store refuses while another task is open.
   return ended.codes?.includes("invariant") ? [] : warningsOf(ended, "the call stays in the list of open encounters");
 }
@@ -117,11 +137,14 @@ async function join(call, kept, path, values) {
 
 export function askToJoin(task) {
   const { place = "", encounter } = state.calls.get(task);
-  const others = [...new Set([...callsAt(place), ...state.calls.values()])].filter((call) => call.kind === "dispatch" && call.encounter !== encounter);
-  const field = choice("kept", "The call that is kept", others.map((call) => [call.task, `${reference(call.task)} ${call.priority} ${call.place ?? ""}`]));
+  const others = [...new Set([...callsAt(place), ...state.calls.values()])]
+    .filter((call) => state.calls.get(call.task) === call && call.kind === "dispatch" && call.encounter !== encounter);
+  // The units come before the place, which a narrow list cuts short.
+  const label = (call) => `${reference(call.task)} ${call.priority} · ${crewOf(call) || "waiting"} · ${call.place ?? ""}`;
+  const field = choice("kept", "The call that is kept", others.map((call) => [call.task, label(call)]));
   question({
     task, title: "Join this call to its duplicate", fields: [field], confirm: "Join them", isEnding: true,
-    effect: "This call ends, with all that waits for it. The kept one gets its category, if that is higher, its dangers, and the rest as a note. Keep the older call, or the one with a unit.",
+    effect: "This call ends, with all that waits for it. The kept one gets its category, if that is higher, its dangers, and the rest as a note. Keep the older call, or one whose unit has not left the scene.",
     applies: (call) => call.waiting && (!field.control.value || state.calls.has(field.control.value)),
     run: ({ kept }) => {
       const call = state.calls.get(task);

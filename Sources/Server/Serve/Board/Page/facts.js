@@ -1,12 +1,12 @@
 // Turns the details of a call into the rows of its panel. A row says what is recorded, and what could not be read.
-import { isHousekeeping } from "./actions.js";
+import { isHousekeeping, warningText } from "./actions.js";
 import { isMine, runningClaim } from "./claims.js";
 import { question } from "./dialogs.js";
 import { button, dayOf, element, span, words } from "./elements.js";
 import { NEXT_STATUSES, askToDivert, stepUnit } from "./ending.js";
 import { ENDS, historyLines, when } from "./history.js";
 import { britishDate, candidateText, link } from "./patients.js";
-import { clusterNow, complaintOf, isStale, state } from "./state.js";
+import { clusterNow, complaintOf, isStale, reference, state } from "./state.js";
 
 const MISSING = {
   withheld: "Your role may not read this.", unchecked: "This could not be checked just now.", restricted: "Hidden, because the record is restricted.",
@@ -16,6 +16,7 @@ const ALERTS = {
   restricted: "The record is restricted. Read out no details.", inactive: "The record is marked as not in use.",
 };
 
+const CREW_WARNINGS = ["tell-crew", "already-assigned"];
 const REPEAT_CALLER = { yes: "Repeat caller: a clinician must assess this patient.", partial: "This may be a repeat caller: ask about calls in the last four days." };
 
 export const line = (text, className = "") => element("p", { className }, text);
@@ -119,17 +120,34 @@ function candidateLine(candidate, opened) {
   return element("p", {}, `May be on record as: ${text} `, candidate.alerts.includes("restricted") ? "" : choose);
 }
 
+// A warning about a crew is over once the task has lost its units, unless it may mean another task's crew.
+function isOutdated({ code, at, about }, task, { call, history }) {
+  if (!CREW_WARNINGS.includes(code)) return false;
+  const mayMeanAnother = about ? about.some((id) => id !== `Task/${task}`) : call?.needs?.length > 1;
+  const isRequeued = (version, place, all) => version.status === "requested" && all[place - 1]?.lead;
+  return !mayMeanAnother && history?.versions?.findLast(isRequeued)?.at >= at;
+}
+
 // Returns the stored warnings and those of this desk's own requests, each text once and the latest first.
-function allWarnings(task, stored) {
-  const own = state.warnings.get(task) ?? [];
-  const others = (stored?.list ?? []).filter(({ text }) => !own.some((one) => one.text.includes(text)));
+function allWarnings(task, details) {
+  const isCurrent = (warning) => !isOutdated(warning, task, details);
+  const own = (state.warnings.get(task) ?? []).filter(isCurrent);
+  const others = (details.warnings?.list ?? [])
+    .filter((stored) => isCurrent(stored) && !own.some((one) => one.text.includes(warningText(stored.text))))
+    .map((stored) => ({ ...stored, text: warningText(stored.text, stored.about) }));
   const sorted = [...others, ...own].sort((one, other) => other.at - one.at);
   return [...Map.groupBy(sorted, ({ text }) => text).values()].map(([latest]) => latest);
 }
 
-function unlistedStanding(task) {
+function idLine(task, call, warnings) {
+  const ids = new Set([`Encounter/${call.id}`, `Task/${task}`, ...warnings.flatMap(({ about = [] }) => about)]);
+  return line([...ids].join("\n"), "quiet ids");
+}
+
+function unlistedStanding({ task, kept }) {
+  if (kept) return `It was joined to ${kept.task ? `call ${reference(kept.task)}` : `another call, ${kept.encounter}`}.`;
   if (!task) return "It is not in this board's lists.";
-  if (task.successor) return "It was handed over.";
+  if (task.successor) return `It was handed over as ${reference(task.successor)}.`;
   if (ENDS[task.status]) return `${ENDS[task.status]}.`;
   return task.lead ? `${task.service} has sent ${task.lead}.` : `It waits in the queue of ${task.service}.`;
 }
@@ -148,10 +166,10 @@ export function facts(opened, glassButtons) {
   const isListNewer = problem && !isStale();
   const isPlaceListed = call?.place && (!details.place?.lines || isListNewer);
   const isComplaintListed = details.complaint?.text === undefined && call?.complaint;
-  const { housekeeping = [], prominent = [] } = Object.groupBy(allWarnings(task, details.warnings), (one) => (isHousekeeping(one) ? "housekeeping" : "prominent"));
+  const { housekeeping = [], prominent = [] } = Object.groupBy(allWarnings(task, details), (one) => (isHousekeeping(one) ? "housekeeping" : "prominent"));
   const dated = ({ at, text }) => `${when(at)} ${text}`;
   return [
-    ["Now", call?.units.length ? call.units.map(unitLine) : [line(call ? standing(call) : unlistedStanding(details.task))]],
+    ["Now", call?.units.length ? call.units.map(unitLine) : [line(call ? standing(call) : unlistedStanding(details))]],
     ["Place", isPlaceListed ? listed(call.place) : part(details.place, places)],
     ["Complaint", isComplaintListed ? listed(complaintOf(task)) : part(details.complaint, ({ text }) => [line(text || "No complaint is recorded.", "large")])],
     ["Alerts", alertLines(call, details)],
@@ -169,6 +187,6 @@ export function facts(opened, glassButtons) {
     ["Before", part(details.earlier, ({ lines }) => lines.map(plain))],
     ["So far", part(details.history, historyLines)],
     ["Remarks", housekeeping.map(dated).map(quiet)],
-    ["Id", details.call ? [line(`Encounter/${details.call.id}\nTask/${task}`, "quiet ids")] : []],
+    ["Id", details.call ? [idLine(task, details.call, prominent)] : []],
   ];
 }

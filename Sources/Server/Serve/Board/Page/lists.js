@@ -4,7 +4,7 @@ import { claim, isMine, runningClaim } from "./claims.js";
 import { release, sendUnit } from "./dialogs.js";
 import { button, byID, category, element, setChildren, setDisabled, setText, span, timeOfDay, words } from "./elements.js";
 import { NEXT_STATUSES, stepUnit } from "./ending.js";
-import { awaitsRetry, clusterNow, complaintOf, deadlineOf, departedCalls, describe, isFound, isStale, isUrgent, placeOf, reference, service, state, telephoneOf } from "./state.js";
+import { awaitsRetry, clusterNow, complaintOf, deadlineOf, departedCalls, describe, isFound, isRed, isStale, isUrgent, placeOf, reference, service, state, telephoneOf } from "./state.js";
 
 // No row is higher than this.
 const ROW_HEIGHT_REM = 2.7;
@@ -65,7 +65,7 @@ function isDue(row, item, isInSight) {
 
 function rowClass({ task }, isMisplaced) {
   const call = state.calls.get(task);
-  return [call.waiting && isUrgent(call) && "urgent", isMine(task) && "mine", isMisplaced && "misplaced"].filter(Boolean).join(" ");
+  return [call.waiting && isUrgent(call) && "urgent", isRed(call) && "red", isMine(task) && "mine", isMisplaced && "misplaced"].filter(Boolean).join(" ");
 }
 
 // A held row stays as a gap when its item has gone. What belongs above it is shown right below it, until the hold ends.

@@ -18,7 +18,7 @@ export const state = {
   holder: "",
   // Each task of the lists: `{ task, priority, rank, place, danger, encounter, patient, need, notes, latestNote, complaint, telephone, kind, waiting, units }`.
   calls: new Map(),
-  // The same of the last tasks that have left the lists, or that this desk sent to another service. The latest is last.
+  // The same of the last tasks that have left the lists, or that this desk sent to the service `sentTo`. The latest is last.
   departed: new Map(),
   // The warnings that this desk's own requests have had, by task. The store keeps only some of them.
   warnings: new Map(),
@@ -65,13 +65,26 @@ export function takeView(next) {
   for (const item of next.tasks) add(item, "dispatch").waiting = item;
   for (const item of next.callbacks) add(item, "callback").waiting = item;
   for (const unit of next.units) add(unit, "dispatch").units.push(unit);
-  // A change of place is noticed against the last place that could be read.
-  for (const call of calls.values()) call.lastPlace = call.place ?? state.calls.get(call.task)?.lastPlace;
-  const departed = [...state.departed, ...state.calls].filter(([task]) => !calls.has(task));
+  for (const call of calls.values()) {
+    const old = state.calls.get(call.task);
+    // A change of place is noticed against the last place that could be read.
+    call.lastPlace = call.place ?? old?.lastPlace;
+    // A request to another nation passes through the queue at home, under a reference that nobody is given.
+    call.isPassing = Boolean(call.waiting?.handed_over) && (old?.isPassing ?? true);
+  }
+  const departed = [...state.departed, ...state.calls].filter(([task, call]) => !calls.has(task) && !call.isPassing);
   state.departed = new Map(departed.slice(-DEPARTED_MAX));
   state.calls = calls;
   state.hasUnits ||= next.units.length > 0;
 }
+
+// Such a task never enters this board's lists, but the search and the form's hints must find it.
+export function keepSent(call, sentTo) {
+  if (sentTo !== service()) state.departed.set(call.task, { ...call, kind: "dispatch", sentTo });
+}
+
+// The listed calls come first, and then the latest of the others.
+export const knownCalls = () => [...state.calls.values(), ...[...state.departed.values()].reverse()];
 
 // Every desk derives the same short reference from a task's id, with the hash FNV-1a. So does `radioReference` in Swift.
 export function reference(task) {
@@ -82,6 +95,8 @@ export function reference(task) {
 }
 
 export const isUrgent = (call) => call?.kind === "dispatch" && call.rank <= 1;
+// Wales and Scotland have two urgent categories, purple and red.
+export const isRed = (call) => call?.rank === 1;
 
 // A callback that was put back is still late by its original deadline. Its `deadline` is then the time of the next try.
 export const deadlineOf = (item) => item.original_deadline ?? item.deadline;
@@ -126,11 +141,11 @@ export function callsAt(place) {
   const pairs = (text) => wordsOf(text).flatMap((word, at, all) => (/^\d+[a-z]?$/.test(word) && all[at + 1] ? [`${word} ${all[at + 1]}`] : []));
   const [typed, houses] = [wordsOf(place), pairs(place)];
   const isWithin = (some, all) => some.length > 1 && some.every((word) => all.includes(word));
-  return [...state.calls.values()].filter(({ place: other }) => typed.length > 1 && other
+  return knownCalls().filter(({ place: other }) => typed.length > 1 && other
     && (pairs(other).some((house) => houses.includes(house)) || isWithin(typed, wordsOf(other)) || isWithin(wordsOf(other), typed)));
 }
 
-export const callsFrom = (telephone) => [...state.calls.values()].filter(({ task }) => hasNumber(telephoneOf(task), telephone));
+export const callsFrom = (telephone) => knownCalls().filter((call) => hasNumber(call.telephone ?? "", telephone));
 
 // The latest comes first.
 export const departedCalls = (search) => [...state.departed.values()].filter(({ task }) => isFound(task, search)).reverse();
@@ -140,8 +155,7 @@ export function keepWarnings(task, warnings = []) {
 }
 
 // Names a call by its present values.
-export function describe(task) {
-  const call = state.calls.get(task);
+export function describe(task, call = state.calls.get(task)) {
   if (!call) return `call ${reference(task)}`;
   if (call.kind === "callback") return `callback ${reference(task)}`;
   return `${call.priority || "call"} ${call.need ? `${call.need} ` : ""}${reference(task)} at ${call.place ?? "an unknown place"}`;

@@ -6,7 +6,7 @@ import { claim } from "./claims.js";
 import { question } from "./dialogs.js";
 import { button, byID, dayOf, element, hidePanel, isoDate, momentOf, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
 import { patientResource } from "./patients.js";
-import { callsAt, callsFrom, clusterNow, describe, keepWarnings, reference, service, serviceName, state } from "./state.js";
+import { callsAt, callsFrom, clusterNow, describe, keepSent, keepWarnings, knownCalls, reference, service, serviceName, state } from "./state.js";
 
 const DAY_MS = 86400000;
 const form = byID("new-call");
@@ -14,6 +14,8 @@ const form = byID("new-call");
 // `{ service, at, opening, takenAt, encounter, isUnknown, wasUnanswered, id }`. What may have been stored is not changed any more.
 let sent = null;
 let isSending = false;
+// `{ values, sent }` of the form when a hint was followed.
+let setAside = null;
 
 class Mistake extends Error {
   constructor(field, message) {
@@ -40,6 +42,7 @@ export function openForm() {
 
 export function clearForm() {
   sent = null;
+  setAside = null;
   // A desk of clinicians names its ambulance service once.
   byID("new-service").defaultValue = byID("new-service").value;
   form.reset();
@@ -47,12 +50,47 @@ export function clearForm() {
   drawForm();
 }
 
+// The caller is usually dealt with in the other call, and the next one must not inherit this patient.
+// A form whose request had no answer stays, because it is locked and must be sent again.
+function followHint({ task, kind }) {
+  if (!sent?.isUnknown) {
+    const fields = [...form.elements].filter(({ name }) => name);
+    const draft = { values: Object.fromEntries(fields.map(({ name, value }) => [name, value])), sent };
+    clearForm();
+    setAside = draft;
+    tell("What you typed is not in the queue. If it is another incident, press F2 and Restore.");
+  }
+  openCall(task, kind);
+}
+
+function restore() {
+  for (const [name, value] of Object.entries(setAside.values)) form.elements[name].value = value;
+  sent = setAside.sent;
+  setAside = null;
+  drawForm();
+  form.elements.place.focus();
+}
+
+// The page cannot tell whether a call outside its lists is still open.
+function hintLine(call) {
+  const warning = state.calls.has(call.task) ? "⚠ Already open" : call.sentTo && `⚠ Sent to ${call.sentTo}`;
+  const text = ` ${warning ?? "Earlier call"}: ${describe(call.task, call)}`;
+  return element("p", { className: warning ? "doubt" : "quiet" }, button("Open", () => followHint(call)), text);
+}
+
+function hintLines() {
+  if (setAside && !hasDraft()) {
+    const text = ` Typed before, and not queued: ${setAside.values.place || setAside.values.phone}`;
+    return [element("p", { className: "quiet" }, button("Restore", restore), text)];
+  }
+  const same = new Set([...callsAt(typed("place")), ...callsFrom(typed("phone"))]);
+  return knownCalls().filter((call) => same.has(call)).slice(0, 3).map(hintLine);
+}
+
 export function drawForm() {
   const categories = state.view?.categories?.map(({ priority }) => priority);
   if (categories) setChildren(form.elements.priority, ["", ...categories, ...Object.keys(CALLBACKS)].map((value) => element("option", { value }, CALLBACKS[value] ?? (value || "–"))));
-  const same = isSending ? [] : [...new Set([...callsAt(typed("place")), ...callsFrom(typed("phone"))])];
-  const hint = ({ task }) => element("p", { className: "doubt" }, button("Open", () => openCall(task)), ` ⚠ Already open: ${describe(task)}`);
-  setChildren(byID("new-hint"), same.slice(0, 3).map(hint));
+  setChildren(byID("new-hint"), isSending ? [] : hintLines());
   byID("new-ambulance").disabled = byID("new-service").disabled = Boolean(sent?.isUnknown);
   byID("new-encounter").disabled = Boolean(sent?.isUnknown || sent?.encounter);
   setText(byID("taking-title"), `Take a call for ${sent?.service ?? service()}`);
@@ -159,8 +197,8 @@ async function submit(call) {
   const other = !isCallback() && ambulanceService(call) !== call.service && ambulanceService(call);
   const isClaimed = wasOnPaper && !isCallback() && !other;
   const isStillHere = !byID("taking").hidden && !byID("question").open;
-  // The search must find a call that never enters this board's lists, so that this desk can amend it later.
-  if (other) state.departed.set(task, { task, kind, priority: typed("priority"), place: typed("place"), complaint: typed("complaint"), telephone: typed("phone") });
+  const texts = { priority: typed("priority"), place: typed("place"), complaint: typed("complaint"), telephone: typed("phone") };
+  if (other) keepSent({ task, encounter: call.encounter.split("/")[1], ...texts }, other);
   clearForm();
   if (isStillHere) openCall(task, kind);
   // A unit may have gone already, so no other desk must send one.
