@@ -108,7 +108,7 @@ enum CallbackCommands {
     answer: { operation, callback in DeskAnswer("callback", callback, "waits again, due \(operation.due)") })
 
   private static let move = DeskCommand.operation(
-    "move", "Move a waiting callback to the queue of another service",
+    "move", "Move a waiting callback to another service of the same nation",
     arguments: [callback],
     options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet callback move ID --to-service england/X26 --reason mistyped", "It stays due as it was.")],

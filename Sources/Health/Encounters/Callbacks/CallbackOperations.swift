@@ -12,6 +12,8 @@ public struct RequestCallback: EncounterOperation {
 
   /// A callback that is due later has a wrong month or year.
   fileprivate static let dueSecondsMax: Int64 = 27 * 86_400
+  fileprivate static let borderAdvice: String =
+    "a callback stays in the nation that took its call: have the other service take a new call for the patient"
 
   public init(for encounter: ResourceID, by provider: Service, _ priority: Priority, due: Instant? = nil) {
     self.encounter = encounter
@@ -24,7 +26,7 @@ public struct RequestCallback: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     let (loaded, _) = try view.encounter(encounter, .arrange)
-    try view.require(provider.nation == view.home, "provider", "the queue is of the encounter's own nation")
+    try view.require(provider.nation == view.home, "provider", Self.borderAdvice)
     let rank = view.rank(of: priority, for: loaded.resource)
     let latest = loaded.resource.repeatCaller == .yes ? view.at.adding(seconds: Priority.clinicianCallbackSeconds) : nil
     let due = view.plausible(due, ahead: Self.dueSecondsMax, called: "due")
@@ -167,7 +169,7 @@ public struct MoveCallback: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.callback(callback, .cancel).loaded
-    try view.require(provider.nation == view.home, "provider", "the queue is of the callback's own nation")
+    try view.require(provider.nation == view.home, "provider", RequestCallback.borderAdvice)
     if let lease = loaded.resource.lease, lease.isRunning(at: view.now) {
       throw .refused(
         EncounterError(

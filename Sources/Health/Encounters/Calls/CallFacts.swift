@@ -92,6 +92,13 @@ extension R4.Encounter {
     json.setMember("extension", to: .array(json.elements("extension") + [added]))
   }
 
+  mutating func removeDuplicatePatients(_ ids: [ResourceID]) {
+    let kept: [JSONValue] = json.elements("extension").filter { entry in
+      entry["url"]?.string != Self.duplicatePatientURL || !ids.contains { $0.text == entry["valueId"]?.string }
+    }
+    json.setMember("extension", to: kept.isEmpty ? nil : .array(kept))
+  }
+
   mutating func setLacksDuplicatePatient() { json.setExtension(Self.withheldURL, "valueBoolean", true) }
 
   mutating func setPlace(_ id: ResourceID) {

@@ -93,6 +93,9 @@ struct DuplicateJoin: EncounterOperation {
           "the duplicate was \(priority.code), and no ambulance task is open for this call: request one if it is needed"
         )
       }
+      if isAmbulance, hasAmbulance, try view.haveAllUnitsLeft(kept) {
+        doubts.append("this call's units have left the scene: request an ambulance if somebody is still waiting there")
+      }
       try view.spread(CallChange(priority: priority), in: kept)
     }
     if unserved.contains(where: { $0.kind == .callback }), !open.contains(.callback) {
@@ -214,6 +217,37 @@ extension DuplicateJoin: Prepared, Reducible, FollowedUp {
       details.contact = record.resource.json["contact"]?[0]?["telecom"]?[0]?["value"]?.string
     }
     return details
+  }
+}
+
+extension DecisionView {
+  /// Stops the kept call from offering the patient of a duplicate that is reopened, and says so in a note. Only a person
+  /// may lower its priority or remove a danger.
+  mutating func separate(_ duplicate: R4.Encounter, of records: [ResourceID], from kept: ResourceID)
+    throws(DecisionStop)
+  {
+    guard kept.home == home, let loaded = try loadUnlessDamaged(R4.Encounter.self, kept),
+      loaded.resource.status?.isTerminal == false, loaded.resource.notes.count < AmendEncounter.notesMax
+    else { return }
+    var changed: R4.Encounter = loaded.resource
+    changed.removeDuplicatePatients(records + duplicate.duplicatePatients)
+    let note =
+      "A duplicate call was reopened: its details may be another incident's, and its allergies are no longer shown here"
+    changed.addNote(note, by: request.agent.user, at: at)
+    try update(loaded, changed)
+  }
+
+  /// Whether each of a call's ambulance tasks has only units with a patient on board.
+  fileprivate mutating func haveAllUnitsLeft(_ call: ResourceID) throws(DecisionStop) -> Bool {
+    var tasks: [R4.Task] = []
+    for entry in try openWork(call) where entry.value.string == R4.Task.Kind.dispatch.rawValue {
+      guard let id = ResourceID(entry.id, at: home), let task = try loadUnlessDamaged(R4.Task.self, id) else {
+        continue
+      }
+      tasks.append(task.resource)
+    }
+    for work in try workElsewhere(call) { tasks.append(try evidence(R4.Task.self, work.task)) }
+    return tasks.allSatisfy { !$0.crew.isEmpty && $0.crew.allSatisfy { $0.status?.hasPatientOnBoard == true } }
   }
 }
 

@@ -59,7 +59,8 @@ public struct TransferCare: EncounterOperation {
     if !work.isEmpty {
       view.warnings.append(
         EncounterWarning(
-          .notMoved, "the call's tasks stay with their services: move those that \(service) takes over",
+          .notMoved,
+          "the call's tasks stay with their services: move those that \(service) takes over, but callbacks only within their nation",
           about: work.map { "\(R4.Task.type)/\(HandedOver($0.value)?.successor.text ?? $0.id)" }))
     }
     let made = try view.createInMinute(request, role: "request")

@@ -115,8 +115,10 @@ public struct ReopenEncounter: EncounterOperation {
       view.warnings.append(EncounterWarning(.archived, text, about: [old.reference]))
     }
     if let kept = old.resource.duplicateOf {
+      try view.separate(old.resource, of: [patientID, followed], from: kept)
       let text =
-        "it was the duplicate of this call, which may have an ambulance already: go on there if it is one incident"
+        "it was the duplicate of this call, which may have an ambulance already: go on there if it is one incident, "
+        + "and otherwise check the priority and danger that it got from this one"
       view.warnings.append(EncounterWarning(.wasDuplicate, text, about: ["\(R4.Encounter.type)/\(kept)"]))
     }
     // One incident counts as one call.

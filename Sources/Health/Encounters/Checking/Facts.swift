@@ -50,6 +50,7 @@ struct Facts {
   var isFoundByEncounter = false
   /// The encounter for which it was recorded, and the Reference by which it names its patient.
   var partOfCall: (encounter: ResourceID, named: JSONValue)?
+  var isOpenOrder = false
   /// The patient of an encounter.
   var subject: JSONValue = .null
   /// The encounter of a resource that would be marked with it, and is not marked.
@@ -73,6 +74,7 @@ struct Facts {
     }
     if let encounter = json.encounterReferred, let named = PatientReference(in: json) {
       partOfCall = (encounter, named.json)
+      isOpenOrder = json.isOpenOrder
     }
     if json.isMarkedWithItsEncounter, !json.isEnteredInError { unmarkedPartOf = json.encounterReferred }
     switch type {

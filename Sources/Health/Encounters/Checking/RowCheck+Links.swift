@@ -4,11 +4,18 @@ import QuartetJSON
 extension RowCheck {
   /// Links by earlier releases, and by roles that may not change orders, leave such resources. So it is a note.
   mutating func checkLink(_ name: ResourceName, _ facts: Facts) {
-    guard let (encounter, named) = facts.partOfCall, rows.standing(of: named, in: encounter, near: nation).isMisleading
+    guard let (encounter, named) = facts.partOfCall else { return }
+    let standing: LinkStanding = rows.standing(of: named, in: encounter, near: nation)
+    let about: [String] = ["\(R4.Encounter.type)/\(encounter)"]
+    let advice = "run 'quartet encounters finish-links'"
+    if standing.isMisleading {
+      return report(18, "it names a patient from whom its call was linked away: \(advice)", name, about, isNote: true)
+    }
+    let home: Nation = encounter.home ?? nation
+    guard facts.isOpenOrder, standing.subject != nil, let link = rows.links(of: encounter, in: home)?.last,
+      !rows.isThere(Keys.head(R4.Communication.type, link.message(about: name, in: home)), of: home)
     else { return }
-    report(
-      18, "it names a patient from whom its call was linked away: run 'quartet encounters finish-links'", name,
-      ["\(R4.Encounter.type)/\(encounter)"], isNote: true)
+    report(18, "no message tells its pharmacy or clinic who the patient is: \(advice)", name, about, isNote: true)
   }
 }
 

@@ -139,7 +139,17 @@ public struct StandDown: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let item = try view.dispatch(task, .standDown)
     if item.loaded.resource.origin != nil { view.takenOverTask = task }
+    if let call = item.loaded.resource.encounter { try warnOfOtherTasks(of: call, &view) }
     return try view.standDown(item, because: reason)
+  }
+
+  private func warnOfOtherTasks(of call: ResourceID, _ view: inout DecisionView) throws(DecisionStop) {
+    let others = try view.openWork(call).filter {
+      $0.id != task.text && $0.value.string == R4.Task.Kind.dispatch.rawValue
+    }
+    guard !others.isEmpty else { return }
+    let text = "the call has another ambulance task: stand that down too if nobody is needed"
+    view.warnings.append(EncounterWarning(.taskStands, text, about: others.map { "\(R4.Task.type)/\($0.id)" }))
   }
 }
 

@@ -17,6 +17,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let noCallback = Code("no-callback")
     /// The request joined a task that already has its unit or clinician, so nothing was queued.
     public static let alreadyAssigned = Code("already-assigned")
+    /// A task was stood down, and its call has another ambulance task in that nation.
+    public static let taskStands = Code("task-stands")
     /// A supporting unit has left the task, and nothing is queued in its place.
     public static let notRequeued = Code("not-requeued")
     /// A request has replaced the address of an amended call.

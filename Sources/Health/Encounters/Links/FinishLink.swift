@@ -103,8 +103,9 @@ extension EncounterStore {
   private func isLinkUnfinished(of encounter: ResourceID, _ clock: Deadline) async -> Bool {
     let parts = await callParts(of: encounter, clock)
     guard parts.unread.isEmpty, parts.silent.isEmpty else { return true }
-    return await standings(of: parts.read.map { ($0.json, $0.nation) }, clock).contains {
-      $0.isMisleading || $0 == .unknown
+    return await zip(parts.read, standings(of: parts.read.map { ($0.json, $0.nation) }, clock)).contains {
+      part, standing in
+      standing.isMisleading || standing == .unknown || standing != .asNamed && part.isOpenOrder
     }
   }
 }

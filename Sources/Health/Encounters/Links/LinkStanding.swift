@@ -25,6 +25,11 @@ package enum LinkStanding: Hashable, Sendable {
 struct CallLink {
   var formerSubject: JSONValue
   var request: Identifier
+
+  /// The id of the message that tells an order's pharmacy or clinic of this link.
+  func message(about order: ResourceName, in home: Nation) -> ResourceID {
+    ResourceID(home: home, request: request, role: "message about \(order)")
+  }
 }
 
 /// The rows from which a call's links are derived, for readers, decisions, exports and the checker alike.

@@ -83,7 +83,7 @@ struct LinkSteps<Store: KeyValueStore> {
     let names = live.map { ResourceName(type: $0.type, id: $0.id) } + (link.request == request.id ? parts.unread : [])
     var steps: [(String, TellOfLink)] = []
     for name in names where CallParts.orderTypes.contains(name.type) {
-      let id = ResourceID(home: encounter.home ?? .england, request: link.request, role: "message about \(name)")
+      let id = link.message(about: name, in: encounter.home ?? .england)
       guard !(parts.read.map(\.id) + parts.unread.map(\.id)).contains(id) else { continue }
       let recipient = await recipient(of: name, live.first { $0.reference == "\(name)" })
       steps.append(

@@ -40,7 +40,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     let before: R4.Task = loaded.resource
     let holders: [Link] = try chain + otherHandedOverTasks(of: call, in: callHome, besides: chain, &view)
     let changes: [RequestedChange] = takeChanges(from: holders, for: chain, into: &loaded.resource)
-    if callHome != view.home { try copyFacts(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
+    // A task that has returned to its call's nation may have missed changes while it was away.
+    if chain.count > 1 { try copyFacts(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
     guard loaded.resource != before else { return outcome }
 
     view.correlation = changes.last?.request

@@ -41,7 +41,9 @@ extension SafetySummary {
         call.status?.isTerminal == false || call.toldStart.latest ?? since >= since
       else { return nil }
       let complaint: String = call.json.complaint.unlessBlank ?? "complaint not recorded"
-      var shown = Entry(entry, text: call.archiveFile == nil ? complaint : "archived", time: call.start)
+      let state: String =
+        call.status?.isTerminal == false ? "Still open: " : call.duplicateOf == nil ? "" : "Duplicate: "
+      var shown = Entry(entry, text: call.archiveFile == nil ? state + complaint : "archived", time: call.start)
       shown.danger = call.scene?.danger
       return shown
     }

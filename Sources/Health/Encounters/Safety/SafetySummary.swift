@@ -131,7 +131,7 @@ extension PatientRecord.SafetySummary {
     public var resource: StoredJSON
     /// The patient record that has it.
     public var record: ResourceID
-    /// A flag's text, a medicine with its dosage and status, or a call's complaint.
+    /// A flag's text, a medicine with its dosage and status, or a call's complaint and whether it is still open.
     public var text: String
     /// When an item was prescribed or a call began, if the exact time is recorded.
     public var time: Instant?

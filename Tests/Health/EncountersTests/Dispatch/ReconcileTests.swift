@@ -129,7 +129,8 @@ struct ReconcileTests {
         for: second.encounter, from: Ward.ambulance, priority(.england, "C1"), at: R4.Location("by the bandstand"),
         need: "backup"))
     #expect(try await ward.refusal(of: joining).code == .conflict)
-    try await ward.run(StandDown(#require(backup.task), reason: "one will do"))
+    let ended = try await ward.perform(StandDown(#require(backup.task), reason: "one will do"))
+    #expect(ended.named(by: .taskStands) == ["Task/\(second.task)"])
     let records = ward.rows("rq/").count
     try await ward.perform(joining, role: "dispatch")
     #expect(ward.rows("rq/").count == records + 1)
@@ -140,7 +141,33 @@ struct ReconcileTests {
     #expect(try await ward.task(kept.task).danger?.text == "knife")
     let joined = try await ward.encounter(kept.encounter)
     #expect(joined.notes.count == 1 && joined.duplicatePatients.count == 1)
+    try await ward.perform(ReopenEncounter(second.encounter), role: "dispatch")
+    let separated = try await ward.encounter(kept.encounter)
+    #expect(separated.notes.count == 2 && separated.duplicatePatients.isEmpty)
     #expect(try await ward.store.check().isClean)
+  }
+
+  @Test("Joining a call whose units have left the scene warns")
+  func joinAfterDeparture() async throws {
+    let kept = try await ward.openIncident()
+    try await ward.dispatch(unit("A1"), to: kept.task)
+    for status in [UnitStatus.mobile, .onScene, .conveying] {
+      try await ward.run(UpdateUnitStatus(unit("A1"), on: kept.task, status))
+      var joining = CancelEncounter(
+        try await ward.openIncident().encounter, reason: "same", duplicateOf: kept.encounter)
+      joining.standsDown = true
+      #expect(try await ward.perform(joining).codes.contains(.belowTriage) == (status == .conveying))
+    }
+  }
+
+  @Test("A task that returns to its call's nation gets what it missed")
+  func returned() async throws {
+    try await interrupted(AmendEncounter(call, scene: .danger("dog")))
+    let back = try await ward.store.mutualAid(MutualAid(task, to: Ward.ambulance, reason: "busy"), as: ward.request())
+    try await ward.run(ClaimTask(back.result.id, holder: "desk 1"))
+    #expect(try await ward.task(back.result.id).danger?.text == "dog")
+    try await ward.run(AmendEncounter(call, location: R4.Location("2 Second Street")))
+    #expect(try await notes(rule: 19) == 0)
   }
 
   @Test("A new request resumes a join across nations, and only once")

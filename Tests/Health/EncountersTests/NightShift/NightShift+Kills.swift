@@ -69,10 +69,20 @@ extension NightShift {
       if let members = json.members { return .object(members.map { JSONMember($0.name, plain($0.value)) }) }
       return json.array.map { .array($0.map(plain)) } ?? json
     }
-    return Set(
-      ["r/", "q/", "ob/"].flatMap(ward.rows).map {
-        "\(String(decoding: $0.key.bytes, as: UTF8.self)) \(plain($0.json ?? .null).text())"
-      })
+    let lines = ["r/", "q/", "ob/"].flatMap(ward.rows).map {
+      "\(String(decoding: $0.key.bytes, as: UTF8.self)) \(plain($0.json ?? .null).text())"
+    }
+    let optional = linkMessagesAboutEndedOrders(in: ward)
+    return Set(lines.filter { line in !optional.contains { line.contains($0) } })
+  }
+
+  /// Only the link's own request sends these, so that a late repair does not write to pharmacies about old orders.
+  private func linkMessagesAboutEndedOrders(in ward: Ward) -> [String] {
+    let messages = ward.rows("r/Communication/").compactMap { $0.json.flatMap { R4.Communication(json: $0) } }
+    return messages.filter { $0.topic == .correctPatient }.compactMap { message in
+      let order = ward.rows("r/\(message.json["about"]![0]!["reference"]!.string!)").first?.json
+      return order?.isOpenOrder == true ? nil : message.id?.text
+    }
   }
 
   /// Plays each kind at least once, including those that the seeds' steps lack.
@@ -111,6 +121,10 @@ extension NightShift {
         AmendEncounter(duplicate, complaint: "stabbed", scene: .danger("knife in \(nation)")), as: .callHandling)
       try await perform(CancelEncounter(duplicate, reason: "same incident", duplicateOf: call), as: .dispatch)
     }
+
+    let unnamed = try await open(in: .england).encounter.id
+    try await perform(desks.ward.prescribing(for: unnamed), as: .prescribing)
+    try await perform(LinkPatient(desks.ward.register(), to: unnamed), as: .callHandling)
 
     let ordered = try await open(in: .england)
     let token = try PrescriptionNumber(first: 1, organisation: "A83008", last: 1).text

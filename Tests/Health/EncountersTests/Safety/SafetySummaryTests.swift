@@ -108,7 +108,7 @@ struct SafetySummaryTests {
     let item = try await ward.run(ward.prescribing(for: earlier)).resources[0].id
     try await record("latex")
     let whole = try await summary(as: "prescribing")
-    #expect(whole.calls.map { [$0.text, $0.danger] } == [["fall", "dog"]])
+    #expect(whole.calls.map { [$0.text, $0.danger] } == [["Still open: fall", "dog"]])
     #expect(whole.medicines.map(\.resource.id) == [item] && whole.gaps.isEmpty)
     let dispatcher = try await summary(as: "dispatch")
     #expect(
