@@ -40,10 +40,14 @@ struct CallDetails: Sendable {
       let isHidden = json["patient"]?["missing"] != nil
       json.setMember("others", to: isHidden ? json["patient"] : overview.lines(besides: current.name.id))
       if !isHidden { json.setMember("earlier", to: await part { try await corrected(in: encounter, overview, $0) }) }
+      // A warning of a join may name a restricted patient, who must not be tied to this call.
+      func isShown(_ name: String) -> Bool {
+        isHidden ? name.hasPrefix("\(R4.Task.type)/") : !name.hasPrefix("\(R4.Patient.type)/")
+      }
       let warnings = overview.warnings?.map {
         [
           "at": .integer($0.at.milliseconds), "code": .string($0.warning.code.name),
-          "text": .string($0.warning.message),
+          "text": .string($0.warning.message), "about": .array($0.warning.about.filter(isShown).map(JSONValue.string)),
         ] as JSONValue
       }
       json.setMember("warnings", to: warnings.map { ["list": .array($0)] } ?? Self.unchecked)
