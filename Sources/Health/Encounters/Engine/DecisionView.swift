@@ -194,7 +194,16 @@ public struct DecisionView: Sendable {
     }
     view.evidence = evidence
     view.staleRows = staleRows
+    if !keepingRows { view.forgetPatientsElsewhere() }
     return view
+  }
+
+  /// Fresh rows may lead through a new merge to a record that was read before it took over the alerts. A nation that
+  /// had no quorum is not asked again, because that causes a warning anyway.
+  private mutating func forgetPatientsElsewhere() {
+    for case (let address, .row) in evidence where !staleRows.contains(address) {
+      if address.key.resource(at: address.nation)?.type == R4.Patient.type { evidence[address] = nil }
+    }
   }
 
   mutating func forgetEvidence() {

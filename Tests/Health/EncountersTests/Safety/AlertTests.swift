@@ -44,6 +44,21 @@ struct AlertTests {
     #expect(try await ward.alerts(new) == nobody.with(alert).alerts)
   }
 
+  @Test("An order that is decided again sees the death that a merge has brought meanwhile")
+  func decidedAgain() async throws {
+    let (dead, living) = (try await ward.register(.scotland, with: .dead), try await ward.register())
+    let call = try await ward.openCall(at: Ward.welsh, of: .patient(living)).encounter.id
+    ward.keyspace(.wales).intercept { [ward] asked in
+      guard case .write = asked else { return .normal }
+      ward.keyspace(.wales).intercept(nil)
+      _ = try? await ward.run(LinkPatient(dead, to: call, reason: "wrong patient"))
+      _ = try? await ward.store.merge(MergePatients(dead, into: living), as: ward.request())
+      return .normal
+    }
+    let refusal = await #expect(throws: EncounterError.self) { try await ward.run(ward.prescribing(for: call)) }
+    #expect(refusal?.code == .deceased)
+  }
+
   @Test("The checker notes an alert that was left on a merged record, and an import leaves none there")
   func leftBehind() async throws {
     let (old, new) = (try await ward.register(with: .dead), try await ward.register())
