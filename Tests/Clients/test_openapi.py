@@ -89,7 +89,8 @@ class OpenAPI(ClusterTest):
         run("withdrawSlot", later)
         run("markAttendance", run("bookAppointment", slot, call)["Appointment"])
 
-        run("recordDispense", run("issuePrescription", call)["MedicationRequest"])
+        dispensed = run("recordDispense", run("issuePrescription", call)["MedicationRequest"])
+        run("voidDispense", dispensed["MedicationDispense"])
         for name, number in (("cancelItem", "12345678901"), ("cancelPrescription", "12345678902")):
             run(name, run("issuePrescription", call, form="paper", number=number)["MedicationRequest"])
         message = run("closeEncounter", call)["Communication"]
