@@ -290,13 +290,17 @@ extension ClusterScenarios {
         }
         // Break-glass needs the guard, so OversightTests searches for it.
         #expect(searches == tour.searches.union(filters + ["AuditEvent purpose"]))
-        #expect(operations == tour.operations.union(["everything", "match"]))
+        #expect(operations == tour.operations.union(["everything", "match", "safetySummary"]))
         for name in tour.operations {
           #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)
         }
         let record = try await caller.find("\(patient)/$everything?_count=200")
         #expect(Set(try await caller.find("\(call)/$everything?_count=200")).isSubset(of: record))
-        for name in record { #expect(try await caller.find(name.replacing("/", with: "?_id=")) == [name]) }
+        // The only dispense was voided, and a search hides what was entered in error.
+        for name in record {
+          let expected = name.hasPrefix("MedicationDispense/") ? [] : [name]
+          #expect(try await caller.find(name.replacing("/", with: "?_id=")) == expected, "\(name)")
+        }
       }
     }
 
