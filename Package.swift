@@ -210,7 +210,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       exclude: ["Seeds.txt"]),
     tests(
       "DrillTests", ["Drill", "QuartetCLI", "Simulator", "System", "Topology", "JSON", "Base", "TestSupport"], exclude: ["Golden"]),
-    tests("BenchmarkingTests", ["Benchmarking", "JSON", "Model", "Base"]),
+    tests("BenchmarkingTests", ["Benchmarking", "QuartetCLI", "JSON", "Model", "Base"]),
   ],
 ]
 
@@ -243,13 +243,13 @@ let package = Package(
   targets: layers.flatMap(\.value) + former + [
     // what benchmarks compute, without a clock or a cluster
     .target(
-      name: name("Benchmarking"), dependencies: dependencies(["Base", "Model", "JSON"]), path: "Benchmarks/Core",
-      swiftSettings: beside),
+      name: name("Benchmarking"), dependencies: dependencies(["Base", "Model", "JSON", "QuartetCLI"]),
+      path: "Benchmarks/Core", swiftSettings: beside),
     program(
       "quartet-bench",
       [
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
-        "QuartetClient", "System", "Encounters", "Identifiers", "CQuartetTLS",
+        "QuartetClient", "System", "Encounters", "Identifiers", "CQuartetTLS", "QuartetCLI", "Operating",
       ], path: "Benchmarks/Load", beside),
     // a prescribing service that tests kill
     program(

@@ -15,6 +15,9 @@ public struct Comparison: Sendable {
   /// Settings in which the runs differ.
   public private(set) var differences: [String] = []
   public private(set) var warnings: [String] = []
+  /// Figures that one of the reports lacks.
+  private var unknown: [String] = []
+  private var conditions: [String] = []
 
   /// What must be equal for a comparison to mean something.
   private static let settings = [
@@ -30,17 +33,20 @@ public struct Comparison: Sendable {
       let (left, right) = (Self.setting(name, first[0]), Self.setting(name, second[0]))
       if left != right { differences.append("\(name): \(left.text()) and \(right.text())") }
     }
-    if (first + second).contains(where: { $0["machine"]?["quiet"]?.bool != true }) {
-      warnings.append("the machine was not quiet in at least one of the runs")
+    for (side, runs) in [("before", first.map(SavedRun.init)), ("after", second.map(SavedRun.init))] {
+      conditions.append("\(side): \(runs[0].conditions[0])")
+      warnings += Set(runs.flatMap(\.warnings) + runs.filter(\.isBad).compactMap(\.conclusion)).sorted().map { "\(side): \($0)" }
     }
     func add(_ name: String, high: Bool, _ path: [String]) {
       func median(_ reports: [JSONValue]) -> Double? {
         Spread(reports.compactMap { path.reduce($0) { $0?[$1] } as JSONValue? }.compactMap(\.double))?.median
       }
-      guard let left = median(first), let right = median(second) else { return }
+      guard let left = median(first), let right = median(second) else { return unknown.append(name) }
       rows.append(Row(name: name, before: left, after: right, isBetterHigh: high))
     }
     add("operations a second", high: true, ["throughput"])
+    let failed = [first, second].map { runs in runs.reduce(0) { $0 + SavedRun($1).failed } }
+    rows.append(Row(name: "failed operations", before: failed[0], after: failed[1], isBetterHigh: false))
     for (name, member) in [
       ("p50, µs", "p50_us"), ("p90, µs", "p90_us"), ("p99, µs", "p99_us"), ("p99.9, µs", "p999_us"),
       ("longest, µs", "max_us"),
@@ -61,12 +67,14 @@ public struct Comparison: Sendable {
   private static func reports(_ value: JSONValue) throws(UsageError) -> [JSONValue] {
     if value["throughput"] != nil, value["all"] != nil { return [value] }
     if let runs = value["ours"]?["runs"]?.array, !runs.isEmpty { return runs }
-    throw UsageError("a file is no report: 'quartet-bench run --json' and 'versus --json' print them")
+    if let steps = value["steps"]?.array, let step = steps.last(where: { !SavedRun($0).isBad }) ?? steps.first { return [step] }
+    throw UsageError("a file is not a report: give the --json output of run, capacity or versus")
   }
 
   public var json: JSONValue {
     [
       "differences": .array(differences.map { .string($0) }), "warnings": .array(warnings.map { .string($0) }),
+      "conditions": .strings(conditions), "unknown": .strings(unknown),
       "measures": .object(
         rows.map { row in
           JSONMember(
@@ -88,11 +96,12 @@ public struct Comparison: Sendable {
       // Noise between two single runs is a tenth at least.
       case let ratio? where abs(ratio - 1) < 0.1: verdict = ""
       case let ratio?: verdict = (ratio > 1) == row.isBetterHigh ? "better" : "worse"
-      case nil: verdict = ""
+      case nil: verdict = row.after == 0 ? "" : row.isBetterHigh ? "better" : "worse"
       }
       func text(_ value: Double) -> String { value < 1_000 ? fixed(value, 1) : grouped(value) }
       table.add([row.name, text(row.before), text(row.after), ratio.map { "\(fixed($0, 2)) ×" } ?? "-", verdict])
     }
-    return table.lines + differences.map { "warning: the runs differ in \($0)" } + warnings.map { "warning: \($0)" }
+    let head = conditions + [""] + table.lines + unknown.map { "unknown in one or both: \($0)" }
+    return head + differences.map { "warning: the runs differ in \($0)" } + warnings.map { "warning: \($0)" }
   }
 }

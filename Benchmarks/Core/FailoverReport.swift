@@ -33,7 +33,7 @@ public struct FailoverReport: Sendable {
     return goals
   }
 
-  public var holds: Bool { goals.allSatisfy(\.holds) && check?.findings.isEmpty ?? true }
+  public var holds: Bool { goals.allSatisfy(\.holds) && events.allSatisfy { $0.failed == 0 } && check?.findings.isEmpty ?? true }
 
   private func of(_ kind: FailoverMark.Kind) -> [FailoverEvent] { events.filter { $0.kind == kind } }
 
@@ -69,6 +69,7 @@ public struct FailoverReport: Sendable {
     var members: [JSONMember] = [
       JSONMember("target", .string(options.target.rawValue)), JSONMember("version", .string(version)),
       JSONMember("nodes", .integer(options.nodes)), JSONMember("clients", .integer(options.clients)),
+      JSONMember("connections", .integer(options.connectionCount(of: options.target))), JSONMember("tls", .bool(options.usesTLS)),
       JSONMember("loop", .string(options.rate == nil ? "closed" : "open")),
       JSONMember("rate", options.rate.map { .decimal($0) } ?? .null),
       JSONMember("value_size", .integer(options.valueSize)), JSONMember("requests", .integer(requests)),
@@ -139,7 +140,8 @@ public struct FailoverReport: Sendable {
   public var lines: [String] {
     var lines = [
       "\(options.target.rawValue) \(version), \(options.nodes) nodes, puts of \(options.valueSize) B, "
-        + "\(options.clients) clients, "
+        + "\(options.clients) clients on \(counted(options.connectionCount(of: options.target), "connection")), "
+        + "\(options.usesTLS ? "mutual TLS" : "no TLS"), "
         + (options.rate.map { "open loop at \(grouped($0))/s" } ?? "closed loop")
         + ", \(grouped(Double(requests))) requests in all", "",
     ]

@@ -7,6 +7,11 @@ extension JSONValue {
     return .number(number)
   }
 
+  static func strings(_ texts: [String]) -> JSONValue { .array(texts.map { .string($0) }) }
+
+  /// The texts of an array.
+  var texts: [String] { array?.compactMap(\.string) ?? [] }
+
   /// The value as a number of any shape.
   public var double: Double? { number.flatMap { Double($0.text) } }
 }
@@ -51,4 +56,29 @@ public func bytes(_ count: Int64) -> String {
   if value < 1e6 { return "\(fixed(value / 1e3, 1)) KB" }
   if value < 1e9 { return "\(fixed(value / 1e6, 1)) MB" }
   return "\(fixed(value / 1e9, 2)) GB"
+}
+
+/// A number without trailing zeros.
+func shortNumber(_ value: Double) -> String {
+  var text = fixed(value, 3)
+  while text.hasSuffix("0") { text.removeLast() }
+  if text.hasSuffix(".") { text.removeLast() }
+  return text
+}
+
+/// A count with its noun, as in "1 client" or "64 clients".
+func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+
+extension Histogram {
+  public func text(atPercentile percent: Double) -> String { count == 0 ? "unknown" : duration(percentile(percent)) }
+
+  /// It is null without samples.
+  func microseconds(atPercentile percent: Double) -> JSONValue {
+    count == 0 ? .null : .decimal(Double(percentile(percent)) / 1e3, digits: 1)
+  }
+
+  /// It is nil without samples.
+  func isBelow(milliseconds limit: Int64, atPercentile percent: Double) -> Bool? {
+    count == 0 ? nil : percentile(percent) < limit * 1_000_000
+  }
 }

@@ -67,6 +67,8 @@ public enum OperationKind: UInt8, Hashable, Sendable, CaseIterable {
     }
   }
 
+  public var isRead: Bool { [.get, .getStale, .range, .look, .pollDesk].contains(self) }
+
   public init?(name: String) {
     guard let kind = Self.allCases.first(where: { $0.name == name }) else { return nil }
     self = kind

@@ -15,8 +15,14 @@ public struct Recorder: Sendable {
     public var failures = 0
   }
 
-  public let window: Window
+  /// The reason under which drivers record a compare-and-swap that lost its race. The cluster answered it correctly,
+  /// so ``failed(among:)`` leaves it out.
+  public static let lostRace = "somebody else was faster"
+
+  public private(set) var window: Window
   public private(set) var latency: [OperationKind: Histogram] = [:]
+  /// The latencies without the time that operations waited in the load generator.
+  public private(set) var serviceTime: [OperationKind: Histogram] = [:]
   public private(set) var failures: [OperationKind: [String: Int]] = [:]
   public private(set) var slices: [Slice]
   public let sliceLength: Interval
@@ -59,16 +65,16 @@ public struct Recorder: Sendable {
   public mutating func record(
     _ kind: OperationKind, intended: Moment, begun: Moment, end: Moment, failure: String?, payload: Int
   ) {
-    if window.contains(intended) {
-      lateness.record((begun - intended).nanoseconds)
-      let slice = slice(at: intended)
-      if let failure {
-        failures[kind, default: [:]][failure, default: 0] += 1
-        slices[slice].failures += 1
-      } else {
-        latency[kind, default: Histogram()].record((end - intended).nanoseconds)
-        slices[slice].latency.record((end - intended).nanoseconds)
-      }
+    if window.contains(intended) { lateness.record((begun - intended).nanoseconds) }
+    // An operation of the warm-up may hang through the whole window, and its failure must not go unreported.
+    if let failure, intended < window.end, end >= window.start {
+      failures[kind, default: [:]][failure, default: 0] += 1
+      if failure != Self.lostRace { slices[slice(at: max(intended, window.start))].failures += 1 }
+    }
+    if failure == nil, window.contains(intended) {
+      latency[kind, default: Histogram()].record((end - intended).nanoseconds)
+      serviceTime[kind, default: Histogram()].record((end - begun).nanoseconds)
+      slices[slice(at: intended)].latency.record((end - intended).nanoseconds)
     }
     if failure == nil, window.contains(end) {
       completed[kind, default: 0] += 1
@@ -85,6 +91,7 @@ public struct Recorder: Sendable {
   public mutating func add(_ other: Recorder) {
     precondition(window == other.window, "recorders of two windows")
     for (kind, histogram) in other.latency { latency[kind, default: Histogram()].add(histogram) }
+    for (kind, histogram) in other.serviceTime { serviceTime[kind, default: Histogram()].add(histogram) }
     for (kind, reasons) in other.failures { failures[kind, default: [:]].merge(reasons, uniquingKeysWith: +) }
     for (position, slice) in other.slices.enumerated() {
       slices[position].latency.add(slice.latency)
@@ -95,6 +102,27 @@ public struct Recorder: Sendable {
     completed.merge(other.completed, uniquingKeysWith: +)
     payload += other.payload
     lateness.add(other.lateness)
+  }
+
+  /// Ends the window early. Call it at that moment, because what has been recorded stays counted.
+  public mutating func endWindow(at moment: Moment) {
+    window.end = min(window.end, max(moment, window.start + .milliseconds(1)))
+    let last = window.end - Interval(nanoseconds: 1)
+    slices = Array(slices[...slice(at: last)])
+    pulse = Array(pulse[...Int((last - window.start).milliseconds)])
+  }
+
+  public func failed(among kinds: [OperationKind] = OperationKind.allCases) -> Int {
+    kinds.flatMap { failures[$0] ?? [:] }.reduce(0) { $0 + ($1.key == Self.lostRace ? 0 : $1.value) }
+  }
+
+  /// Counts the successes in each whole tenth of a second, from 3 s before an offset into the window to 15 s after it.
+  public func tenths(around offset: Interval) -> [(seconds: Double, successes: Int)] {
+    (-30..<150).compactMap { tenth in
+      let start = Int(offset.milliseconds) + tenth * 100
+      guard start >= 0, start + 100 <= pulse.count else { return nil }
+      return (Double(tenth) / 10, pulse[start..<start + 100].reduce(0) { $0 + Int($1) })
+    }
   }
 
   public var total: Int { completed.values.reduce(0, +) }

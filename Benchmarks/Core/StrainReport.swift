@@ -2,32 +2,38 @@ public import QuartetJSON
 
 /// What makes a cluster's life harder in every other window of `quartet-bench strain`.
 public enum Strain: String, Hashable, Sendable, CaseIterable {
-  /// One node that does not lead is dead.
   case missingNode = "missing-node"
-  /// Clients ask for much and read none of it.
   case stalledClients = "stalled-clients"
-  /// Old revisions are compacted all the time.
   case compaction
-  /// Three times more is asked than was served at best.
   case overload
-  /// The store holds every key of `--keys`, not none.
   case largeStore = "large-store"
-  /// A node of such a store is replaced. Then the store is verified, backed up and restored.
   case upkeep
-  /// A desk lists a queue that 100,000 items have gone through, not a new one.
   case oldQueue = "old-queue"
-  /// 1,000 watchers have a key each. At the end 1,000 watch one range, and their delay is measured.
   case watchers
-  /// Two nodes write backups. At the end these are restored.
   case backup
-  /// Four desks work on calls while a key with the role `booking` asks for more than all of its shares.
   case stolenKey = "stolen-key"
-  /// Every call that is opened over FHIR leaves a record of who has looked.
   case recordedReads = "recorded-reads"
-  /// Four desks work on calls while `--keys` old calls are archived.
   case archive
-  /// The same patients make `--keys` calls in each of `--rounds` rounds, and these are archived. It has no windows.
+  /// It has no windows.
   case archiveGrowth = "archive-growth"
+
+  var summary: String {
+    switch self {
+    case .missingNode: "One follower is down."
+    case .stalledClients: "Clients request large ranges, and never read the answers."
+    case .compaction: "Old revisions are compacted all the time."
+    case .overload: "The load is three times the best throughput."
+    case .largeStore: "The cluster holds --keys keys instead of none."
+    case .upkeep: "With --keys keys, replace a node, verify, back up and restore."
+    case .oldQueue: "A dispatcher lists a queue that 100,000 items have passed through."
+    case .watchers: "1,000 clients watch one key each. Then their delay is measured."
+    case .backup: "Two nodes write backups, which are then restored."
+    case .stolenKey: "Four services take calls while a booking service exceeds all its quotas."
+    case .recordedReads: "Every call that is read over FHIR needs a new access log record."
+    case .archive: "Four services take calls while --keys old calls are archived."
+    case .archiveGrowth: "The state file's growth while --keys calls are archived, --rounds times."
+    }
+  }
 
   /// At worst, of strained over quiet windows; nil: nothing is promised.
   var throughputMin: Double? {
@@ -109,7 +115,7 @@ public struct StrainReport: Sendable {
 
   public var goals: [Goal] {
     var goals: [Goal] = []
-    if let limit = strain.throughputMin {
+    if let limit = strain.throughputMin, quiet.count == strained.count {
       // Windows without a success have no ratio: nothing was served.
       let measured = ratios?.throughput.median ?? 0
       goals.append(Goal(text: "throughput, × quiet, at least", measured: measured, limit: limit, holds: measured >= limit))
@@ -161,20 +167,21 @@ public struct StrainReport: Sendable {
 
   /// For people.
   public var lines: [String] {
-    var table = Columns(["\(options.workload), \(options.nodes) nodes, \(options.clients) clients", "per second", "p50", "p99", "CPU per operation", "largest node"])
+    var table = Columns(["\(options.workload), \(options.nodes) nodes, \(options.clients) clients", "per second", "p50", "p99", "CPU per operation", "largest node", "failed"])
     func row(_ name: String, _ runs: [RunReport]) {
+      guard !runs.isEmpty else { return }
       func median(_ measure: (RunReport) -> Double) -> Double { Spread(runs.map(measure))?.median ?? 0 }
       table.add([
         name, grouped(median(\.measures.throughput)), duration(Int64(median(\.measures.p50) * 1e3)),
         duration(Int64(median(\.measures.p99) * 1e3)), "\(fixed(median(\.measures.serverCPUPerOperation), 1)) µs",
-        bytes(Int64(median { Double($0.server.largestNodeMemory) })),
+        bytes(Int64(median { Double($0.server.largestNodeMemory) })), "\(runs.reduce(0) { $0 + $1.recorder.failed() })",
       ])
     }
     row("quiet", quiet)
     row(strain.text, strained)
     let verdicts = goals.map { "\($0.holds ? "holds" : "FAILS"): \($0.text) \(fixed($0.limit, 2)): \(fixed($0.measured, 2))" }
     let others = figures.map { "\($0.name): \(fixed($0.value, 1))" }
-    let windows: [String] = strain == .archiveGrowth ? [] : table.lines + [""]
+    let windows: [String] = quiet.first.map { [$0.connectionSummary, ""] + table.lines + [""] } ?? []
     return windows + verdicts + others
       + failures.map { "failed \(grouped(Double($0.count))) times: \($0.reason)" } + warnings.map { "warning: \($0)" }
   }

@@ -28,6 +28,9 @@ public struct WinterWeekend: Hashable, Sendable {
   /// Shares of the nations, in the order of ``QuartetBase/Nation``'s keyspaces: England, Scotland, Wales, Northern Ireland.
   private static let nations = [0.82, 0.106, 0.044, 0.03]
 
+  /// Operations a second in the peak hour.
+  static let peakRate = WinterWeekend(hour: 10, scale: 1, open: 1, seed: 0).rate
+
   /// Queues that desks look at in each nation.
   public static let queues = 200
   public static let listingLimit = 50
@@ -156,15 +159,14 @@ public struct WinterWeekend: Hashable, Sendable {
   /// What must hold for the store to be fit for such a day: the Booking and Referral Standard's times, and answers at
   /// all.
   /// - Parameter overFHIR: a claim is then an ordinary write, and no part of a hot spot.
-  public static func passLines(_ recorder: Recorder, overFHIR: Bool = false) -> [(line: String, passed: Bool)] {
+  public static func passLines(_ recorder: Recorder, overFHIR: Bool = false) -> [(line: String, passed: Bool?)] {
     var writes = Histogram()
     let unjudged: [OperationKind] = [.look, .pollDesk, .replay, .race] + (overFHIR ? [] : [.claim])
     for (kind, latency) in recorder.latency where !unjudged.contains(kind) { writes.add(latency) }
-    let failed = recorder.failures.values.reduce(0) { $0 + $1.values.reduce(0, +) }
     return [
-      ("p99 of writes below 250 ms", writes.percentile(99) < 250_000_000),
-      ("every operation below 5 s", recorder.allLatencies.max < 5_000_000_000),
-      ("no operation failed", failed == 0),
+      ("p99 of writes below 250 ms", writes.isBelow(milliseconds: 250, atPercentile: 99)),
+      ("every operation below 5 s", recorder.allLatencies.isBelow(milliseconds: 5_000, atPercentile: 100)),
+      ("no operation failed", recorder.failed() == 0),
     ]
   }
 }

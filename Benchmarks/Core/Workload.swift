@@ -27,6 +27,27 @@ public struct Workload: Hashable, Sendable {
     "ycsb-d", "ycsb-e", "ycsb-f",
   ]
 
+  /// One line of help for each of ``names``, and for the workloads that have drivers of their own.
+  public static let summaries: [(name: String, meaning: String)] = [
+    ("winter-weekend", "The four nations' peak hour: 35 writes, 27 reads and 287 queue polls a second."),
+    ("", "Over FHIR these are ambulance calls. Otherwise they are plain keys of that size."),
+    ("calls", "Whole ambulance calls through the library. Needs call-handling and dispatch."),
+    ("put", "Write one key."),
+    ("get", "Read one key, linearizably."),
+    ("get-stale", "Read one key from one node, up to 10 s old."),
+    ("range", "Read 100 neighbouring keys."),
+    ("transaction", "Compare, write one key and read another, in one request."),
+    ("cas", "Read a key, and write it if unchanged. Losing that race is no failure."),
+    ("mixed-50", "50 % gets and 50 % puts."),
+    ("mixed-95", "95 % gets and 5 % puts."),
+    ("ycsb-a", "50 % gets and 50 % puts, mostly of a few hot keys."),
+    ("ycsb-b", "95 % gets and 5 % puts, mostly of hot keys."),
+    ("ycsb-c", "Gets, mostly of hot keys."),
+    ("ycsb-d", "95 % gets, mostly of the newest keys, and 5 % inserts."),
+    ("ycsb-e", "95 % ranges and 5 % inserts."),
+    ("ycsb-f", "50 % gets and 50 % read-modify-writes, mostly of hot keys."),
+  ]
+
   /// nil for a name that is not in ``names``.
   public init?(_ name: String) {
     func shares(_ list: [(OperationKind, Int)]) -> [Share] { list.map { Share(kind: $0.0, percent: $0.1) } }
@@ -54,7 +75,7 @@ public struct Workload: Hashable, Sendable {
     }
   }
 
-  public var writes: Bool { mix.contains { ![.get, .getStale, .range].contains($0.kind) } }
+  public var writes: Bool { mix.contains { !$0.kind.isRead } }
 }
 
 /// One thing to do.

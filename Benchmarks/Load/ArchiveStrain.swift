@@ -5,6 +5,7 @@ import QuartetClient
 import QuartetEncounters
 import QuartetJSON
 import QuartetNetwork
+import QuartetOperating
 import QuartetSystem
 
 /// `strain archive` and `strain archive-growth`. The cluster starts in the past, and restarts bring it to the present.
@@ -18,7 +19,9 @@ struct ArchiveStrain {
 
   private var cluster: QuartetCluster
   private var clockBehind: Interval
-  private var report: StrainReport
+  private var report: StrainReport {
+    didSet { if !report.quiet.isEmpty { Reporter.keep(report) } }
+  }
   private var patients: [ResourceID] = []
 
   private var options: RunOptions { report.options }
@@ -40,7 +43,7 @@ struct ArchiveStrain {
 
   private mutating func measureJob(on fileSystem: String) async throws {
     try await addOldCalls()
-    let desks: CallsDriver = try CallsDriver(options, cluster)
+    let desks: CallsDriver = try await CallsDriver(options, cluster)
     defer { desks.close() }
     try await cluster.waitUntilSettled(desks.clients[0], keyspaces: desks.keyspaceNames)
     try await waitUntilIdle()
@@ -79,10 +82,10 @@ struct ArchiveStrain {
     for copy in copies { try LocalFiles.makeDirectory(copy) }
     try LocalFiles.replace(key, with: PrivateKey().pem)
     chmod(key, 0o600)
-    let desks: CallsDriver = try CallsDriver(options, cluster)
+    let desks: CallsDriver = try await CallsDriver(options, cluster)
     defer { desks.close() }
     try await cluster.waitUntilSettled(desks.clients[0], keyspaces: desks.keyspaceNames)
-    try await desks.seal()
+    try await cluster.sealIfOwn(desks.clients[0], encrypts: options.encrypts)
     patients = try await load(max(1, options.keys / Self.callsPerPatient)) { desk, _ in try await desk.registerPatient()
     }
   }
@@ -112,7 +115,7 @@ struct ArchiveStrain {
   private func load<Item: Sendable>(
     _ count: Int, _ work: @escaping @Sendable (CallDesk, Int) async throws -> Item
   ) async throws -> [Item] {
-    let driver: CallsDriver = try CallsDriver(options, cluster)
+    let driver: CallsDriver = try await CallsDriver(options, cluster)
     defer { driver.close() }
     return try await withThrowingTaskGroup(of: [Item].self) { group in
       for first in 0..<Self.loaders {

@@ -16,13 +16,17 @@ struct EtcdCluster {
   }
   private var members: [Member]
   let directory: String
+  /// What the driver needs to connect with TLS.
+  let driverWords: [String]
 
-  static func start(nodes count: Int, under root: String) throws -> EtcdCluster {
+  static func start(nodes count: Int, usesTLS: Bool, under root: String) throws -> EtcdCluster {
     let directory = "\(root)/etcd-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
     try LocalFiles.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
     let base = try Ports.free(count * 2)
-    func url(_ port: Int) -> String { "http://127.0.0.1:\(port)" }
+    func url(_ port: Int) -> String { "\(usesTLS ? "https" : "http")://127.0.0.1:\(port)" }
+    let certificates = usesTLS ? try FaultCertificates(in: directory) : nil
+    let tlsWords = try certificates.map { EtcdFaultTarget.tlsWords(try $0.issueForLoopback()) } ?? []
     let names = (1...count).map { "member-\($0)" }
     let initial = names.enumerated().map { "\($1)=\(url(base + 2 * $0 + 1))" }.joined(separator: ",")
     let members = try names.enumerated().map { position, name in
@@ -32,12 +36,13 @@ struct EtcdCluster {
         "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
         "--initial-cluster", initial, "--initial-cluster-state", "new", "--initial-cluster-token", "bench",
         "--logger", "zap", "--log-level", "error",
-      ]
+      ] + tlsWords
       let log = "\(directory)/\(name).log"
       let (pid, _) = try Children.all.start(words, log: log)
       return Member(name: name, pid: pid, client: "127.0.0.1:\(base + 2 * position)", words: words, log: log)
     }
-    return EtcdCluster(members: members, directory: directory)
+    let driverWords = certificates.map { ["-root", $0.probe.root, "-certificate", $0.probe.certificate, "-key", $0.probe.key] }
+    return EtcdCluster(members: members, directory: directory, driverWords: driverWords ?? [])
   }
 
   var pids: [Int32] { members.map(\.pid) }
@@ -50,17 +55,13 @@ struct EtcdCluster {
     removeTree(directory)
   }
 
-  /// Kills a member with -9 and says which.
+  /// Kills members with -9 and says which. A supplier is as large as that of England's leader in Quartet's cluster.
   func kill(_ kind: KillKind, leader: String) throws -> String {
-    let victim: Member?
-    switch kind {
-    case .leader: victim = members.first { $0.name == leader }
-    case .node: victim = members.last { $0.name != leader }
-    case .supplier, .nation: throw Problem("etcd knows no suppliers and nations: --kill leader or node")
-    }
-    guard let victim else { throw Problem("etcd's leader is not known, so nobody can be killed") }
-    Glibc.kill(victim.pid, SIGKILL)
-    return "\(kind == .leader ? "the leader, " : "")\(victim.name)"
+    guard let leading = members.first(where: { $0.name == leader }), let other = members.last(where: { $0.name != leader })
+    else { throw Problem("etcd's leader is not known, so nobody can be killed") }
+    let victims = kind == .node ? [other] : kind == .supplier && members.count > 3 ? [leading, other] : [leading]
+    for victim in victims { Glibc.kill(victim.pid, SIGKILL) }
+    return (kind == .node ? "" : "the leader, ") + victims.map(\.name).joined(separator: ", and ")
   }
 
   /// Kills a member with -9; returns the moment before.
@@ -105,7 +106,7 @@ extension Run {
     let root = try dataRoot(options)
     let log = "\(root.path)/etcd-driver.log"
     let path = try Children.all.output([try Peers.script("etcd"), "\(root.path)/peers"], log: log)
-    let cluster = try EtcdCluster.start(nodes: options.nodes, under: root.path)
+    let cluster = try EtcdCluster.start(nodes: options.nodes, usesTLS: options.usesTLS, under: root.path)
     defer { cluster.stop() }
     let connections = options.connectionCount(of: .etcd)
     let samples = "\(cluster.directory)/samples"
@@ -117,6 +118,7 @@ extension Run {
       "-seconds", "\(options.seconds)", "-samples", samples,
     ]
     if workload.needsKeys { words.append("-fill") }
+    words += cluster.driverWords
     if options.history != nil { words.append("-history") }
     if let rate = options.rate { words += ["-rate", "\(rate)"] }
     let (pid, pipes) = try Children.all.start(words, log: log, pipes: true)
@@ -124,7 +126,7 @@ extension Run {
     let start = Moment(nanoseconds: Int64(options.warmUp) * 1_000_000_000)
     let window = Recorder.Window(start: start, end: start + .seconds(Int64(options.seconds)))
     var report = RunReport(options: options, connections: connections, recorder: Recorder(window))
-    try follow(options, cluster, pid, pipes, into: &report)
+    try await Interruption.deferring { try follow(options, cluster, pid, pipes, into: &report) }
     let code = Children.all.wait(pid)
     close(pipes.output)
     close(pipes.input)
@@ -132,7 +134,7 @@ extension Run {
       let complaint = (System.text(log) ?? "").split(separator: "\n").suffix(5).joined(separator: "\n")
       throw Problem("etcd's driver ended with \(code):\n\(complaint)")
     }
-    var left = try SampleFile(text, window: window)
+    var left = try SampleFile(text, window: report.recorder.window)
     report.recorder = left.recorder
     report.machine.fileSystem = root.fileSystem
     unlink(samples)
@@ -176,15 +178,19 @@ extension Run {
         progress.show(
           "etcd, \(options.workload) \(second) of \(options.seconds) s: \(grouped(Double(count - before)))/s")
         before = count
-        if options.kill != nil, !isAsked, second * 2 >= options.seconds {
+        if Interruption.isRequested, !report.isInterrupted {
+          report.isInterrupted = true
+          report.recorder.endWindow(at: report.recorder.window.start + .seconds(Int64(second)))
+          tell("stop")
+        }
+        if options.kill != nil, !isAsked, Interval.seconds(Int64(second)) >= options.faultOffset {
           isAsked = true
           tell("leader")
         }
       case "leader":
         guard let kind = options.kill else { continue }
-        report.killed = (
-          try cluster.kill(kind, leader: words.dropFirst().first.map(String.init) ?? ""), Clock.now() - begun
-        )
+        let victims = try cluster.kill(kind, leader: words.dropFirst().first.map(String.init) ?? "")
+        report.fault = CausedFault(.kill(victims: victims), at: Clock.now() - begun)
       case "end":
         try meter.end(into: &report)
         progress.clear()

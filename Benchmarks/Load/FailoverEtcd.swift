@@ -34,7 +34,7 @@ final class EtcdSubject: FailoverSubject {
     self.log = log
     let script = try Peers.script("etcd")
     let path = try await onItsOwnThread { try Children.all.output([script, "\(root.path)/peers"], log: log) }
-    let cluster = try EtcdCluster.start(nodes: options.nodes, under: root.path)
+    let cluster = try EtcdCluster.start(nodes: options.nodes, usesTLS: options.usesTLS, under: root.path)
     self.cluster = Mutex(cluster)
     directory = cluster.directory
     var words = [
@@ -43,6 +43,7 @@ final class EtcdSubject: FailoverSubject {
       "-value-size", "\(options.valueSize)", "-seed", "\(options.seed)", "-warm-up", "0", "-seconds", "604800",
       "-samples", "\(cluster.directory)/samples",
     ]
+    words += cluster.driverWords
     if options.history != nil { words.append("-history") }
     if let rate = options.rate { words += ["-rate", "\(rate)"] }
     self.words = words

@@ -54,7 +54,7 @@ final class FailoverLoad: Sendable {
     let start = Clock.now()
     var pacer: WorkerThread?
     if let rate = driver.options.rate {
-      pacer = try gate.run(ArrivalSchedule(start: start, rate: rate), until: start + .seconds(7 * 86_400))
+      pacer = try gate.run(ArrivalSchedule(start: start, rate: rate)) { _ in true }
     }
     let isOpen = pacer != nil
     await withTaskGroup(of: Void.self) { group in

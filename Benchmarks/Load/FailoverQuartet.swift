@@ -3,6 +3,7 @@ import QuartetBenchmarking
 import Glibc
 import QuartetModel
 import QuartetNetwork
+import QuartetOperating
 import QuartetClient
 import QuartetSystem
 import Synchronization
@@ -25,7 +26,7 @@ final class QuartetSubject: FailoverSubject {
     let cluster = try await QuartetCluster.start(nodes: options.nodes, usesTLS: options.usesTLS, under: root.path)
     self.cluster = Mutex(cluster)
     do {
-      driver = try QuartetDriver(options, workload, cluster)
+      driver = try await QuartetDriver(options, workload, cluster)
     } catch {
       cluster.stop()
       throw error

@@ -125,7 +125,11 @@ struct FailoverRun {
 
   private mutating func note(_ mark: FailoverMark) {
     marks.append(mark)
-    if let samples = take() { events.append(FailoverEvent(mark, samples)) }
+    guard let samples = take() else { return }
+    events.append(FailoverEvent(mark, samples))
+    var soFar = FailoverReport(options: options)
+    (soFar.events, soFar.requests) = (events, requests)
+    Reporter.keep(soFar)
   }
 
   private mutating func show(_ what: String, _ number: Int, _ count: Int) {

@@ -11,6 +11,11 @@ final class Gate: Sendable {
   struct Arrival: Sendable {
     var number: Int
     var moment: Moment
+
+    static let overdue = "not sent: no client was free within the timeout"
+
+    /// An arrival that has waited out its timeout fails unsent. Otherwise a run against a dead cluster would take hours.
+    func isOverdue(_ options: RunOptions) -> Bool { Clock.now() - moment >= options.operationTimeout }
   }
 
   private struct State {
@@ -68,19 +73,19 @@ final class Gate: Sendable {
     for waiter in idle { waiter.resume(returning: nil) }
   }
 
-  /// Lets arrivals in as the schedule says until `end`, on a thread of its own: timers of the concurrency pool may be a
+  /// Lets arrivals in as the schedule says, on a thread of its own: timers of the concurrency pool may be a
   /// millisecond late, and all of that would count as latency.
-  func run(_ schedule: ArrivalSchedule, until end: Moment) throws -> WorkerThread {
+  func run(_ schedule: ArrivalSchedule, while isOpen: @escaping @Sendable (Moment) -> Bool) throws -> WorkerThread {
     try WorkerThread(name: "arrivals") {
       var number = 0
       while true {
         let due = schedule.due(at: Clock.now())
-        while number < due, schedule.moment(number) < end {
+        while number < due, isOpen(schedule.moment(number)) {
           self.arrive(Arrival(number: number, moment: schedule.moment(number)))
           number += 1
         }
         let next = schedule.moment(number)
-        guard next < end, !self.state.withLock({ $0.isClosed }) else { break }
+        guard isOpen(next), !self.state.withLock({ $0.isClosed }) else { break }
         var time = timespec(
           tv_sec: Int(next.nanoseconds / 1_000_000_000), tv_nsec: Int(next.nanoseconds % 1_000_000_000))
         _ = clock_nanosleep(CLOCK_BOOTTIME, TIMER_ABSTIME, &time, nil)

@@ -3,21 +3,42 @@ import QuartetBenchmarking
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetSystem
 import Synchronization
 import QuartetWire
 
-/// Keep-alive connections to the nodes' HTTP ports, on a thread of their own.
+/// Keep-alive connections to HTTP servers, on a thread of their own.
 final class HTTPPool: Sendable {
   private let mailbox: Mailbox<HTTPMessage>
   private let thread: WorkerThread
   private let isClosed = Mutex(false)
   let connections: Int
+  let serverCount: Int
+  private let status = HTTPStatus()
 
-  init(nodes: [String], connections: Int) throws {
+  /// The servers that could not be connected to at some time.
+  var failedServers: [ServerURL: String] { status.failures.withLock { $0 } }
+
+  /// Returns when all connections are open, so that no run measures their handshakes.
+  convenience init(servers: [ServerURL], tls: ClientTLS.Context?, connections: Int) async throws {
+    try System.requireOpenFiles(connections)
+    try self.init(starting: servers, tls, connections)
+    func isOpen() -> Bool { status.openConnections.load(ordering: .relaxed) == connections }
+    try await Polling.wait(until: Clock.now() + .seconds(120), every: .milliseconds(20)) {
+      isOpen() || failedServers.count == serverCount
+    }
+    if isOpen() { return }
+    let causes = failedServers.map { "cannot connect to \($0): \($1)" }.sorted()
+    close()
+    throw Problem(causes.first ?? "the servers do not take \(connections) connections: lower --connections")
+  }
+
+  private init(starting servers: [ServerURL], _ tls: ClientTLS.Context?, _ connections: Int) throws {
     self.connections = connections
+    serverCount = Set(servers).count
     let reactor = try Reactor()
     let mailbox = Mailbox<HTTPMessage>(waking: reactor.waker)
-    let loop = HTTPLoop(reactor, mailbox, nodes: try nodes.map { try Address(parsing: $0) }, connections: connections)
+    let loop = try HTTPLoop(reactor, mailbox, status, nodes: servers, tls: tls, connections: connections)
     self.mailbox = mailbox
     thread = try WorkerThread(name: "bench-http") {
       reactor.run(loop)
@@ -54,8 +75,8 @@ final class HTTPPool: Sendable {
 struct HTTPKeyspace: KeyValueStore {
   let pool: HTTPPool
   let name: String
+  let timeout: Interval
 
-  private static let timeout = Interval.seconds(30)
   private static let pause: UInt64 = 20_000_000
 
   func read(
@@ -98,8 +119,9 @@ struct HTTPKeyspace: KeyValueStore {
   }
 
   private func perform(_ request: GatewayRequest, _ timeout: Interval?) async throws(QuartetError) -> GatewayAnswer {
-    let deadline = Clock.now() + (timeout ?? Self.timeout)
+    let deadline = Clock.now() + (timeout ?? self.timeout)
     while true {
+      if Task.isCancelled { throw QuartetError(code: .cancelled, outcome: .notApplied, message: "interrupted") }
       let failure: QuartetError
       switch await pool.exchange(request, until: deadline) {
       case .success(let answer):

@@ -1,13 +1,25 @@
 import QuartetBase
 import QuartetBenchmarking
 import QuartetNetwork
+import Synchronization
 
 /// A request that writes its own head and body.
 protocol WrittenRequest: Sendable {
-  func append(to bytes: inout [UInt8], host: String, timeout: Interval)
+  func append(to bytes: inout [UInt8], for server: ServerURL, timeout: Interval)
 }
 
-extension GatewayRequest: WrittenRequest {}
+extension GatewayRequest: WrittenRequest {
+  func append(to bytes: inout [UInt8], for server: ServerURL, timeout: Interval) {
+    append(to: &bytes, host: server.authority, timeout: timeout)
+  }
+}
+
+/// What an ``HTTPLoop`` tells other threads of its connections.
+final class HTTPStatus: Sendable {
+  let openConnections = Atomic<Int>(0)
+  /// The servers to which a connection could not be made, with the last cause.
+  let failures = Mutex<[ServerURL: String]>([:])
+}
 
 /// One request on its way.
 struct HTTPCall: Sendable {
@@ -56,6 +68,7 @@ struct Fifo<Element> {
 /// over all nodes; one that breaks is made anew, to the next node that takes it.
 final class HTTPLoop: ReactorHandler {
   private struct Node {
+    var url: ServerURL
     var address: Address
     var downUntil = Moment.zero
   }
@@ -65,6 +78,7 @@ final class HTTPLoop: ReactorHandler {
     var node: Int
     var state = State.down
     var connection: ConnectionID?
+    var tls: ClientTLS?
     var call: HTTPCall?
     /// When it began to be what it is.
     var since = Moment.zero
@@ -74,6 +88,10 @@ final class HTTPLoop: ReactorHandler {
 
   private let reactor: Reactor
   private let mailbox: Mailbox<HTTPMessage>
+  private let status: HTTPStatus
+  private let context: ClientTLS.Context?
+  /// The lanes that are connecting.
+  private var connecting: Set<Int> = []
   private var nodes: [Node]
   private var lanes: [Lane]
   private var byConnection: [ConnectionID: Int] = [:]
@@ -86,15 +104,22 @@ final class HTTPLoop: ReactorHandler {
   /// A server gives up connections that rest for a minute; a request that is sent at that moment would be lost.
   private static let restMax = Interval.seconds(30)
   private static let connectMax = Interval.seconds(3)
+  /// A thousand handshakes at once would time out.
+  private static let connectingMax = 32
   /// How long a node that refused is passed over.
   private static let refusedPause = Interval.milliseconds(200)
   private static let look = Interval.milliseconds(50)
 
-  init(_ reactor: Reactor, _ mailbox: Mailbox<HTTPMessage>, nodes: [Address], connections: Int) {
+  init(
+    _ reactor: Reactor, _ mailbox: Mailbox<HTTPMessage>, _ status: HTTPStatus, nodes: [ServerURL], tls: ClientTLS.Context?,
+    connections: Int
+  ) throws {
     precondition(!nodes.isEmpty && connections > 0, "\(connections) connections to \(nodes.count) nodes")
     self.reactor = reactor
     self.mailbox = mailbox
-    self.nodes = nodes.map { Node(address: $0) }
+    self.status = status
+    context = tls
+    self.nodes = try nodes.map { Node(url: $0, address: try Address(parsing: $0.address)) }
     lanes = (0..<connections).map { Lane(node: $0 % nodes.count) }
   }
 
@@ -106,14 +131,36 @@ final class HTTPLoop: ReactorHandler {
 
   func connected(_ connection: ConnectionID) {
     guard let lane = byConnection[connection] else { return }
-    rest(lane)
+    let node = nodes[lanes[lane].node]
+    guard node.url.usesTLS else { return rest(lane) }
+    guard let context else { preconditionFailure("an https URL without a TLS context") }
+    let tls = ClientTLS(context, host: node.address.host)
+    lanes[lane].tls = tls
+    reactor.send(connection, tls.output())
+  }
+
+  func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
+    if let lane = byConnection[connection] { fail(lane, "\(problem)") }
   }
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) {
-    guard let lane = byConnection[connection], lanes[lane].state == .busy else {
+    guard let lane = byConnection[connection] else { return bytes.removeAll() }
+    guard let tls = lanes[lane].tls else { return readAnswer(lane, &bytes) }
+    do {
+      try tls.receive(bytes.take(bytes.count))
+    } catch {
+      return fail(lane, "\(error)")
+    }
+    if case let output = tls.output(), !output.isEmpty { reactor.send(connection, output) }
+    if lanes[lane].state == .connecting, tls.isEstablished { rest(lane) }
+    if !tls.plaintext.isEmpty { readAnswer(lane, &tls.plaintext) }
+  }
+
+  private func readAnswer(_ lane: Int, _ bytes: inout InputBuffer) {
+    guard lanes[lane].state == .busy else {
       // An answer to nothing that was asked.
       bytes.removeAll()
-      return reactor.close(connection)
+      return drop(lane)
     }
     do {
       guard let answer = try bytes.withSpan({ span throws(HTTPAnswer.Malformed) in try HTTPAnswer(span) }) else {
@@ -135,7 +182,7 @@ final class HTTPLoop: ReactorHandler {
 
   func closed(_ connection: ConnectionID, reason: CloseReason) {
     guard let lane = byConnection.removeValue(forKey: connection) else { return }
-    if case .connectFailed = reason { nodes[lanes[lane].node].downUntil = reactor.now + Self.refusedPause }
+    if connecting.remove(lane) != nil { passOver(lanes[lane].node, "\(reason)") }
     lanes[lane].connection = nil
     lanes[lane].state = .down
     finish(lane, .failure(.lost("\(reason)")))
@@ -146,10 +193,13 @@ final class HTTPLoop: ReactorHandler {
 
   /// To the next node that has not refused lately; without one the lane is looked at again later.
   private func connect(_ lane: Int) {
+    guard connecting.count < Self.connectingMax else { return }
     for step in 0..<nodes.count {
       let node = (lanes[lane].node + step) % nodes.count
       guard nodes[node].downUntil <= reactor.now else { continue }
-      let connection = reactor.connect(to: nodes[node].address, options: Self.options)
+      let connection = reactor.connect(to: nodes[node].address, options: Self.options.loopbackOnly(if: !nodes[node].url.usesTLS))
+      connecting.insert(lane)
+      lanes[lane].tls = nil
       byConnection[connection] = lane
       lanes[lane].node = node
       lanes[lane].connection = connection
@@ -159,8 +209,20 @@ final class HTTPLoop: ReactorHandler {
     }
   }
 
+  private func passOver(_ node: Int, _ cause: String) {
+    nodes[node].downUntil = reactor.now + Self.refusedPause
+    status.failures.withLock { [url = nodes[node].url] in $0[url] = cause }
+  }
+
+  private func fail(_ lane: Int, _ cause: String) {
+    passOver(lanes[lane].node, cause)
+    finish(lane, .failure(.lost(cause)))
+    drop(lane)
+  }
+
   /// Closes a lane's connection and makes it anew. What it carried has been finished.
   private func drop(_ lane: Int) {
+    connecting.remove(lane)
     if let connection = lanes[lane].connection {
       byConnection[connection] = nil
       reactor.close(connection)
@@ -171,6 +233,7 @@ final class HTTPLoop: ReactorHandler {
   }
 
   private func rest(_ lane: Int) {
+    connecting.remove(lane)
     lanes[lane].state = .idle
     lanes[lane].since = reactor.now
     lanes[lane].turns += 1
@@ -199,8 +262,9 @@ final class HTTPLoop: ReactorHandler {
       lanes[lane].call = call
       lanes[lane].state = .busy
       lanes[lane].since = reactor.now
-      let host = nodes[lanes[lane].node].address.description
-      reactor.withOutput(of: connection) { call.request.append(to: &$0, host: host, timeout: call.timeout) }
+      var bytes: [UInt8] = []
+      call.request.append(to: &bytes, for: nodes[lanes[lane].node].url, timeout: call.timeout)
+      reactor.send(connection, lanes[lane].tls?.output(adding: bytes) ?? bytes)
     }
   }
 
@@ -230,8 +294,7 @@ final class HTTPLoop: ReactorHandler {
       case .down: connect(lane)
       case .connecting:
         guard lanes[lane].since + Self.connectMax <= now else { continue }
-        nodes[lanes[lane].node].downUntil = now + Self.refusedPause
-        drop(lane)
+        fail(lane, "connecting timed out")
       case .busy:
         guard let call = lanes[lane].call, call.deadline + .seconds(1) <= now else { continue }
         finish(lane, .failure(.lost("no answer in time")))
@@ -239,6 +302,7 @@ final class HTTPLoop: ReactorHandler {
       case .idle: break
       }
     }
+    status.openConnections.store(lanes.count { $0.state == .idle || $0.state == .busy }, ordering: .relaxed)
     // All calls have much the same patience, so the first of them is the first to lose it.
     while let call = waiting.first, call.deadline <= now {
       _ = waiting.pop()

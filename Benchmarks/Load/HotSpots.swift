@@ -24,15 +24,15 @@ struct HotSpots: Sendable {
     self.number = number
   }
 
-  func run(until end: Moment, _ shard: Shard) async {
+  func run(_ shard: Shard) async {
     var random = SplitMix64(seed: UInt64(number), stream: 7)
     var round = 0
-    while Clock.now() < end {
+    while shard.isOpen() {
       let begun = Clock.now()
       var failure: String?
       do throws(QuartetError) {
         if number < Self.desks {
-          while try await !claim(&random), Clock.now() < end {}
+          while try await !claim(&random), shard.isOpen() {}
         } else {
           round = try await race(in: round, &random)
         }
@@ -40,11 +40,7 @@ struct HotSpots: Sendable {
         failure = "\(error.code) (\(error.outcome))"
       }
       let kind: OperationKind = number < Self.desks ? .claim : .race
-      let done = Clock.now()
-      shard.state.withLock { state in
-        state.recorder.record(kind, intended: begun, begun: begun, end: done, failure: failure, payload: 0)
-        if failure == nil { state.successes += 1 }
-      }
+      shard.record(kind, since: begun, failure: failure)
       try? await Task.sleep(for: .seconds(1))
     }
   }

@@ -1,150 +1,105 @@
 import QuartetBase
 import QuartetBenchmarking
 import Glibc
+import QuartetCLI
 import QuartetJSON
+import QuartetSystem
 
 /// `quartet-bench`: what a cluster carries, and whether it keeps its promises meanwhile.
 @main
 struct Main {
-  static let help = """
-    quartet-bench measures Quartet, etcd and PostgreSQL on the same machine in the same way.
-
-      quartet-bench run [OPTION …]                  one run; starts its own cluster unless given --cluster FILE
-      quartet-bench versus etcd|postgres [OPTION …] alternating pairs of runs, and their ratios
-      quartet-bench failover [OPTION …]             repeatedly kills the leader under a put load, then transfers
-                                                    leadership; reports write gaps and request waits
-      quartet-bench faults [OPTION …]               the longest pause of writes while a supplier has partly failed,
-                                                    beside etcd; 'faults --help' lists its own options
-      quartet-bench strain NAME [OPTION …]          a benchmark scenario, alternately without and with a fault or extra
-                                                    load: \(Strain.allCases.map(\.rawValue).joined(separator: ", "))
-      quartet-bench floor [OPTION …]                hardware baseline: fsync, SQLite, loopback
-      quartet-bench micro [--thresholds FILE] [--keep]
-                                                    microbenchmarks: codec, Raft, log, apply, snapshot, digest
-      quartet-bench compare BEFORE AFTER [--json]   two reports of --json, side by side
-      quartet-bench report FILE … --report PAGE     an HTML page with curves from reports of --json
-
-    Latency covers operations scheduled to start in the measured period; throughput covers those that ended in it.
-    Server CPU is the kernel's figure for all nodes, so it does not depend on this program's speed. Exit code 1: the
-    history violates a guarantee, a microbenchmark or scenario exceeds its threshold, or a failover misses its goals
-    (a kill: gap 800 ms, wait of in-flight requests 1 s; a planned transfer: gap 50 ms).
-
-    """
-
   /// Not async: signals must be blocked before there is another thread, or that one would take them and end the program
   /// with the clusters still running.
   static func main() {
-    let words = Array(CommandLine.arguments.dropFirst())
-    if words.isEmpty || words.contains("--help") || words.contains("-h") || words.first == "help" {
-      print(words.prefix(2).contains("faults") ? FaultOptions.help : help + optionHelp)
-      return
-    }
     do {
-      try Children.all.stopOnSignal()
+      switch try BenchCommand.parse(Array(CommandLine.arguments.dropFirst())) {
+      case .help(let page): Console.standard.write(page)
+      case .perform(let command, let parsed): try start(command, parsed)
+      }
     } catch {
-      System.say("quartet-bench: \(error)")
-      exit(69)
+      exit(explain(error))
     }
+  }
+
+  private static func start(_ command: BenchCommand, _ parsed: ParsedCommand) throws -> Never {
+    let options = command == .faults ? RunOptions() : try RunOptions(command, parsed)
+    for option in parsed.unusedOptions { System.say("warning: '\(command)' does not use \(option)") }
+    try Reporter.prepare(options, isJSON: parsed.options["--json"] != nil, drawsPage: !parsed.unusedOptions.contains("--report"))
+    let loads = command == .run || command == .capacity
+    let access = loads && options.usesRunningCluster || command == .clean ? try ClusterAccess(parsed) : nil
+    if access == nil {
+      if loads, options.target == .quartet { System.say("starting a cluster on this machine; --cluster FILE measures a running one") }
+      // These belong to a running cluster, and the processes of a new one would inherit them.
+      for name in ["CLUSTER", "INDEX_KEYS", "TLS_CERTIFICATE", "TLS_KEY", "TLS_ROOT"] { unsetenv("QUARTET_\(name)") }
+    }
+    System.raiseOpenFileLimit()
+    try Interruption.listen()
     Task.detached {
-      let code = await result(of: words)
+      var code: Int32
+      do {
+        code = try await perform(command, options, parsed, access).rawValue
+      } catch {
+        code = explain(error)
+      }
+      if code == 0, Console.standard.lostOutput() != 0 { code = explain(Problem("the output could not be written")) }
       // A signal's own thread ends the program, once all is stopped.
       if !Children.all.isEnding { exit(code) }
     }
     while true { pause() }
   }
 
-  private static func result(of words: [String]) async -> Int32 {
-    do {
-      return try await perform(words[0], Array(words.dropFirst()))
-    } catch let error as UsageError {
-      System.say("quartet-bench: \(error)")
-      return 64
-    } catch {
-      if !Children.all.isEnding { System.say("quartet-bench: \(error)") }
-      return 69
-    }
+  /// Prints an error, and returns its exit code.
+  private static func explain(_ error: any Error) -> Int32 {
+    Reporter.printFiguresSoFar()
+    if Interruption.isRequested { return Verdict.interrupted.rawValue }
+    System.say("quartet-bench: \((error as? CommandFailure)?.message ?? "\(error)")")
+    let isUsage = error is QuartetBenchmarking.UsageError || (error as? CommandFailure)?.exit == .usage
+    return isUsage ? ExitCode.usage.number : Verdict.incomplete.rawValue
   }
 
-  private static func perform(_ command: String, _ words: [String]) async throws -> Int32 {
-    if !Build.isOptimised, command != "compare", command != "report" {
-      System.say("quartet-bench: this program is \(Build.unoptimisedNotice)")
-    }
+  private static func perform(
+    _ command: BenchCommand, _ options: RunOptions, _ parsed: ParsedCommand, _ access: ClusterAccess?
+  ) async throws -> Verdict {
+    if access == nil, ![.compare, .report, .version].contains(command) { Meter.warnUnlessQuiet() }
     switch command {
-    case "run": return try await run(try RunOptions(words))
-    case "failover": return try await failover(try RunOptions(words))
-    case "faults": return try await faults(try FaultOptions(words))
-    case "versus": return try await versus(try RunOptions(words))
-    case "strain": return try await strain(try RunOptions(words))
-    case "floor": return try floor(try RunOptions(words))
-    case "micro": return try micro(try RunOptions(words))
-    case "compare": return try compare(try RunOptions(words))
-    case "report":
-      let options = try RunOptions(words)
-      guard let page = options.report else { throw UsageError("where to? 'report FILE … --report PAGE'") }
-      try System.write(try ReportPage(try options.words.map(document)).html, to: page)
-      return 0
-    default: throw UsageError("there is no command '\(command)'; see quartet-bench --help")
+    case .run: return try Reporter.finish(try await Run.measure(options, access) { Reporter.keep($0) })
+    case .capacity: return try Reporter.finish(try await Run.capacity(options, access))
+    case .failover: return try Reporter.finish(try await FailoverRun.measure(options))
+    case .faults: return try Reporter.finish(try await FaultsCommand(try FaultOptions(parsed)).run())
+    case .versus: return try Reporter.finish(try await Versus.measure(options))
+    case .strain: return try Reporter.finish(try await StrainRun.measure(options))
+    case .floor: return try Reporter.finish(try floor(options))
+    case .micro: return try Reporter.finish(try micro(options))
+    case .clean:
+      guard let access else { preconditionFailure("'clean' always looks for a cluster") }
+      let count = try await BenchKeys.removeAll(from: QuartetCluster(access), options)
+      Reporter.print(["keys_removed": .integer(count)], ["removed \(grouped(Double(count))) keys"])
+    case .compare:
+      let comparison = try Comparison(try document(options.words[0]), try document(options.words[1]))
+      Reporter.print(comparison.json, comparison.lines)
+    case .report:
+      guard options.report != nil || options.chart != nil else {
+        throw QuartetBenchmarking.UsageError("'report' needs --report FILE or --chart FILE")
+      }
+      try Reporter.draw(try options.words.map(document))
+    case .version:
+      Reporter.print(
+        ["version": .string(Versions.program), "optimised": .bool(Build.isOptimised)],
+        ["quartet-bench \(Versions.program)" + (Build.isOptimised ? "" : ", \(Build.unoptimisedNotice)")])
     }
+    return .passed
   }
 
-  private static func run(_ options: RunOptions) async throws -> Int32 {
-    guard options.words.isEmpty else { throw UsageError("'run' takes options only, not '\(options.words[0])'") }
-    Meter.warnUnlessQuiet()
-    let report = try await Run.measure(options)
-    if let page = options.report { try System.write(try ReportPage([report.json]).html, to: page) }
-    print(options.isJSON ? report.json.text(.pretty) : report.lines.joined(separator: "\n"))
-    return report.check?.findings.isEmpty ?? true ? 0 : 1
-  }
-
-  private static func failover(_ options: RunOptions) async throws -> Int32 {
-    try options.checkFailover()
-    Meter.warnUnlessQuiet()
-    let report = try await FailoverRun.measure(options)
-    print(options.isJSON ? report.json.text(.pretty) : report.lines.joined(separator: "\n"))
-    return report.options.target != .quartet || report.holds ? 0 : 1
-  }
-
-  private static func faults(_ options: FaultOptions) async throws -> Int32 {
-    let command = try FaultsCommand(options)
-    Meter.warnUnlessQuiet()
-    let report = try await command.run()
-    print(options.isJSON ? report.json.text(.pretty) : report.lines.joined(separator: "\n"))
-    return report.exitCode
-  }
-
-  private static func strain(_ options: RunOptions) async throws -> Int32 {
-    let strain = try options.checkStrain()
-    Meter.warnUnlessQuiet()
-    let report = try await StrainRun.measure(strain, options)
-    if let page = options.report { try System.write(try ReportPage((report.quiet + report.strained).map(\.json)).html, to: page) }
-    print(options.isJSON ? report.json.text(.pretty) : report.lines.joined(separator: "\n"))
-    return report.holds ? 0 : 1
-  }
-
-  private static func versus(_ options: RunOptions) async throws -> Int32 {
-    let versus = try Versus(options)
-    Meter.warnUnlessQuiet()
-    let result = try await versus.run()
-    if let page = options.report {
-      try System.write(try ReportPage((result.ours + result.theirs).map(\.json)).html, to: page)
-    }
-    print(options.isJSON ? try Versus.json(result).text(.pretty) : try versus.lines(result).joined(separator: "\n"))
-    return 0
-  }
-
-  private static func floor(_ options: RunOptions) throws -> Int32 {
-    Meter.warnUnlessQuiet()
+  private static func floor(_ options: RunOptions) throws -> PlainReport {
     let root = try Run.dataRoot(options)
     let lines = try Floor(
       directory: root.path, length: .seconds(Int64(max(1, options.seconds / 5))), valueSize: options.valueSize
     ).run()
-    print(
-      options.isJSON
-        ? Floor.json(lines, fileSystem: root.fileSystem).text(.pretty) : Floor.table(lines).joined(separator: "\n"))
-    return 0
+    return PlainReport(json: Floor.json(lines, fileSystem: root.fileSystem), lines: Floor.table(lines), verdict: .passed)
   }
 
   /// What was kept stands beside the sources, so that it changes by commits.
-  private static func micro(_ options: RunOptions) throws -> Int32 {
+  private static func micro(_ options: RunOptions) throws -> PlainReport {
     let path = try options.thresholds ?? Peers.script("../thresholds.json", mode: R_OK)
     let root = try Run.dataRoot(options)
     let parts = try Micro(directory: root.path, valueSize: options.valueSize).run()
@@ -153,36 +108,17 @@ struct Main {
       try System.write(kept.json.text(.pretty) + "\n", to: path)
     }
     let complaints = try Thresholds(try document(path)).complaints(about: parts)
-    if options.isJSON {
-      print(Micro.json(parts, complaints: complaints).text(.pretty))
-    } else {
-      print((Micro.lines(parts) + complaints.map { "WORSE: \($0)" }).joined(separator: "\n"))
-    }
-    return complaints.isEmpty ? 0 : 1
-  }
-
-  private static func compare(_ options: RunOptions) throws -> Int32 {
-    guard options.words.count == 2 else { throw UsageError("'compare' takes two files: BEFORE AFTER") }
-    let comparison = try Comparison(try document(options.words[0]), try document(options.words[1]))
-    print(options.isJSON ? comparison.json.text(.pretty) : comparison.lines.joined(separator: "\n"))
-    return 0
+    return PlainReport(
+      json: Micro.json(parts, complaints: complaints), lines: Micro.lines(parts) + complaints.map { "WORSE: \($0)" },
+      verdict: complaints.isEmpty ? .passed : .failed)
   }
 
   private static func document(_ path: String) throws -> JSONValue {
-    guard let text = System.text(path) else { throw Problem("cannot read \(path)") }
+    let text = TypedText.decode(try LocalFiles.contents(of: path))
     do {
       return try JSONValue(parsing: Array(text.utf8))
     } catch {
-      throw Problem("\(path) is no JSON: \(error)")
+      throw Problem("\(path) is not the output of --json: \(error)")
     }
-  }
-
-  private static var optionHelp: String {
-    RunOptions.table.map { row in
-      let name = row.value.map { "\(row.name) \($0)" } ?? row.name
-      return "  " + name
-        + (name.count < 26 ? String(repeating: " ", count: 26 - name.count) : "\n" + String(repeating: " ", count: 28))
-        + row.meaning
-    }.joined(separator: "\n")
   }
 }

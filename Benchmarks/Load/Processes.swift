@@ -26,7 +26,7 @@ enum System {
   }
 
   static func say(_ line: String) {
-    var text = line + "\n"
+    var text = TerminalText.escaped(line, keeping: ["\n"]) + "\n"
     text.withUTF8 { _ = Glibc.write(2, $0.baseAddress, $0.count) }
   }
 
@@ -55,6 +55,19 @@ enum System {
     for name in names(in: "/proc/self/task") {
       if let thread = UInt32(name) { _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), thread, value) }
     }
+  }
+
+  /// Each instance of the client library has a socket to every node, so the usual soft limit of 1,024 is soon reached.
+  static func raiseOpenFileLimit() {
+    var limit = rlimit()
+    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
+    limit.rlim_cur = max(limit.rlim_cur, min(limit.rlim_max, 65_536))
+    _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+  }
+
+  static func requireOpenFiles(_ count: Int) throws {
+    guard sysconf(Int32(_SC_OPEN_MAX)) < count + 64 else { return }
+    throw Problem("these connections need \(count + 64) open files: raise 'ulimit -n', or lower --connections")
   }
 
   static func absolute(_ path: String) throws -> String {
@@ -132,6 +145,7 @@ enum ProcessTree {
 
   /// By root. A root that is gone has no entry.
   static func uses(of roots: [Int32], withMemory: Bool = false) -> [Int32: Use] {
+    if roots.isEmpty { return [:] }
     let rows = rows
     var uses: [Int32: Use] = [:]
     for (pid, row) in rows {
@@ -163,6 +177,22 @@ enum ProcessTree {
       + Int64(use.ru_utime.tv_usec + use.ru_stime.tv_usec)
   }
 
+  /// The processor time of each of this program's threads.
+  static var ownThreadMicroseconds: [String: Int64] {
+    var times: [String: Int64] = [:]
+    for thread in System.names(in: "/proc/self/task") {
+      let nanoseconds = System.text("/proc/self/task/\(thread)/schedstat")?.split(separator: " ").first.flatMap { Int64($0) }
+      times[thread] = nanoseconds.map { $0 / 1_000 }
+    }
+    return times
+  }
+
+  /// The time that all cores together had nothing to run.
+  static var idleMicroseconds: Int64 {
+    let fields = System.text("/proc/stat")?.prefix { $0 != "\n" }.split(separator: " ").dropFirst(4).prefix(2) ?? []
+    return fields.compactMap { Int64($0) }.reduce(0, +) * 1_000_000 / Int64(sysconf(Int32(_SC_CLK_TCK)))
+  }
+
   /// Processor time of all processes together. Interrupts belong to nobody and are left out.
   static var allMicroseconds: Int64 {
     guard let line = System.text("/proc/stat")?.split(separator: "\n").first else { return 0 }
@@ -181,6 +211,8 @@ struct Meter {
   private var last: [Int32: ProcessTree.Use] = [:]
   private var firstOwn: Int64 = 0
   private var firstAll: Int64 = 0
+  private var firstIdle: Int64 = 0
+  private var firstThreads: [String: Int64] = [:]
   private var begun = Moment.zero
   private let countsSyncs: Bool
   private var syncs: SyncCounter?
@@ -199,6 +231,8 @@ struct Meter {
     last = first
     firstOwn = ProcessTree.ownMicroseconds
     firstAll = ProcessTree.allMicroseconds
+    firstIdle = ProcessTree.idleMicroseconds
+    firstThreads = ProcessTree.ownThreadMicroseconds
     begun = Clock.now()
   }
 
@@ -219,14 +253,26 @@ struct Meter {
     report.clientCPUMicroseconds = own + sum(drivers, \.cpuMicroseconds)
     let length = Double((Clock.now() - begun).nanoseconds) / 1e3
     let fhirCPU = sum(fhirServers, \.cpuMicroseconds)
-    report.server.fhir = fhirServers.map(ProcessTree.peakMemory).max().map { FHIRServerUse(cpuMicroseconds: fhirCPU, peakMemory: $0) }
+    report.server.fhir = fhirServers.map(ProcessTree.peakMemory).filter { $0 > 0 }.max().map { FHIRServerUse(cpuMicroseconds: fhirCPU, peakMemory: $0) }
     let others = Double(all - report.server.cpuMicroseconds - fhirCPU - report.clientCPUMicroseconds)
     report.machine.others = max(0, others / length)
     report.machine.cores = Self.cores
+    let busiestThread = ProcessTree.ownThreadMicroseconds.map { $1 - (firstThreads[$0] ?? 0) }.max() ?? 0
+    report.machine.generatorLoad = Double(max(busiestThread, report.clientCPUMicroseconds / Int64(Self.allowedCores))) / length
+    report.machine.totalLoad = max(0, 1 - Double(ProcessTree.idleMicroseconds - firstIdle) / length / Double(Self.cores))
+    report.server.isMeasured = !servers.isEmpty
+    report.builds = BuildCheck.builds
     report.server.syncsPerSecond = try syncs?.stop() ?? []
   }
 
   static var cores: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
+
+  /// The cores that this program may run on, which taskset(1) or a container may limit.
+  private static var allowedCores: Int {
+    let line = System.text("/proc/self/status")?.split(separator: "\n").first { $0.hasPrefix("Cpus_allowed:") }
+    let count = line?.drop { $0 != ":" }.compactMap(\.hexDigitValue).reduce(0) { $0 + $1.nonzeroBitCount }
+    return max(1, min(cores, count ?? cores))
+  }
 
   /// Says so when others use the machine already.
   static func warnUnlessQuiet() {
@@ -310,23 +356,16 @@ final class Children: Sendable {
     return String(decoding: all, as: UTF8.self)
   }
 
-  /// Makes Ctrl-C stop the children before it ends this process. Call it before any thread is made.
-  func stopOnSignal() throws {
-    var signals = Signals([SIGINT, SIGTERM])
-    signals.block()
-    Signals.ignore(SIGPIPE)
-    _ = try WorkerThread(name: "signals") { [signals] in
-      _ = signals.wait()
-      self.ending.store(true, ordering: .releasing)
-      let children = self.stopSignals.withLock { $0 }
-      // A script's own children are of its group.
-      for (pid, signal) in children { kill(-pid, signal) }
-      for pid in children.keys { ChildProcess.wait(pid) }
-      for words in self.lastCommands.withLock({ $0 }) {
-        let pid = try? ChildProcess.spawn(words[0], Array(words.dropFirst()), output: .null, errors: .null)
-        if let pid { ChildProcess.wait(pid) }
-      }
-      _exit(130)
+  /// Stops every child, and refuses to start more.
+  func stopAll() {
+    ending.store(true, ordering: .releasing)
+    let children = stopSignals.withLock { $0 }
+    // A script's own children are of its group.
+    for (pid, signal) in children { kill(-pid, signal) }
+    for pid in children.keys { ChildProcess.wait(pid) }
+    for words in lastCommands.withLock({ $0 }) {
+      let pid = try? ChildProcess.spawn(words[0], Array(words.dropFirst()), output: .null, errors: .null)
+      if let pid { ChildProcess.wait(pid) }
     }
   }
 }

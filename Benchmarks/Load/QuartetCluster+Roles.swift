@@ -10,7 +10,7 @@ extension QuartetCluster {
       ["role", "set", "load", "delete-ranges:*:", "read:system:", "--kib-per-second", "1000000"] + clusterOption,
       [
         "grant", "administrators/person/developer", "administrator", "a/service/load", "call-handling",
-        "a/service/load", "load",
+        "a/service/load", "load", "administrators/service/serve", "serve",
       ] + clusterOption,
     ])
     tls = TLSFiles(certificate: "\(directory)/tls/a/load/service.pem")
@@ -30,6 +30,14 @@ extension QuartetCluster {
     ])
     tls = TLSFiles(certificate: "\(directory)/tls/a/room/service.pem")
     return TLSFiles(certificate: "\(directory)/tls/b/booking/service.pem")
+  }
+
+  /// Makes a token for the FHIR servers, which take no certificates over plain HTTP.
+  func createToken() throws -> String {
+    let words = ["token", "create", "load", "--role", "call-handling,dispatch", "--serve", "--supplier", "A"]
+    let output = try Children.all.output(
+      [try Self.program("quartet")] + words + clusterOption, log: "\(directory)/roles.log")
+    return output.filter { !$0.isWhitespace }
   }
 
   private var clusterOption: [String] { ["--cluster", "\(directory)/cluster.json"] }

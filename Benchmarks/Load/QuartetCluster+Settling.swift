@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetBenchmarking
 import QuartetNetwork
+import QuartetOperating
 import QuartetClient
 import QuartetSystem
 import QuartetWire

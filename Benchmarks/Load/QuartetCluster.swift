@@ -1,26 +1,20 @@
 import QuartetBase
 import QuartetBenchmarking
 import Glibc
-import QuartetJSON
+import QuartetCLI
+import QuartetEncounters
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetOperating
 import QuartetSystem
 import QuartetWire
 
 /// A cluster that this run started through `quartet dev`, or one that was running.
 struct QuartetCluster {
-  struct Node {
-    var name: String
-    var nation: String
-    var supplier: String
-    var pid: Int32
-    var client: String
-    /// Empty where the cluster file knows none.
-    var http: String
-    var serve: String?
-  }
+  typealias Node = ClusterFile.Node
 
+  /// A node has a pid only if its process was found on this machine.
   var nodes: [Node]
   /// What clients show; nil of a cluster in plaintext.
   var tls: TLSFiles?
@@ -28,8 +22,8 @@ struct QuartetCluster {
   private var dev: Int32?
   private var devArguments: [String] = []
   let directory: String
-  /// Of a cluster file whose owner keeps its data beside it.
-  private let isOwn: Bool
+  /// The keys that the library uses for patients and calls.
+  var keys = IndexKeys.development
 
   static let keyspaces = ["england", "scotland", "wales", "northern-ireland"]
 
@@ -40,7 +34,7 @@ struct QuartetCluster {
     let directory = "\(root)/quartet-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
     try LocalFiles.makeDirectory(directory)
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
-    try BuildCheck.warnUnlessOptimised(program("quartet"), log: "\(directory)/version.log")
+    BuildCheck.inspect(try program("quartet"))
     var words = ["dev", "--data", directory, "--encounters", "0"] + (usesTLS ? ["--tls"] : [])
     if writesBackups { words += ["--backup", "\(directory)/backups"] }
     if count == 3 {
@@ -96,8 +90,9 @@ struct QuartetCluster {
   ) async throws -> QuartetCluster {
     let deadline = Clock.now() + .seconds(60)
     while Clock.now() < deadline {
-      if let cluster = try? QuartetCluster(file: path, directory: directory, isOwn: true), cluster.nodes.count == count,
-        cluster.nodes.allSatisfy({ $0.pid > 0 })
+      if let cluster = try? QuartetCluster(ownFile: path), cluster.nodes.count == count,
+        cluster.nodes.allSatisfy({ $0.pid > 0 && ($0.serve == nil || $0.servePID != nil) }),
+        (cluster.addresses + cluster.nodes.compactMap(\.serve)).allSatisfy({ TCPProbe.dial([$0], within: .seconds(1), loopbackOnly: true).0 })
       {
         return cluster
       }
@@ -109,29 +104,27 @@ struct QuartetCluster {
     throw Problem("the cluster did not start:\n\(log)")
   }
 
-  /// Of a running cluster.
-  init(file path: String) throws {
-    let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropLast()
-    try self.init(file: path, directory: parts.isEmpty ? "." : parts.joined(separator: "/"), isOwn: false)
+  /// Of a running cluster. Its file may be old or from another machine, so no pid is taken on trust.
+  init(_ access: ClusterAccess) {
+    tls = access.tls
+    nodes = access.file.nodes
+    for position in nodes.indices {
+      if nodes[position].localSettings == nil { nodes[position].pid = 0 }
+      if !ProcessTable.hasWords(["--listen", nodes[position].serve ?? ""], nodes[position].servePID ?? 0) { nodes[position].servePID = nil }
+    }
+    directory = LocalFiles.directory(of: nodes.compactMap(\.localSettings).first ?? access.path)
   }
 
-  private init(file path: String, directory: String, isOwn: Bool) throws {
-    guard let file = try? SmallFile(path) else { throw Problem("cannot read \(path); is 'quartet dev' running?") }
-    let document = try JSONValue(clusterFile: file.bytes)
-    tls = try TLSFiles(inClusterFile: document)?.relative(toFile: path)
-    nodes = []
-    for node in document["nodes"]?.array ?? [] {
-      guard let name = node["name"]?.string, let nation = node["nation"]?.string,
-        let supplier = node["supplier"]?.string, let client = node["client"]?.string, let pid = node["pid"]?.int64
-      else { throw Problem("\(path) is not a cluster file") }
-      nodes.append(
-        Node(
-          name: name, nation: nation, supplier: supplier, pid: Int32(pid), client: client,
-          http: node["http"]?.string ?? "", serve: node["serve"]?.string))
-    }
-    self.directory = directory
-    self.isOwn = isOwn
+  private init(ownFile path: String) throws {
+    let file = try ClusterFile(parsing: try LocalFiles.contents(of: path))
+    tls = file.tls?.relative(toFile: path)
+    nodes = file.nodes
+    directory = LocalFiles.directory(of: path)
   }
+
+  var isOwn: Bool { dev != nil }
+  /// Whether `quartet dev` runs it on this machine.
+  var isDevelopment: Bool { isOwn || !pids.isEmpty && LocalFiles.exists("\(directory)/dev.sock") }
 
   /// Starts a dead node again; returns when it runs. Blocks.
   func restart(_ node: String) throws {
@@ -141,7 +134,7 @@ struct QuartetCluster {
 
   /// Processes of nodes that were started again are others.
   mutating func readAgain() throws {
-    nodes = try QuartetCluster(file: "\(directory)/cluster.json", directory: directory, isOwn: isOwn).nodes
+    nodes = try QuartetCluster(ownFile: "\(directory)/cluster.json").nodes
   }
 
   func stop() {
@@ -151,8 +144,7 @@ struct QuartetCluster {
   }
 
   var pids: [Int32] { nodes.map(\.pid).filter { $0 > 0 } }
-  /// The cluster's file does not name them, but they are the only other children of `quartet dev`.
-  var fhirServerPids: [Int32] { dev.map { dev in ProcessTree.members(of: dev).filter { $0 != dev && !pids.contains($0) } } ?? [] }
+  var fhirServerPids: [Int32] { nodes.compactMap(\.servePID) }
   var addresses: [String] { nodes.map(\.client) }
 
   var httpAddresses: [String] {
@@ -166,19 +158,23 @@ struct QuartetCluster {
     nodes.reduce(0) { $0 + System.blocks(under: "\(directory)/\($1.name)") }
   }
 
-  /// Waits until each keyspace takes a put and, as leaders move to their nation some seconds after the start, until
+  /// Waits until each keyspace answers a read and, as leaders move to their nation some seconds after the start, until
   /// they have; a run would otherwise measure that.
   func waitUntilSettled(_ client: QuartetClient, keyspaces: [String]) async throws {
     let deadline = Clock.now() + .seconds(60)
     for name in keyspaces {
       try await Polling.retry(until: deadline, every: .milliseconds(100)) {
-        _ = try await client.keyspace(name).put(Key("bench/ready"), [1], options: WriteOptions(timeout: .seconds(5)))
+        _ = try await client.keyspace(name).get(Key("bench/ready"), options: ReadOptions(timeout: .seconds(5)))
       }
     }
+    try await waitForHomeLeaders(client, keyspaces: keyspaces)
+  }
+
+  func waitForHomeLeaders(_ client: QuartetClient, keyspaces: [String]) async throws {
     try await Polling.wait(until: Clock.now() + .seconds(20), every: .milliseconds(200)) {
       let map = try await client.cluster()
       let away = keyspaces.filter { name in
-        guard nodes.contains(where: { $0.nation == name }) else { return false }
+        guard nodes.contains(where: { $0.nation == name && $0.pid > 0 }) else { return false }
         let leader = map.keyspaces.first { $0.name == name }?.leader
         return nodes.first { $0.name == leader }?.nation != name
       }
@@ -210,8 +206,21 @@ struct QuartetCluster {
     case .supplier: (victims, what) = (nodes.filter { $0.supplier == node.supplier }, "supplier \(node.supplier)")
     case .nation: (victims, what) = (nodes.filter { $0.nation == node.nation }, "nation \(node.nation)")
     }
-    for victim in victims where victim.pid > 0 { Glibc.kill(victim.pid, SIGKILL) }
-    return victims.count == 1 ? what : "\(what): \(victims.map(\.name).joined(separator: ", "))"
+    let killed = victims.filter { $0.localSettings != nil && Glibc.kill($0.pid, SIGKILL) == 0 }.map(\.name)
+    guard !killed.isEmpty else { throw Problem("no process of \(what) was found") }
+    return victims.count == 1 ? what : "\(what): \(killed.joined(separator: ", "))"
+  }
+}
+
+extension ClusterFile.Node {
+  /// The path of the node's settings, if its pid is a process here that this user may inspect and that serves its address.
+  var localSettings: String? {
+    guard pid > 0, let words = System.text("/proc/\(pid)/cmdline")?.split(separator: "\0"), words.contains("node"),
+      let path = words.drop(while: { $0 != "--config" }).dropFirst().first,
+      let home = try? System.absolute("/proc/\(pid)/\(path.hasPrefix("/") ? "root" : "cwd")"),
+      let settings = try? System.absolute("\(home)/\(path)"), System.text(settings)?.contains(client) == true
+    else { return nil }
+    return settings
   }
 }
 

@@ -14,7 +14,29 @@ final class Shard: Sendable {
     var successes = 0
   }
   let state: Mutex<State>
-  init(_ window: Recorder.Window) { state = Mutex(State(recorder: Recorder(window))) }
+  /// The end of the window in nanoseconds, for clients that must not take the lock to look.
+  private let end: Atomic<Int64>
+
+  init(_ window: Recorder.Window) {
+    state = Mutex(State(recorder: Recorder(window)))
+    end = Atomic(window.end.nanoseconds)
+  }
+
+  /// Whether an operation may begin at this moment.
+  func isOpen(at moment: Moment = Clock.now()) -> Bool { moment.nanoseconds < end.load(ordering: .relaxed) }
+
+  func endWindow(at moment: Moment) {
+    state.withLock { $0.recorder.endWindow(at: moment) }
+    end.min(moment.nanoseconds, ordering: .relaxed)
+  }
+
+  func record(_ kind: OperationKind, intended: Moment? = nil, since begun: Moment, failure: String?) {
+    let end = Clock.now()
+    state.withLock { state in
+      state.recorder.record(kind, intended: intended ?? begun, begun: begun, end: end, failure: failure, payload: 0)
+      if failure == nil { state.successes += 1 }
+    }
+  }
 }
 
 /// A load on a Quartet cluster by clients of this process.
@@ -32,6 +54,11 @@ protocol QuartetLoad: Sendable {
   /// Loads the cluster until the window's end; returns when all is answered.
   func run(_ shards: [Shard], _ window: Recorder.Window, from start: Moment) async throws
   func close()
+}
+
+/// A load whose rate `capacity` changes between windows.
+protocol PacedLoad: QuartetLoad {
+  var options: RunOptions { get set }
 }
 
 extension QuartetLoad {
@@ -56,8 +83,8 @@ extension QuartetLoad {
 }
 
 /// One of the workloads with one key an operation: clients as tasks, on a few connections.
-struct QuartetDriver: QuartetLoad {
-  let options: RunOptions
+struct QuartetDriver: PacedLoad {
+  var options: RunOptions
   let workload: Workload
   fileprivate let ranks: Zipf
   let clients: [QuartetClient]
@@ -71,20 +98,22 @@ struct QuartetDriver: QuartetLoad {
 
   static let shardCount = 8
 
-  init(_ options: RunOptions, _ workload: Workload, _ cluster: QuartetCluster) throws {
+  init(_ options: RunOptions, _ workload: Workload, _ cluster: QuartetCluster) async throws {
     self.options = options
     self.workload = workload
     ranks = Zipf(options.keys)
-    prefix = "bench/\(options.seed)-\(Clock.now().nanoseconds)/"
+    prefix = BenchKeys.newPrefix(seed: options.seed)
     keepsHistory = options.history != nil
     let connections = options.connectionCount(of: .quartet)
     switch options.transport {
     case .native, .fhir:
-      clients = try Self.connect(connections, cluster, options)
+      clients = try await cluster.connect(connections, options)
       pool = nil
     case .http:
-      clients = try Self.connect(1, cluster, options)
-      pool = try HTTPPool(nodes: try cluster.httpAddresses, connections: connections)
+      clients = try await cluster.connect(1, options)
+      pool = try await HTTPPool(
+        servers: try cluster.httpAddresses.map { ServerURL(address: $0, usesTLS: cluster.tls != nil) },
+        tls: try cluster.tls.map { try ClientTLS.Context(authority: $0.root, own: $0) }, connections: connections)
     }
   }
 
@@ -95,22 +124,13 @@ struct QuartetDriver: QuartetLoad {
     for client in clients { client.close() }
   }
 
-  static func connect(_ count: Int, _ cluster: QuartetCluster, _ options: RunOptions) throws -> [QuartetClient] {
-    let timeout = Interval.milliseconds(Int64(options.timeout))
-    return try (0..<count).map { number in
-      try QuartetClient(
-        nodes: cluster.addresses,
-        options: QuartetClient.Options(name: "quartet-bench-\(number)", timeout: timeout, tls: cluster.tls))
-    }
-  }
-
   var keyspaceNames: [String] { Array(QuartetCluster.keyspaces.prefix(options.keyspaces)) }
 
   func keyspace(of client: Int) -> LoadKeyspace {
     if let pool {
-      return .http(HTTPKeyspace(pool: pool, name: keyspaceNames[client % keyspaceNames.count]))
+      return .http(HTTPKeyspace(pool: pool, name: keyspaceNames[client % keyspaceNames.count], timeout: options.operationTimeout))
     }
-    let name = keyspaceNames[client / clients.count % keyspaceNames.count]
+    let name = keyspaceNames[client % keyspaceNames.count]
     return .native(clients[client % clients.count].keyspace(name))
   }
 
@@ -172,7 +192,7 @@ struct QuartetDriver: QuartetLoad {
       (key: key(number), value: Value(Self.value(-1 - keyspace, number, size: options.valueSize, &random)))
     }
     let begun = Clock.now()
-    let store = pool.map { LoadKeyspace.http(HTTPKeyspace(pool: $0, name: name)) } ?? .native(clients[0].keyspace(name))
+    let store = pool.map { LoadKeyspace.http(HTTPKeyspace(pool: $0, name: name, timeout: options.operationTimeout)) } ?? .native(clients[0].keyspace(name))
     _ = try await store.transaction(
       Transaction(success: rows.map { .put(key: $0.key, value: $0.value, wantsPrevious: false) }))
     guard keepsHistory else { return [] }
@@ -193,7 +213,7 @@ struct QuartetDriver: QuartetLoad {
   func run(_ shards: [Shard], _ window: Recorder.Window, from start: Moment) async throws {
     let gate = Gate()
     var pacer: WorkerThread?
-    if let rate = options.rate { pacer = try gate.run(ArrivalSchedule(start: start, rate: rate), until: window.end) }
+    if let rate = options.rate { pacer = try gate.run(ArrivalSchedule(start: start, rate: rate), while: shards[0].isOpen) }
     let isOpen = options.rate != nil
     let end = forgetsBacklog ? Task { try await Run.sleep(until: window.end); gate.end() } : nil
     defer { end?.cancel() }
@@ -203,11 +223,17 @@ struct QuartetDriver: QuartetLoad {
           var client = QuartetLoadClient(self, number, origin: start)
           let shard = shards[number % shards.count]
           if isOpen {
-            while let arrival = await gate.next() { await client.step(intended: arrival.moment, into: shard) }
+            while let arrival = await gate.next() {
+              if arrival.isOverdue(options) {
+                shard.record(client.skip(), intended: arrival.moment, since: Clock.now(), failure: Gate.Arrival.overdue)
+              } else {
+                await client.step(intended: arrival.moment, into: shard)
+              }
+            }
           } else {
             while true {
               let now = Clock.now()
-              guard now < window.end else { return }
+              guard shard.isOpen(at: now) else { return }
               await client.step(intended: now, into: shard)
             }
           }
@@ -252,6 +278,9 @@ struct QuartetLoadClient {
     var events: [HistoryEvent]
   }
 
+  /// Drops the next operation.
+  mutating func skip() -> OperationKind { stream.next().kind }
+
   mutating func step() async -> Done {
     let operation = stream.next()
     let begun = Clock.now()
@@ -283,7 +312,7 @@ struct QuartetLoadClient {
       case .transaction: try await transaction(key, driver.key(operation.other))
       case .swap:
         let row = try await get(key)
-        guard try await swap(key, row) else { return "somebody else was faster" }
+        guard try await swap(key, row) else { return Recorder.lostRace }
       case .readModifyWrite:
         _ = try await get(key)
         try await put(key)

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetBenchmarking
 import Glibc
+import QuartetCLI
 import QuartetJSON
 import QuartetNetwork
 import QuartetClient
@@ -10,9 +11,12 @@ import QuartetWire
 
 /// One run from start to report.
 enum Run {
-  static func measure(_ options: RunOptions) async throws -> RunReport {
+  /// - Parameter soFar: gets the figures before the history check and the clean-up, which may be interrupted or fail.
+  static func measure(
+    _ options: RunOptions, _ access: ClusterAccess? = nil, soFar: (RunReport) -> Void = { _ in }
+  ) async throws -> RunReport {
     switch options.target {
-    case .quartet: try await quartet(options)
+    case .quartet: try await quartet(options, access, soFar)
     case .etcd: try await etcd(options)
     case .postgres: try await postgres(options)
     }
@@ -29,64 +33,57 @@ enum Run {
     return (try System.absolute(path), try System.durableFileSystem(of: path))
   }
 
-  private static func quartet(_ options: RunOptions) async throws -> RunReport {
-    var cluster: QuartetCluster
-    let fileSystem: String
-    if let file = options.cluster {
-      cluster = try QuartetCluster(file: file)
-      guard options.usesTLS == (cluster.tls != nil) else {
-        throw Problem(options.usesTLS ? "\(file) names no certificate: leave --tls out" : "\(file) uses TLS: add --tls")
+  private static func quartet(_ options: RunOptions, _ access: ClusterAccess?, _ soFar: (RunReport) -> Void) async throws -> RunReport {
+    var (report, leftovers) = try await LoadTest.perform(options, access) { test in
+      let begun = Clock.now()
+      var (report, seen) = try await test.window(test.options, from: begun)
+      var unfinished = report
+      (unfinished.leftovers, unfinished.isInterrupted) = (test.leftovers, true)
+      soFar(unfinished)
+      if let path = options.history {
+        // Times of the filling count from an earlier moment.
+        var events = test.setUpEvents + seen.map { $0.shifted(by: (begun - test.origin).nanoseconds) }
+        events.sort { ($0.start, $0.client) < ($1.start, $1.client) }
+        try writeHistory(events, to: path)
+        report.check = HistoryCheck(events, final: try await test.driver.finalRows())
       }
-      fileSystem = try System.durableFileSystem(of: cluster.directory)
-    } else {
-      let root = try dataRoot(options)
-      fileSystem = root.fileSystem
-      cluster = try await QuartetCluster.start(nodes: options.nodes, usesTLS: options.usesTLS, under: root.path)
+      return report
     }
-    defer { cluster.stop() }
-    if options.usesRoles { try cluster.becomeService() }
-    let driver: any QuartetLoad
-    if let workload = Workload(options.workload) {
-      driver = try QuartetDriver(options, workload, cluster)
-    } else if options.workload == "calls" {
-      driver = try CallsDriver(options, cluster)
-    } else if options.transport == .fhir {
-      driver = try FHIRDriver(options, cluster)
-    } else {
-      driver = try WinterDriver(options, cluster)
+    report.leftovers = leftovers
+    return report
+  }
+
+  static func capacity(_ options: RunOptions, _ access: ClusterAccess?) async throws -> CapacityReport {
+    var (report, leftovers) = try await LoadTest.perform(options, access) { test in
+      var report = CapacityReport(test.options)
+      while let next = report.nextStep {
+        do {
+          let (step, _) = try await test.window(next)
+          report.steps.append(step)
+          System.say(
+            "\(step.loadSummary): p99 \(step.recorder.allLatencies.text(atPercentile: 99)), "
+              + "\(step.recorder.failed()) failures: \(step.verdict)")
+        } catch is CancellationError where !report.steps.isEmpty {}
+        report.isInterrupted = Interruption.isRequested
+        var unfinished = report
+        (unfinished.leftovers, unfinished.isInterrupted) = (test.leftovers, true)
+        Reporter.keep(unfinished)
+      }
+      return report
     }
-    defer { driver.close() }
-    try await cluster.waitUntilSettled(driver.clients[0], keyspaces: driver.keyspaceNames)
-    let origin = Clock.now()
-    var events = try await driver.fill(since: origin)
-    let begun = Clock.now()
-    var (report, seen) = try await window(options, cluster, driver, from: begun)
-    // Times of the filling count from an earlier moment.
-    events += seen.map { $0.shifted(by: (begun - origin).nanoseconds) }
-    if let winter = driver as? WinterDriver { report.options.rate = winter.model.rate }
-    if let winter = driver as? FHIRDriver { report.options.rate = winter.model.rate }
-    report.machine.fileSystem = fileSystem
-    report.server.disk = cluster.diskBytes
-    if let node = try? await driver.clients[0].status(at: cluster.addresses[cluster.addresses.count - 1]) {
-      report.version = node.version
-    }
-    if let path = options.history {
-      events.sort { ($0.start, $0.client) < ($1.start, $1.client) }
-      try writeHistory(events, to: path)
-      report.check = HistoryCheck(events, final: try await driver.finalRows())
-    }
+    report.leftovers = leftovers
     return report
   }
 
   /// Loads a cluster for one window, after warming up, and measures it. Times of the events count from `begun`.
+  /// - Throws: `CancellationError` after a signal during the warm-up.
   static func window(
     _ options: RunOptions, _ cluster: QuartetCluster, _ driver: any QuartetLoad, from begun: Moment
   ) async throws -> (report: RunReport, events: [HistoryEvent]) {
-    let start = begun + .seconds(Int64(options.warmUp))
-    let window = Recorder.Window(start: start, end: start + .seconds(Int64(options.seconds)))
+    let window = options.window(from: begun)
     let shards = (0..<QuartetDriver.shardCount).map { _ in Shard(window) }
     let watch = Task.detached { try await watchWindow(options, cluster, driver, shards, window) }
-    try await driver.run(shards, window, from: begun)
+    try await Interruption.cancelling { try await driver.run(shards, window, from: begun) }
     var report = try await watch.value
     report.waits = driver.waits
     var events: [HistoryEvent] = []
@@ -99,7 +96,7 @@ enum Run {
     return (report, events)
   }
 
-  /// Sits beside the load: reads the meters where the window begins and ends, tells how it goes, and kills.
+  /// Sits beside the load: reads the meters where the window begins and ends, and tells how it goes.
   private static func watchWindow(
     _ options: RunOptions, _ cluster: QuartetCluster, _ driver: any QuartetLoad, _ shards: [Shard],
     _ window: Recorder.Window
@@ -107,23 +104,27 @@ enum Run {
     var report = RunReport(options: options, connections: driver.connections, recorder: Recorder(window))
     var meter = try Meter(options, servers: cluster.pids, fhirServers: options.transport == .fhir ? cluster.fhirServerPids : [])
     var progress = Progress()
-    try await sleep(until: window.start)
+    func successesSoFar() -> Int { shards.reduce(0) { $0 + $1.state.withLock { $0.successes } } }
+    try await Interruption.sleep(until: window.start)
+    guard !Interruption.isRequested else {
+      for shard in shards { shard.endWindow(at: Clock.now()) }
+      throw CancellationError()
+    }
     try meter.begin()
-    let middle = window.start + window.length / 2
-    var before = 0
+    var before = successesSoFar()
     var second = window.start
     while second < window.end {
-      let next = min(second + .seconds(1), window.end)
-      if let kind = options.kill, report.killed == nil, middle < next {
-        try await sleep(until: middle)
-        meter.look()
-        let what = try await cluster.kill(kind, keyspace: driver.keyspaceNames[0], driver.clients[0])
-        report.killed = (what, Clock.now() - window.start)
+      second = min(second + .seconds(1), window.end)
+      try await Interruption.sleep(until: second)
+      if Interruption.isRequested {
+        let now = Clock.now()
+        for shard in shards { shard.endWindow(at: now) }
+        report.recorder.endWindow(at: now)
+        report.isInterrupted = true
+        break
       }
-      try await sleep(until: next)
-      second = next
       meter.look()
-      let successes = shards.reduce(0) { $0 + $1.state.withLock { $0.successes } }
+      let successes = successesSoFar()
       progress.show(
         "\(options.workload) \((second - window.start).milliseconds / 1_000) of \(options.seconds) s: "
           + "\(grouped(Double(successes - before)))/s")

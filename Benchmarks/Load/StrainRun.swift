@@ -3,6 +3,7 @@ import QuartetBenchmarking
 import Glibc
 import QuartetModel
 import QuartetNetwork
+import QuartetOperating
 import QuartetClient
 import QuartetSystem
 import QuartetWire
@@ -12,13 +13,16 @@ struct StrainRun {
   private let options: RunOptions
   private let driver: QuartetDriver
   private var cluster: QuartetCluster
-  private var report: StrainReport
+  private var report: StrainReport {
+    didSet { if !report.quiet.isEmpty { Reporter.keep(report) } }
+  }
   private let fileSystem: String
 
   /// In flight at once under overload: more than a cluster takes on.
   private static let overloadClients = 20_000
 
-  static func measure(_ strain: Strain, _ options: RunOptions) async throws -> StrainReport {
+  static func measure(_ options: RunOptions) async throws -> StrainReport {
+    guard let strain = Strain(rawValue: options.words[0]) else { preconditionFailure("the parser checks the scenario") }
     if [.archive, .archiveGrowth].contains(strain) { return try await ArchiveStrain.measure(strain, options) }
     let root = try Run.dataRoot(options)
     let cluster = try await QuartetCluster.start(
@@ -27,7 +31,7 @@ struct StrainRun {
     defer { cluster.stop() }
     // Calls have a driver of their own, which `measureLargeStore` makes.
     guard let workload = Workload(options.workload) ?? Workload("put") else { preconditionFailure("there is no workload put") }
-    let driver = try QuartetDriver(options, workload, cluster)
+    let driver = try await QuartetDriver(options, workload, cluster)
     defer { driver.close() }
     try await cluster.waitUntilSettled(driver.clients[0], keyspaces: driver.keyspaceNames)
     if ![.largeStore, .stolenKey, .recordedReads, .upkeep].contains(strain) { _ = try await driver.fill(since: Clock.now()) }
@@ -118,7 +122,7 @@ struct StrainRun {
   }
 
   private mutating func besideWatchers(_ name: String) async throws {
-    let watching = try QuartetDriver.connect(1, cluster, options)[0]
+    let watching = try await cluster.connect(1, options)[0]
     defer { watching.close() }
     let task = Watchers.watch((0..<Watchers.count).map(driver.key), in: watching.keyspace(keyspace))
     report.strained.append(try await window(name))
@@ -127,7 +131,7 @@ struct StrainRun {
   }
 
   private mutating func measureDelays() async throws {
-    let watching = try QuartetDriver.connect(1, cluster, options)[0]
+    let watching = try await cluster.connect(1, options)[0]
     defer { watching.close() }
     let (desks, writer) = (watching.keyspace(keyspace), client.keyspace(keyspace))
     let one = try await Watchers.delays(of: 1, in: desks, writer: writer, puts: 200, every: .milliseconds(10))
@@ -147,7 +151,7 @@ struct StrainRun {
     var options = options
     options.rate = best * 3
     options.clients = max(options.clients, Self.overloadClients)
-    var driver = try QuartetDriver(options, driver.workload, cluster)
+    var driver = try await QuartetDriver(options, driver.workload, cluster)
     defer { driver.close() }
     driver.forgetsBacklog = true
     // The driver is not to take the processor from those that it measures.
@@ -171,7 +175,7 @@ struct StrainRun {
     report.options.transport = .fhir
     report.options.encrypts = true
     report.options.keys = 200
-    let server = try FHIRDriver(report.options, cluster)
+    let server = try await FHIRDriver(report.options, cluster)
     defer { server.close() }
     try await cluster.waitUntilSettled(client, keyspaces: server.keyspaceNames)
     _ = try await server.fill(since: Clock.now())
@@ -186,7 +190,8 @@ struct StrainRun {
   private mutating func measureStolenKey() async throws {
     (report.options.workload, report.options.clients) = ("calls", 4)
     let key = try cluster.becomeControlRoom()
-    let calls = try CallsDriver(report.options, cluster)
+    report.options.usesTLS = true
+    let calls = try await CallsDriver(report.options, cluster)
     defer { calls.close() }
     _ = try await calls.fill(since: Clock.now())
     let thief = try await StolenKey(cluster, tls: key)
@@ -219,7 +224,7 @@ struct StrainRun {
 
   private mutating func measureUpkeep() async throws {
     report.options.workload = "calls"
-    let calls = try CallsDriver(report.options, cluster)
+    let calls = try await CallsDriver(report.options, cluster)
     defer { calls.close() }
     try await cluster.waitUntilSettled(client, keyspaces: calls.keyspaceNames)
     _ = try await calls.fill(since: Clock.now())
@@ -236,7 +241,7 @@ struct StrainRun {
   }
 
   private mutating func measureLargeStore() async throws {
-    let calls = options.workload == "calls" ? try CallsDriver(options, cluster) : nil
+    let calls = options.workload == "calls" ? try await CallsDriver(options, cluster) : nil
     defer { calls?.close() }
     if let calls { try await cluster.waitUntilSettled(client, keyspaces: calls.keyspaceNames) }
     _ = try await calls?.fill(since: Clock.now())

@@ -4,6 +4,7 @@ import QuartetBenchmarking
 import QuartetClient
 import QuartetModel
 import QuartetNetwork
+import QuartetOperating
 import QuartetSystem
 import QuartetWire
 

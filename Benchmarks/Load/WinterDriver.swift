@@ -7,17 +7,15 @@ import Synchronization
 import QuartetWire
 
 /// The winter weekend on a Quartet cluster: an open loop over all four nations, and paper that is replayed meanwhile.
-struct WinterDriver: QuartetLoad {
-  let options: RunOptions
+struct WinterDriver: PacedLoad {
+  var options: RunOptions
   let clients: [QuartetClient]
   let prefix: String
-  let model: WinterWeekend
 
-  init(_ options: RunOptions, _ cluster: QuartetCluster) throws {
+  init(_ options: RunOptions, _ cluster: QuartetCluster) async throws {
     self.options = options
-    prefix = "bench/\(options.seed)-\(Clock.now().nanoseconds)/"
-    clients = try QuartetDriver.connect(options.connectionCount(of: .quartet), cluster, options)
-    model = WinterWeekend(hour: options.hour, scale: options.scale, open: options.keys, seed: options.seed)
+    prefix = BenchKeys.newPrefix(seed: options.seed)
+    clients = try await cluster.connect(options.connectionCount(of: .quartet), options)
   }
 
   var keyspaceNames: [String] { QuartetCluster.keyspaces }
@@ -45,9 +43,8 @@ struct WinterDriver: QuartetLoad {
 
   func run(_ shards: [Shard], _ window: Recorder.Window, from start: Moment) async throws {
     let gate = Gate()
-    let half = Interval.milliseconds(Int64(500 * (options.warmUp + options.seconds)))
-    let schedule = ArrivalSchedule(start: start, rate: model.rate, surge: options.surge, within: half)
-    let pacer = try gate.run(schedule, until: window.end)
+    let model = options.winterModel
+    let pacer = try gate.run(options.winterSchedule(from: start), while: shards[0].isOpen)
     let paper = PaperPile()
     await withTaskGroup(of: Void.self) { group in
       for number in 0..<options.clients {
@@ -62,13 +59,13 @@ struct WinterDriver: QuartetLoad {
       for number in 0..<options.backlog {
         group.addTask {
           let client = WinterClient(self, options.clients + number, origin: start)
-          while Clock.now() < window.end { await client.replay(paper.take(), shards[number % shards.count]) }
+          while shards[0].isOpen() { await client.replay(paper.take(), shards[number % shards.count]) }
         }
       }
       guard options.hasHotSpots else { return }
       for number in 0..<HotSpots.desks + HotSpots.callers {
         let spots = HotSpots(clients[number % clients.count].keyspace(keyspaceNames[0]), prefix: prefix, number)
-        group.addTask { await spots.run(until: window.end, shards[number % shards.count]) }
+        group.addTask { await spots.run(shards[number % shards.count]) }
       }
     }
     pacer.join()
@@ -108,7 +105,9 @@ struct WinterClient: Sendable {
     var seen = Seen()
     var failure: String?
     do throws(QuartetError) {
-      if let key = action.get {
+      if arrival.isOverdue(driver.options) {
+        failure = Gate.Arrival.overdue
+      } else if let key = action.get {
         try await get(key, action.nation, &seen)
       } else if let prefix = action.list {
         try await list(prefix, action.nation, &seen)

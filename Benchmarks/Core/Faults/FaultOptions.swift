@@ -1,4 +1,5 @@
 public import QuartetBase
+public import QuartetCLI
 
 /// The command line of `quartet-bench faults`.
 public struct FaultOptions: Hashable, Sendable {
@@ -12,52 +13,32 @@ public struct FaultOptions: Hashable, Sendable {
   public var quartet: String?
   public var data: String?
   public var logs: String?
-  public var isJSON = false
 
-  public static let help = """
-    quartet-bench faults measures the longest pause of writes while one supplier of three has partly failed.
-    Each run starts five TLS nodes in separate network namespaces, and takes 10 to 15 s.
-    It needs root, and the programs ip, nft, nsenter, strace and etcd.
+  static let specs: [OptionSpec] = [
+    .init("--faults", "NAME,…", "The faults to run. Default all."),
+    .init("--systems", "NAME,…", "The systems to measure. Default all."),
+    .init("--suppliers", "A,B,C", "The suppliers that get each single fault. Default all. Two faults always run at A."),
+    .init("--runs", "N", "Runs for each fault, supplier and system. Default 1."),
+    .init("--seconds", "TIME", "How long a fault lasts, unless a write is still waiting. Default 6s."),
+    .init("--patience", "TIME", "When a waiting write counts as \"no writes\". Default 15s."),
+    .init("--quartet", "PROGRAM", "The program to measure. Default: the quartet beside this program."),
+    .init("--data", "DIR", "Where the nodes keep their data during a run. Default .quartet-bench."),
+    .init("--logs", "DIR", "Keep the nodes' logs there, in one directory for each run."),
+  ]
 
-      --faults NAME,…     the faults to run (default all)
-      --systems NAME,…    the systems to measure (default all)
-      --suppliers A,B,C   suppliers that get each single fault (default all); two faults always run at A
-      --runs N            runs for each fault, supplier and system (default 1)
-      --seconds N         how long a fault lasts, unless a write is still waiting (default 6)
-      --patience N        seconds after which a waiting write counts as "no writes" (default 15)
-      --quartet PROGRAM   the program to measure (default the quartet beside this program)
-      --data DIR          where the nodes keep their data during a run (default .quartet-bench)
-      --logs DIR          keep the nodes' logs there, in one directory for each run
-      --json              print every run and the summary as JSON
-
-    Faults:
-    \(Fault.allCases.map { helpLine($0.rawValue, $0.title) }.joined(separator: "\n"))
-
-    Systems:
-    \(FaultSystem.allCases.map { helpLine($0.rawValue, $0.summary) }.joined(separator: "\n"))
-
-    Exit code 1: Quartet lost or duplicated a write. 64: invalid option. 69: a run could not be completed.
-    """
-
-  public init(_ words: [String]) throws(UsageError) {
-    var rest = words[...]
-    while let name = rest.popFirst() {
-      func value() throws(UsageError) -> String {
-        guard let value = rest.popFirst() else { throw UsageError("\(name) needs a value") }
-        return value
-      }
+  public init(_ command: ParsedCommand) throws(UsageError) {
+    for (name, value) in command.options.sorted(by: <) where name != "--json" {
       switch name {
-      case "--faults": faults = try Self.choices(name, value())
-      case "--systems": systems = try Self.choices(name, value())
-      case "--suppliers": suppliers = try Self.choices(name, value().uppercased())
-      case "--runs": runs = try OptionValue.number(name, value(), in: 1...1_000)
-      case "--seconds": duration = try Self.seconds(name, value())
-      case "--patience": patience = try Self.seconds(name, value())
-      case "--quartet": quartet = try value()
-      case "--data": data = try value()
-      case "--logs": logs = try value()
-      case "--json": isJSON = true
-      default: throw UsageError("'faults' has no option \(name); see quartet-bench faults --help")
+      case "--faults": faults = try Self.choices(name, value)
+      case "--systems": systems = try Self.choices(name, value)
+      case "--suppliers": suppliers = try Self.choices(name, value)
+      case "--runs": runs = try OptionValue.number(name, value, in: 1...1_000)
+      case "--seconds": duration = try Self.seconds(name, value)
+      case "--patience": patience = try Self.seconds(name, value)
+      case "--quartet": quartet = value
+      case "--data": data = value
+      case "--logs": logs = value
+      default: preconditionFailure("the option \(name) is described, but not read")
       }
     }
   }
@@ -85,10 +66,6 @@ public struct FaultOptions: Hashable, Sendable {
   }
 
   private static func seconds(_ name: String, _ value: String) throws(UsageError) -> Interval {
-    .seconds(Int64(try OptionValue.number(name, value, in: 1...3_600)))
-  }
-
-  private static func helpLine(_ name: String, _ meaning: String) -> String {
-    "  " + name + String(repeating: " ", count: max(1, 20 - name.count)) + meaning
+    .seconds(Int64(try OptionValue.seconds(name, value, in: 1...3_600)))
   }
 }

@@ -42,7 +42,8 @@ public struct FaultReport: Sendable {
     var table = Columns(["longest pause: median (maximum)"] + options.systems.map(\.rawValue))
     for fault in options.faults { table.add([fault.title] + cells(for: [fault])) }
     if !singleFaults.isEmpty { table.add(["all runs with one fault"] + cells(for: singleFaults)) }
-    return table.lines + [""] + options.systems.map(auditLine) + failures.map { "NOT MEASURED: \($0)" }
+    let conditions: [String] = ["5 nodes, one caller with connections of its own, mutual TLS", ""]
+    return conditions + table.lines + [""] + options.systems.map(auditLine) + failures.map { "NOT MEASURED: \($0)" }
   }
 
   private func cells(for faults: [Fault]) -> [String] {
@@ -72,6 +73,7 @@ public struct FaultReport: Sendable {
       ["fault": .string(fault.rawValue), "title": .string(fault.title), "systems": summaries(for: [fault])]
     }
     return [
+      "tls": true,
       "fault_ms": .integer(options.duration.milliseconds),
       "patience_ms": .integer(options.patience.milliseconds),
       "faults": .array(rows),

@@ -24,17 +24,20 @@ struct EtcdFaultTarget: FaultTarget {
       "--initial-cluster=\(members.joined(separator: ","))",
       "--logger=zap",
     ]
-    let tls = certificates.files(of: node)
-    for prefix in ["--", "--peer-"] {
-      words += [
+    words += Self.tlsWords(certificates.files(of: node))
+    if usesQuartetTimeouts { words += ["--heartbeat-interval=50", "--election-timeout=300"] }
+    return words
+  }
+
+  static func tlsWords(_ tls: TLSFiles) -> [String] {
+    ["--", "--peer-"].flatMap { prefix in
+      [
         "\(prefix)cert-file=\(tls.certificate)",
         "\(prefix)key-file=\(tls.key)",
         "\(prefix)trusted-ca-file=\(tls.root)",
         "\(prefix)client-cert-auth",
       ]
     }
-    if usesQuartetTimeouts { words += ["--heartbeat-interval=50", "--election-timeout=300"] }
-    return words
   }
 
   /// Before a new member makes its log, it asks the others about the cluster. Members that start together wait four

@@ -41,6 +41,13 @@ struct FaultCertificates {
     try issue(files(of: node), by: owner, to: "node/\(node.nation)/\(node.name)", validity, addresses: [node.host])
   }
 
+  /// Returns one certificate for all members of a cluster on loopback.
+  func issueForLoopback() throws -> TLSFiles {
+    let files: TLSFiles = files(of: FaultTopology.nodes[0])
+    try issue(files, by: "a", to: "node/england/member", validity, addresses: ["127.0.0.1"])
+    return files
+  }
+
   private func issue(
     _ files: TLSFiles, by owner: String, to holder: String, _ validity: Validity, addresses: [String] = []
   ) throws {

@@ -21,9 +21,7 @@ struct FaultsCommand {
     if let logs = options.logs { try LocalFiles.makeDirectory(logs) }
     directory = "\(try Run.dataRoot(at: options.data).path)/faults-\(getpid())"
     Children.all.beforeEnd(["rm", "-rf", "--", directory])
-    guard options.systems.contains(where: \.isQuartet) else { return }
-    try LocalFiles.makeDirectory(directory)
-    try BuildCheck.warnUnlessOptimised(quartet, log: "\(directory)/version.log")
+    if options.systems.contains(where: \.isQuartet) { BuildCheck.inspect(quartet) }
   }
 
   func run() async throws -> FaultReport {
@@ -34,6 +32,7 @@ struct FaultsCommand {
       do {
         let run = try await measure(subject, number: number)
         report.runs.append(run)
+        Reporter.keep(report)
         System.say("\(label): \(run.summary)")
       } catch {
         // What fails the first run is likely to fail them all. A later failure must not discard the results so far.

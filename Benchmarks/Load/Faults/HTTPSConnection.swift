@@ -8,22 +8,6 @@ import QuartetSystem
 ///
 /// It calls OpenSSL itself, so that the probe shares no network code with one of the two systems that it compares.
 final class HTTPSConnection {
-  /// The caller's certificate and the root that it trusts.
-  final class Context {
-    fileprivate let pointer = SSL_CTX_new(TLS_client_method())
-
-    init(_ files: TLSFiles) throws {
-      guard pointer != nil,
-        SSL_CTX_load_verify_locations(pointer, files.root, nil) == 1,
-        SSL_CTX_use_certificate_chain_file(pointer, files.certificate) == 1,
-        SSL_CTX_use_PrivateKey_file(pointer, files.key, SSL_FILETYPE_PEM) == 1
-      else { throw Problem("cannot use \(files.certificate)") }
-      SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER, nil)
-    }
-
-    deinit { SSL_CTX_free(pointer) }
-  }
-
   let node: FaultTopology.Node
   /// What to wait for before the next call of ``advance()``.
   private(set) var interest: pollfd
@@ -31,7 +15,7 @@ final class HTTPSConnection {
   private var output: [UInt8] = []
   private var input: [UInt8] = []
 
-  init(to node: FaultTopology.Node, _ context: Context) throws {
+  init(to node: FaultTopology.Node, _ context: ClientTLS.Context) throws {
     self.node = node
     let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
     interest = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)

@@ -22,13 +22,13 @@ final class RetryingHTTPClient {
     let deadline: Moment
   }
 
-  private let context: HTTPSConnection.Context
+  private let context: ClientTLS.Context
   private let basePath: String
   private let reusesConnections: Bool
   private var idle: [FaultTopology.Node: HTTPSConnection] = [:]
 
   init(_ files: TLSFiles, basePath: String, reusesConnections: Bool = true) throws {
-    context = try HTTPSConnection.Context(files)
+    context = try ClientTLS.Context(authority: files.root, own: files)
     self.basePath = basePath
     self.reusesConnections = reusesConnections
   }

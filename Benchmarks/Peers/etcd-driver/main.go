@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/pkg/transport"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -49,6 +50,9 @@ var (
 	rate         = flag.Float64("rate", 0, "operations a second of an open loop; 0: closed loop")
 	samplesPath  = flag.String("samples", "", "where samples are written")
 	keepHistory  = flag.Bool("history", false, "write the history as well")
+	rootPath     = flag.String("root", "", "the CA for mutual TLS")
+	certificate  = flag.String("certificate", "", "the client's certificate")
+	keyPath      = flag.String("key", "", "its key")
 )
 
 const prefix = "bench/"
@@ -556,21 +560,38 @@ func save(store *clientv3.Client, loads []*loadClient, filled []event) {
 	}
 }
 
+// Returns a client that has heard from every member, so that no run measures its handshakes.
+func connect() *clientv3.Client {
+	config := clientv3.Config{Endpoints: strings.Split(*endpoints, ","), DialTimeout: 30 * time.Second}
+	if *rootPath != "" {
+		files := transport.TLSInfo{TrustedCAFile: *rootPath, CertFile: *certificate, KeyFile: *keyPath}
+		var err error
+		if config.TLS, err = files.ClientConfig(); err != nil {
+			die("the certificate cannot be used", err)
+		}
+	}
+	store, err := clientv3.New(config)
+	if err != nil {
+		die("no connection", err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	defer cancel()
+	for heard := map[uint64]bool{}; len(heard) < len(config.Endpoints); {
+		answer, err := store.Get(ctx, "ready")
+		if err != nil {
+			die("the cluster does not answer", err)
+		}
+		heard[answer.Header.MemberId] = true
+	}
+	return store
+}
+
 func main() {
 	flag.Parse()
 	stores := make([]*clientv3.Client, *connections)
 	for number := range stores {
-		store, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(*endpoints, ","), DialTimeout: 30 * time.Second})
-		if err != nil {
-			die("no connection", err)
-		}
-		stores[number] = store
+		stores[number] = connect()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
-	if _, err := stores[0].Get(ctx, "ready"); err != nil {
-		die("the cluster does not answer", err)
-	}
-	cancel()
 	var filled []event
 	if *fill {
 		filled = fillKeys(stores[0])

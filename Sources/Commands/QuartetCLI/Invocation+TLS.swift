@@ -5,7 +5,7 @@ import QuartetOperating
 
 extension OptionSpec {
   /// Of every command that connects to a cluster.
-  static let tls = [
+  package static let tls = [
     OptionSpec("--tls-certificate", "FILE", "Your certificate; see 'quartet help tls'."),
     OptionSpec("--tls-key", "FILE", "Its private key, if not beside it."),
     OptionSpec("--tls-root", "FILE", "The root CA certificate, if not beside it."),

@@ -122,19 +122,17 @@ struct FailoverTests {
 
   @Test("What failover does not do is refused by name")
   func options() throws {
-    let options = try RunOptions(["--kills", "3", "--transfers", "2", "--rate", "500", "--clients", "8"])
-    try options.checkFailover()
+    let options = try RunOptions(["--kills", "3", "--transfers", "2", "--rate", "500", "--clients", "8"], of: .failover)
     #expect(options.kills == 3 && options.transfers == 2)
     #expect(try RunOptions([]).kills == 30)
-    try RunOptions(["--target", "etcd"]).checkFailover()
+    #expect(try RunOptions(["--target", "etcd"], of: .failover).target == .etcd)
     for words in [
       ["--target", "postgres"], ["--protocol", "http"], ["--workload", "get"], ["--kill", "leader"],
       ["--cluster", "f"],
       ["--keyspaces", "2"], ["england"], ["--kills", "0", "--transfers", "0"],
       ["--target", "etcd", "--transfers", "1"],
     ] {
-      let options = try RunOptions(words)
-      #expect(throws: UsageError.self, "\(words)") { try options.checkFailover() }
+      #expect(throws: UsageError.self, "\(words)") { try RunOptions(words, of: .failover) }
     }
     #expect(throws: UsageError.self) { try RunOptions(["--kills", "-1"]) }
   }

@@ -58,6 +58,8 @@ import Testing
       .init(FaultCase(.goneAndRestart, at: .a, on: .quartet), pause: lasted(11_000), audit: clean),
     ]
     let table = """
+      5 nodes, one caller with connections of its own, mutual TLS
+
       longest pause: median (maximum)                quartet
       A drops packets over 1,400 bytes    0.60 s (no writes)
       A is gone, and a survivor restarts             11.00 s

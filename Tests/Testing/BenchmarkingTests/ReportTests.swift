@@ -81,7 +81,7 @@ struct ReportTests {
     let options = try RunOptions([
       "--nodes", "7", "--clients", "256", "--rate", "1000.5", "--json", "--kill", "supplier",
     ])
-    #expect(options.nodes == 7 && options.clients == 256 && options.rate == 1_000.5 && options.isJSON)
+    #expect(options.nodes == 7 && options.clients == 256 && options.rate == 1_000.5)
     #expect(options.kill == .supplier)
     #expect(options.connectionCount(of: .etcd) == 25 && options.connectionCount(of: .quartet) == 1)
     for words in [
@@ -243,7 +243,7 @@ struct WinterWeekendTests {
 
   @Test("Over FHIR, claims, reads and the servers' memory are judged too")
   func fhirPassLines() {
-    func judge(_ kind: OperationKind, _ milliseconds: Int64, megabytes: Int64) -> [Bool] {
+    func judge(_ kind: OperationKind, _ milliseconds: Int64, megabytes: Int64) -> [Bool?] {
       var options = RunOptions()
       options.transport = .fhir
       var recorder = Recorder(Recorder.Window(start: .zero, end: Moment(nanoseconds: 1_000_000_000)))
@@ -254,15 +254,15 @@ struct WinterWeekendTests {
       report.server.fhir = FHIRServerUse(cpuMicroseconds: 1, peakMemory: megabytes * 1_000_000)
       return report.passLines.map(\.passed)
     }
-    #expect(judge(.pollDesk, 40, megabytes: 101) == [true, true, true, true, false])
-    #expect(judge(.pollDesk, 60, megabytes: 32) == [true, true, true, false, true])
-    #expect(judge(.claim, 300, megabytes: 32) == [false, true, true, true, true])
+    #expect(judge(.pollDesk, 40, megabytes: 101) == [nil, true, true, true, false])
+    #expect(judge(.pollDesk, 60, megabytes: 32) == [nil, true, true, false, true])
+    #expect(judge(.claim, 300, megabytes: 32) == [false, true, true, nil, true])
   }
 
   @Test("Pass lines are judged on writes, on everything that hangs, and on failures")
   func passLines() {
     let window = Recorder.Window(start: .zero, end: Moment(nanoseconds: 1_000_000_000))
-    func judge(_ kind: OperationKind, _ milliseconds: Int64, failure: String? = nil) -> [Bool] {
+    func judge(_ kind: OperationKind, _ milliseconds: Int64, failure: String? = nil) -> [Bool?] {
       var recorder = Recorder(window)
       recorder.record(
         kind, intended: .zero, begun: .zero, end: Moment(nanoseconds: milliseconds * 1_000_000), failure: failure,
@@ -271,9 +271,9 @@ struct WinterWeekendTests {
     }
     #expect(judge(.triage, 100) == [true, true, true])
     #expect(judge(.triage, 300) == [false, true, true])
-    #expect(judge(.pollDesk, 300) == [true, true, true])
-    #expect(judge(.pollDesk, 6_000) == [true, false, true])
-    #expect(judge(.open, 1, failure: "unavailable") == [true, true, false])
+    #expect(judge(.pollDesk, 300) == [nil, true, true])
+    #expect(judge(.pollDesk, 6_000) == [nil, false, true])
+    #expect(judge(.open, 1, failure: "unavailable") == [nil, nil, false])
   }
 }
 

@@ -9,7 +9,7 @@ public struct ParsedCommand: Sendable {
   /// Option names with their values; a flag's is empty.
   public var options: [String: String]
   /// All values of the options that may be given several times.
-  var repeatedOptions: [String: [String]] = [:]
+  package var repeatedOptions: [String: [String]] = [:]
 }
 
 /// Why a command line was refused, and what to type instead.
@@ -112,7 +112,7 @@ public struct ArgumentParser: Sendable {
         throw line.error("\(name) is given twice")
       }
     }
-    guard line.spec.action != nil else {
+    guard line.spec.action != nil || line.spec.children.isEmpty else {
       let names = line.spec.children.map(\.name).joined(separator: ", ")
       throw line.error("which command? There are \(names)")
     }
@@ -148,7 +148,7 @@ public struct ArgumentParser: Sendable {
   }
 
   private func unknownOption(_ name: String, _ line: Line) -> UsageError {
-    let shown = line.path.isEmpty ? "quartet" : "quartet " + line.path.joined(separator: " ")
+    let shown = ([root.name] + line.path).joined(separator: " ")
     let candidates = line.path.isEmpty ? root.optionsOfTree : line.spec.optionsOfTree
     let nearest = Spelling.nearest(to: name, in: candidates.map(\.name))
     if nearest == name {
@@ -169,7 +169,7 @@ public struct ArgumentParser: Sendable {
     let guess = CommandSearch(root: root).hint(for: word, after: line.path)
     let names = line.spec.children.map(\.name).joined(separator: ", ")
     return line.error(
-      "there is no command '\((["quartet"] + line.path + [word]).joined(separator: " "))'",
+      "there is no command '\(([root.name] + line.path + [word]).joined(separator: " "))'",
       hint: guess ?? "there are \(names)")
   }
 }

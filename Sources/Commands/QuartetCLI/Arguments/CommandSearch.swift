@@ -50,7 +50,7 @@ struct CommandSearch {
     let word = typedWord.lowercased()
     let siblings = root.descendant(at: group)?.children.map(\.name) ?? []
     let typed = (group + [word]).joined(separator: " ")
-    if let meant = Self.synonyms[typed] { return Self.question(about: meant) }
+    if let meant = Self.synonyms[typed], root.name == CommandTree.root.name { return self.question(about: meant) }
 
     let misspelt = Spelling.nearest(to: word, in: siblings)
     if misspelt == word { return "did you mean '\(word)'?" }
@@ -58,10 +58,10 @@ struct CommandSearch {
     let elsewhere = commands(named: word, soughtIn: group)
     if elsewhere.isEmpty { return misspelt.map { "did you mean '\($0)'?" } }
 
-    let question = Self.question(about: elsewhere)
+    let question = self.question(about: elsewhere)
     if group.isEmpty || siblings.isEmpty { return question }
     // A command of the same name may do something else, so the group's own commands are shown too.
-    return "\(question) '\(Self.line(group.joined(separator: " ")))' has \(siblings.joined(separator: ", "))"
+    return "\(question) '\(line(group.joined(separator: " ")))' has \(siblings.joined(separator: ", "))"
   }
 
   /// Returns the words of the commands in other groups that have this name.
@@ -79,10 +79,10 @@ struct CommandSearch {
     return owners.map { "\($0) \(name)" }
   }
 
-  private static func question(about commands: [String]) -> String {
+  private func question(about commands: [String]) -> String {
     let quoted = commands.map { "'\(line($0))'" }
     return "did you mean \(quoted.joined(separator: " or "))?"
   }
 
-  private static func line(_ command: String) -> String { "quartet \(command)" }
+  private func line(_ command: String) -> String { "\(root.name) \(command)" }
 }

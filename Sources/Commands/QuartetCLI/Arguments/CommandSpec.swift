@@ -11,7 +11,7 @@ public struct CommandSpec: Sendable {
   public var options: [OptionSpec]
   public var examples: [Example]
   public var children: [CommandSpec]
-  /// nil of a command that only groups others.
+  /// nil of a command that only groups others, and in a program that dispatches by itself.
   public var action: Action?
 
   public struct Example: Hashable, Sendable {
@@ -51,7 +51,10 @@ public struct CommandSpec: Sendable {
   ]
 
   /// Own options and the common ones. A command that connects to a cluster also takes a certificate.
-  var allOptions: [OptionSpec] { options + (options.contains(CommandTree.clusterOption) ? OptionSpec.tls : []) + Self.common }
+  var allOptions: [OptionSpec] {
+    let common = Self.common.filter { common in !options.contains { $0.name == common.name } }
+    return options + (options.contains(CommandTree.clusterOption) ? OptionSpec.tls : []) + common
+  }
 
   func child(_ name: String) -> CommandSpec? { children.first { $0.name == name } }
 
@@ -112,7 +115,9 @@ public struct OptionSpec: Hashable, Sendable {
   /// What the value has to be.
   public var kind: ValueKind
   /// Whether it may be given several times.
-  var mayRepeat = false
+  package var mayRepeat = false
+  /// Whether help omits it, because the command accepts it only for the sake of released scripts.
+  package var isHidden = false
 
   public init(_ name: String, _ value: String? = nil, _ doc: String, _ kind: ValueKind = .text) {
     self.name = name

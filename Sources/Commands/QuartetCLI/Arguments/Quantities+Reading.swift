@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 
 /// Reads durations as people write them.
 extension Quantities {
@@ -42,7 +42,7 @@ extension Quantities {
 
   /// Reads `250ms`, `1.5s`, `10s`, `5m`, `4h`, `7d`, `5w`, `6mo`, `1y`; nil for anything else. A unit is needed. A year
   /// is 365 days, and a month is a twelfth of that.
-  static func interval(_ text: String) -> Interval? {
+  package static func interval(_ text: String) -> Interval? {
     let units: [(suffix: String, nanoseconds: Int64)] = [
       ("ms", 1_000_000), ("us", 1_000), ("s", 1_000_000_000), ("m", 60_000_000_000), ("h", 3_600_000_000_000),
       ("d", 86_400_000_000_000), ("w", 168 * 3_600_000_000_000), ("mo", 730 * 3_600_000_000_000),

@@ -40,7 +40,7 @@ public enum ValueKind: Hashable, Sendable {
 
   /// The spelling that commands know.
   /// - Throws: what it has to be, to be read behind the option's name. Nothing of `text` is in it.
-  func reading(_ text: String) throws(Problem) -> String {
+  package func reading(_ text: String) throws(Problem) -> String {
     let trimmed = text.trimmed
     switch self {
     case .text: return text
@@ -109,8 +109,8 @@ public enum ValueKind: Hashable, Sendable {
   }
 
   /// Why a word cannot be read.
-  struct Problem: Error, Hashable {
-    let text: String
+  package struct Problem: Error, Hashable {
+    package let text: String
     init(_ text: String) { self.text = text }
   }
 
@@ -188,7 +188,7 @@ public enum ValueKind: Hashable, Sendable {
 
 extension String {
   /// Without blanks of any kind at both ends, which come along when something is copied.
-  var trimmed: String {
+  package var trimmed: String {
     var rest = self[...].drop { $0.isWhitespace }
     while rest.last?.isWhitespace == true { rest.removeLast() }
     return String(rest)

@@ -1,12 +1,19 @@
 /// The page that `--help` prints of a command.
-struct HelpPage {
+package struct HelpPage {
+  let program: String
   let path: [String]
   let spec: CommandSpec
+
+  package init(program: String = "quartet", path: [String], spec: CommandSpec) {
+    self.program = program
+    self.path = path
+    self.spec = spec
+  }
 
   /// Columns that a line of text takes at most.
   static let width = 100
 
-  var text: String {
+  package var text: String {
     var lines = [spec.summary + ".", ""]
     lines += ["Usage: " + usage]
     for paragraph in spec.discussion.split(separator: "\n\n") {
@@ -15,7 +22,7 @@ struct HelpPage {
     }
     lines += commandSections
     lines += Self.section("Arguments", spec.arguments.map { (name: $0.name, doc: $0.doc) })
-    lines += Self.section("Options", spec.allOptions.map { (name: $0.usage, doc: $0.doc) })
+    lines += Self.section("Options", spec.allOptions.filter { !$0.isHidden }.map { (name: $0.usage, doc: $0.doc) })
     if !spec.examples.isEmpty {
       lines += ["", "Examples:"]
       for example in spec.examples {
@@ -24,7 +31,7 @@ struct HelpPage {
       }
     }
     if !spec.children.isEmpty {
-      let name = (["quartet"] + path + ["COMMAND", "--help"]).joined(separator: " ")
+      let name = ([program] + path + ["COMMAND", "--help"]).joined(separator: " ")
       lines += ["", "'\(name)' describes each one."]
     }
     return lines.joined(separator: "\n") + "\n"
@@ -32,7 +39,7 @@ struct HelpPage {
 
   /// The first page has too many commands for one list, so it has headings. Their summaries share one column.
   private var commandSections: [String] {
-    guard path.isEmpty else {
+    guard path.isEmpty, program == CommandTree.root.name else {
       return Self.section("Commands", spec.children.map { (name: $0.name, doc: $0.summary) })
     }
     let nameWidth = HelpHeading.all.flatMap(\.commands).map(\.count).max()
@@ -41,7 +48,7 @@ struct HelpPage {
 
   /// The words to type, in one line.
   var usage: String {
-    var words = ["quartet"] + path
+    var words = [program] + path
     if !spec.children.isEmpty { words.append("COMMAND") }
     words += spec.arguments.map(\.usage)
     words.append("[options]")

@@ -50,24 +50,32 @@ struct CallDesk: Sendable {
     var failure: String?
   }
 
-  private static let agent = Agent(user: "bench", role: "dispatcher", organisation: "RX6", software: "quartet-bench")
-  private static let calls = Atomic<Int>(Int.random(in: 0..<50_000_000))
+  private static let agent = Agent(
+    user: "bench", role: "dispatcher", organisation: SyntheticData.organisation, software: "quartet-bench")
 
   private let handler: EncounterStore<CountedKeyspace>
   private let dispatcher: EncounterStore<CountedKeyspace>
   private let counter = WaitCounter()
   private let service: Service
   private let clockBehind: Interval
+  private let timeout: Interval
+  private let ledger: CallLedger?
   private let record: @Sendable (Step) -> Void
 
   init(
-    _ client: QuartetClient, of service: Service, clockBehind: Interval = .zero,
-    record: @escaping @Sendable (Step) -> Void
+    _ client: QuartetClient, of service: Service, keys: IndexKeys = .development, clockBehind: Interval = .zero,
+    timeout: Interval = .seconds(30), ledger: CallLedger? = nil, record: @escaping @Sendable (Step) -> Void
   ) {
-    handler = EncounterStore { [counter] in CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter) }
-    dispatcher = EncounterStore { [counter] in CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter) }
+    handler = EncounterStore(secrets: keys) { [counter] in
+      CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter)
+    }
+    dispatcher = EncounterStore(secrets: keys) { [counter] in
+      CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter)
+    }
     self.service = service
     self.clockBehind = clockBehind
+    self.timeout = timeout
+    self.ledger = ledger
     self.record = record
   }
 
@@ -81,36 +89,30 @@ struct CallDesk: Sendable {
     var failure: String?
     defer { record(Step(kind: kind, begun: begun, waits: counter.waits - before, failure: failure)) }
     do throws(EncounterError) {
-      return try await store.perform(work, as: Request(by: Self.agent, at: now, deadline: .seconds(30))).result
+      return try await store.perform(work, as: Request(by: Self.agent, at: now, deadline: timeout)).result
     } catch {
       failure = "\(error.code) (\(error.outcome))"
       throw error
     }
   }
 
-  /// Makes a person who has not called before. Numbers that begin with 9 are given to nobody.
-  static func newPatient() -> R4.Patient {
-    while true {
-      let serial = calls.add(1, ordering: .relaxed).newValue
-      guard let number = PatientNumber(stem: "\(900_000_000 + serial)".compactMap(\.wholeNumberValue)) else { continue }
-      let name = String("\(serial)".utf8.map { Character(Unicode.Scalar($0 + 49)) })
-      let details = Demographics(
-        given: "G\(name)", family: "F\(name)",
-        birthDate: "\(1930 + serial % 89)-0\(1 + serial % 9)-\(10 + serial % 19)",
-        gender: serial % 2 == 0 ? "female" : "male", postcode: "ZZ99 \(serial % 10)ZZ")
-      return R4.Patient(number, isVerified: true, details)
-    }
-  }
-
   func registerPatient() async throws -> ResourceID {
-    try await perform(.open, RegisterPatient(at: .england, Self.newPatient()), at: handler).id
+    try await perform(.open, RegisterPatient(at: .england, SyntheticData.newPatient()), at: handler).id
   }
 
   /// Works on a call until it waits in the queue. Without a patient, it registers one.
   func take(of patient: ResourceID? = nil) async throws -> (encounter: ResourceID, task: ResourceID) {
     let opening = OpenEncounter(
-      at: service, for: patient.map { .patient($0) } ?? .new(Self.newPatient()), R4.Encounter(.emergency))
-    let encounter = try await perform(.open, opening, at: handler).encounter.id
+      at: service, for: patient.map { .patient($0) } ?? .new(SyntheticData.newPatient()), R4.Encounter(.emergency))
+    let encounter: ResourceID
+    ledger?.noteAttempt()
+    do {
+      encounter = try await perform(.open, opening, at: handler).encounter.id
+    } catch let error as EncounterError where error.outcome == .notApplied {
+      ledger?.noteRefused()
+      throw error
+    }
+    ledger?.noteOpened(encounter.text)
     let answers = R4.QuestionnaireResponse([
       ("Is the person awake?", "yes"), ("Is the person breathing normally?", "no"),
     ])
@@ -122,9 +124,9 @@ struct CallDesk: Sendable {
   }
 
   /// A whole call has nine operations.
-  func workOnCall(of patient: ResourceID? = nil, sendsMessage: Bool = true) async throws {
+  func workOnCall(of patient: ResourceID? = nil, sendsMessage: Bool) async throws {
     let (encounter, task) = try await take(of: patient)
-    guard let unit = Unit("A\(Self.calls.add(1, ordering: .relaxed).newValue)", of: service) else {
+    guard let unit = Unit("A\(SyntheticData.nextNumber())", of: service) else {
       throw Problem("a callsign is refused")
     }
     let claim = try await perform(.claim, ClaimTask(task, holder: "desk"), at: dispatcher)
@@ -134,7 +136,10 @@ struct CallDesk: Sendable {
     }
     let outcome = Coding(system: Vocabulary.pathwaysDisposition, code: "Dx012")
     let closing: CloseEncounter = CloseEncounter(
-      encounter, outcome: outcome, message: sendsMessage ? .send(to: ["A83008"]) : .suppressed(reason: "no practice"))
+      encounter, outcome: outcome,
+      message: sendsMessage
+        ? .send(to: [SyntheticData.organisation]) : .suppressed(reason: SyntheticData.noMessageReason))
     _ = try await perform(.close, closing, at: handler)
+    ledger?.noteClosed()
   }
 }

@@ -7,43 +7,50 @@ import QuartetNetwork
 import Synchronization
 
 /// The workload `calls`: each client is a desk in England that works on one whole ambulance call after another.
-final class CallsDriver: QuartetLoad {
+final class CallsDriver: ClinicalLoad {
   let clients: [QuartetClient]
   let prefix = ""
-  let service: Service
-  private let desks: Int
-  private let encrypts: Bool
+  let service: Service = SyntheticData.service(0, of: .england)
+  let ledger: CallLedger = CallLedger()
+  private let options: RunOptions
+  private let cluster: QuartetCluster
   private let waitSums = Mutex<[OperationKind: (waits: Int, operations: Int)]>([:])
 
-  init(_ options: RunOptions, _ cluster: QuartetCluster) throws {
-    guard let service = Service(.england, "RX6") else { throw Problem("RX6 is no service's code") }
-    self.service = service
-    desks = options.clients
-    encrypts = options.encrypts
-    clients = try QuartetDriver.connect(options.connectionCount(of: .quartet), cluster, options)
+  init(_ options: RunOptions, _ cluster: QuartetCluster) async throws {
+    self.options = options
+    self.cluster = cluster
+    clients = try await cluster.connect(options.connectionCount(of: .quartet), options)
   }
 
   var keyspaceNames: [String] { QuartetCluster.keyspaces }
 
   var waits: [OperationKind: Double] { waitSums.withLock { $0.mapValues { Double($0.waits) / Double($0.operations) } } }
 
-  /// Seals the keyspaces, as an installation does.
-  func seal() async throws {
-    if encrypts { _ = try await EncounterStore(clients[0]).encrypt(timeout: .seconds(30)) }
-    _ = try await EncounterStore(clients[0]).sealIndexKeys(timeout: .seconds(30))
-  }
-
   /// One call shows early that the cluster takes them.
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
-    try await seal()
-    try await CallDesk(clients[0], of: service) { _ in }.workOnCall()
+    try await cluster.sealIfOwn(clients[0], encrypts: options.encrypts)
+    try await desk(0) { _ in }.workOnCall(sendsMessage: cluster.isOwn)
     return []
+  }
+
+  private func desk(_ number: Int, record: @escaping @Sendable (CallDesk.Step) -> Void) -> CallDesk {
+    CallDesk(
+      clients[number % clients.count], of: service, keys: cluster.keys, timeout: options.operationTimeout,
+      ledger: ledger,
+      record: record)
+  }
+
+  /// Each desk finishes its call before it stops. A call with a failed step stays open, and the report counts it.
+  func closeCalls() {}
+
+  func count(_ ids: [String]) async throws -> Int {
+    try await clients[0].keyspace(keyspaceNames[0]).get(ids.map { Key("r/Encounter/\($0)") }).value.count { $0 != nil }
   }
 
   func run(_ shards: [Shard], _ window: Recorder.Window, from start: Moment) async throws {
     await withTaskGroup(of: Void.self) { group in
-      for number in 0..<desks {
-        let desk = CallDesk(clients[number % clients.count], of: service) { [self] step in
+      for number in 0..<options.clients {
+        let desk = desk(number) { [self] step in
           shards[number % shards.count].record(step.kind, since: step.begun, failure: step.failure)
           guard step.begun >= window.start else { return }
           waitSums.withLock { sums in
@@ -52,7 +59,9 @@ final class CallsDriver: QuartetLoad {
           }
         }
         // The step that failed is recorded, and the desk takes the next call.
-        group.addTask { while Clock.now() < window.end { try? await desk.workOnCall() } }
+        group.addTask { [cluster] in
+          while shards[0].isOpen() { try? await desk.workOnCall(sendsMessage: cluster.isOwn) }
+        }
       }
     }
   }
@@ -100,12 +109,11 @@ final class CallsDriver: QuartetLoad {
   }
 }
 
-extension Shard {
-  func record(_ kind: OperationKind, since begun: Moment, failure: String?) {
-    let end = Clock.now()
-    state.withLock { state in
-      state.recorder.record(kind, intended: begun, begun: begun, end: end, failure: failure, payload: 0)
-      if failure == nil { state.successes += 1 }
-    }
+extension QuartetCluster {
+  /// Seals the keyspaces, as an installation does.
+  func sealIfOwn(_ client: QuartetClient, encrypts: Bool) async throws {
+    guard isOwn else { return }
+    if encrypts { _ = try await EncounterStore(client).encrypt(timeout: .seconds(30)) }
+    _ = try await EncounterStore(client).sealIndexKeys(timeout: .seconds(30))
   }
 }

@@ -1,0 +1,107 @@
+public import QuartetCLI
+
+/// The commands of `quartet-bench`. The parser and the help pages are those of `quartet`.
+public enum BenchCommand: String, Sendable, CaseIterable {
+  case run
+  case capacity
+  case clean
+  case report
+  case compare
+  case versus
+  case failover
+  case faults
+  case strain
+  case floor
+  case micro
+  case version
+
+  /// What a command line asks for.
+  public enum Request: Sendable {
+    case help(String)
+    case perform(BenchCommand, ParsedCommand)
+  }
+
+  public static func parse(_ words: [String]) throws(UsageError) -> Request {
+    let words: [String] = words.isEmpty || words[0] == "help" ? words.dropFirst() + ["--help"] : words
+    let outcome: ArgumentParser.Outcome
+    do {
+      outcome = try ArgumentParser(root: root).parse(words)
+    } catch {
+      let help: String = "see '\(([root.name] + error.path).joined(separator: " ")) --help'"
+      throw UsageError("\(error.message); \(error.hint.isEmpty ? help : error.hint)")
+    }
+    switch outcome {
+    case .help(let path, let spec):
+      return .help(HelpPage(program: root.name, path: path, spec: spec).text)
+    case .run(let parsed):
+      guard let command = BenchCommand(rawValue: parsed.spec.name) else { preconditionFailure("an unlisted command") }
+      return .perform(command, parsed)
+    }
+  }
+
+  /// The options that the command's help shows.
+  private var optionNames: [String] {
+    let load: [String] = ["--workload", "--seconds", "--warm-up", "--keyspaces"]
+    let clients: [String] = ["--clients", "--connections", "--keys", "--value-size", "--seed", "--timeout"]
+    let own: [String] = ["--nodes", "--data"]
+    let cluster: [String] = ["--cluster"] + OptionSpec.tls.map(\.name)
+    let running: [String] = cluster + ["--fhir", "--token-file", "--fhir-ca", "--synthetic-calls", "--clean"]
+    let paced: [String] = ["--require", "--report", "--protocol", "--rate", "--scale", "--hour"]
+    let security: [String] = ["--tls", "--roles", "--encrypt"]
+    let groups: [[String]] =
+      switch self {
+      case .run:
+        [
+          running, ["--index-keys"], paced, ["--surge", "--backlog", "--hot"], load, clients,
+          ["--fault-command", "--kill", "--fault-at", "--chart", "--history"], own, security,
+          ["--syncs", "--target", "--standbys"],
+        ]
+      case .capacity: [running, paced, ["--step", "--up-to"], load, clients, own, security]
+      case .clean: [cluster, ["--timeout"]]
+      case .report: [["--report", "--chart"]]
+      case .versus:
+        [
+          ["--rounds", "--tls", "--roles", "--protocol", "--rate"], load, clients, own,
+          ["--kill", "--fault-at", "--report", "--chart", "--standbys", "--syncs"],
+        ]
+      case .failover: [["--kills", "--transfers", "--target", "--tls", "--rate", "--history"], clients, own]
+      case .strain: [["--rounds", "--encrypt", "--report", "--syncs"], load, clients, own]
+      case .floor: [["--seconds", "--value-size", "--data"]]
+      case .micro: [["--thresholds", "--keep", "--value-size", "--data"]]
+      case .compare, .faults, .version: []
+      }
+    return Array(groups.joined())
+  }
+
+  /// Releases let most commands take each other's options, and let a repeated option override the earlier one. Scripts
+  /// may rely on both.
+  var options: [OptionSpec] {
+    let json = OptionSpec("--json", nil, "Print the report as JSON.").repeatable
+    if self == .faults { return FaultOptions.specs.map(\.repeatable) + [json] }
+
+    let shared: [OptionSpec] = BenchOptions.shared.map(\.repeatable)
+    let known: [OptionSpec] = shared + BenchOptions.specific
+    let shown: [OptionSpec] = optionNames.compactMap { name in known.first { $0.name == name } }
+    if [.capacity, .clean, .version].contains(self) { return shown + [json] }
+    return shown + shared.filter { !shown.contains($0) }.map(\.hidden) + [json]
+  }
+}
+
+extension ParsedCommand {
+  /// The options that were given, but belong to other commands.
+  public var unusedOptions: [String] { spec.options.filter { $0.isHidden && options[$0.name] != nil }.map(\.name) }
+}
+
+extension OptionSpec {
+  var repeatable: OptionSpec {
+    var option: OptionSpec = self
+    option.mayRepeat = true
+    return option
+  }
+
+  fileprivate var hidden: OptionSpec {
+    var option: OptionSpec = self
+    option.isHidden = true
+    return option
+  }
+}

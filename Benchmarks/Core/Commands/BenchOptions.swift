@@ -1,0 +1,79 @@
+import QuartetCLI
+
+/// Describes the options that ``RunOptions`` reads.
+enum BenchOptions {
+  /// Every released command but `faults` accepts these.
+  static let shared: [OptionSpec] = [
+    .init("--target", "SYSTEM", "The system to start and measure: quartet (default), etcd or postgres."),
+    .init("--protocol", "NAME", "native (the Swift library; default), http (the etcd JSON API) or fhir."),
+    .init("--tls", nil, "Start the cluster with mutual TLS. A running cluster's file decides this by itself."),
+    .init("--roles", nil, "As --tls, and the clients are a service whose permissions are checked."),
+    .init("--encrypt", nil, "Encrypt the calls in the cluster that is started."),
+    .init("--nodes", "3|5|7", "The nodes to start. Default 5. PostgreSQL always has 3."),
+    .init("--workload", "NAME", "What the clients do. Default put, or winter-weekend over FHIR and for capacity."),
+    .init(
+      "--clients", "N",
+      "The most operations in flight. Default 64, or 1,000 with --fhir. For capacity 1,000, or 8,000 with the library."),
+    .init(
+      "--connections", "N",
+      "The connections that the clients share. With the library, each is an instance that connects to every node. "
+        + "The report gives the default."),
+    .init("--keyspaces", "1-4", "The nations that a key-value workload is spread over. Default 1."),
+    .init("--seconds", "TIME", "How long to measure, as 30, 30s or 5m. Default 10s, or 20s for each capacity step."),
+    .init("--warm-up", "TIME", "Load before that, which is not measured. Default 2s."),
+    .init("--value-size", "BYTES", "The size of each value. Default 256."),
+    .init(
+      "--keys", "N",
+      "The number of keys, or of calls that winter-weekend keeps open. Default 10,000, or 1,000 with --synthetic-calls."
+    ),
+    .init("--seed", "N", "The random seed of the operations. Default 1."),
+    .init("--rate", "PER-SECOND", "Open loop: start this many operations a second, however slow the answers are."),
+    .init(
+      "--timeout", "TIME", "When an operation fails, retries included. A bare number is milliseconds. Default 30s."),
+    .init("--scale", "N", "winter-weekend: a multiple of the national load. Default 1."),
+    .init("--hour", "0-23", "winter-weekend: the hour of the day. Default 10, the peak."),
+    .init("--backlog", "CLIENTS", "winter-weekend: clients that also enter paper records, as fast as they can."),
+    .init("--surge", "N", "winter-weekend: the load grows N-fold in the first half. At 18:00 on a weekday, N is 4."),
+    .init("--hot", nil, "winter-weekend: 50 dispatchers also claim from one queue, and 200 callers race for 20 slots."),
+    .init("--standbys", "any-1|first-2", "PostgreSQL: the standbys that must have a commit. Default first-2."),
+    .init("--rounds", "N", "Pairs of runs. Default 3."),
+    .init("--kills", "N", "How often the leader is killed. Default 30."),
+    .init("--transfers", "N", "How often Quartet's leadership is transferred. Default 10."),
+    .init("--cluster", "FILE", "Use the running cluster of this cluster.json or topology file."),
+    .init("--data", "DIR", "Where a cluster that is started keeps its data until the end. Default .quartet-bench."),
+    .init("--history", "FILE", "Write one JSON line per operation, and check that the history is linearizable."),
+    .init("--report", "FILE", "Write an HTML report with charts."),
+    .init(
+      "--kill", "WHAT",
+      "Send SIGKILL to England's leader, another node, or the leader's supplier or nation. The values are leader, "
+        + "node, supplier and nation. Only for a cluster that is started here or by 'quartet dev'."),
+    .init("--syncs", nil, "Count the local servers' fsyncs. Needs root and a clone, and installs perf."),
+    .init("--thresholds", "FILE", "The cost limits. Default Benchmarks/thresholds.json in the clone."),
+    .init("--keep", nil, "Write this run's figures there."),
+  ]
+
+  /// Only the commands that show these accept them.
+  static let specific: [OptionSpec] =
+    OptionSpec.tls + [
+      .init("--index-keys", "FILE", "The key file, which the workload calls needs. Default: $QUARTET_INDEX_KEYS."),
+      OptionSpec(
+        "--fhir", "URL",
+        "A FHIR server of the running cluster. Repeat it for each one. Without --cluster, the cluster file is found "
+          + "as 'quartet' finds it."
+      ).repeatable,
+      .init(
+        "--token-file", "FILE",
+        "Bearer tokens for FHIR with the roles call-handling and dispatch, one per line. Each is a caller with its own "
+          + "quotas. Default: your certificate."),
+      .init("--fhir-ca", "FILE", "The CA of the FHIR servers' certificates. Default: the system's."),
+      .init("--synthetic-calls", nil, "Allow synthetic calls in a cluster with keys of its own. They stay there."),
+      .init("--clean", nil, "Remove this run's plain keys at the end. Calls are never removed."),
+      OptionSpec("--require", "LIST", "Thresholds that set the exit code, such as 'p99<250ms,failed=0'.").repeatable,
+      .init("--fault-command", "COMMAND", "Run this with 'bash -e' to cause a fault. Nothing undoes it."),
+      .init("--fault-at", "TIME", "When the fault begins, after the warm-up. Default: halfway."),
+      .init("--chart", "FILE", "Write an SVG chart of the successes in each tenth of a second around the fault."),
+      .init(
+        "--step", "N", "Add this to --scale or --rate for each step. Default: 1, 1.5, 2, 3, 4, 6… times the first."),
+      .init("--up-to", "N", "The highest --scale or --rate to try."),
+    ]
+}

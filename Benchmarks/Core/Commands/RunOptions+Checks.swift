@@ -1,0 +1,125 @@
+/// Refuses combinations of options that cannot be carried out, before anything is started.
+extension RunOptions {
+  /// An open loop queues every arrival in memory, and one thread must keep up with the schedule.
+  static let rateMax: Double = 2_000_000
+
+  func check(for command: BenchCommand, given: Set<String>) throws(UsageError) {
+    if command == .capacity { try checkCapacity(given: given) }
+    try checkWorkload()
+    if command != .clean { try checkCluster(given: given) }
+    if command != .report { try checkFault() }
+    if command == .failover { try checkFailover() }
+    if command == .strain { try checkStrain() }
+    if command == .versus { try checkVersus() }
+  }
+
+  private func checkCapacity(given: Set<String>) throws(UsageError) {
+    if workload == "calls" {
+      throw UsageError("calls has no rate to raise: use winter-weekend, which takes calls with --fhir URL")
+    }
+    if given.contains("--scale"), !isWinter { throw UsageError("--scale belongs to winter-weekend: use --rate") }
+    if let upTo, upTo < rate ?? scale {
+      throw UsageError("--up-to is below the first step: lower \(isWinter ? "--scale" : "--rate") too")
+    }
+  }
+
+  private func checkWorkload() throws(UsageError) {
+    if workload == "calls", target != .quartet || transport != .native || rate != nil || history != nil {
+      throw UsageError(
+        "calls runs a closed loop through Quartet's library: no --target, --protocol, --fhir, --rate or --history")
+    }
+    if isWinter, rate != nil { throw UsageError("winter-weekend has a rate of its own: use --scale, or --workload") }
+    if isWinter, target != .quartet { throw UsageError("winter-weekend runs on Quartet alone") }
+    if isWinter, transport == .http {
+      throw UsageError("winter-weekend runs through the client library or FHIR: no --protocol http")
+    }
+    if !isWinter, surge > 1 || hasHotSpots || backlog > 0 {
+      throw UsageError("--surge, --hot and --backlog belong to --workload winter-weekend")
+    }
+    if transport == .fhir, !isWinter || history != nil || hasHotSpots || backlog > 0 {
+      throw UsageError("FHIR goes with --workload winter-weekend, and without --history, --hot or --backlog")
+    }
+    if transport == .http, target != .quartet {
+      throw UsageError("--protocol is for Quartet: \(target.rawValue) is driven by a protocol of its own")
+    }
+    if let offeredRate, offeredRate * surge > Self.rateMax {
+      throw UsageError("the load may be at most \(grouped(Self.rateMax)) operations a second")
+    }
+  }
+
+  private func checkCluster(given: Set<String>) throws(UsageError) {
+    guard [3, 5, 7].contains(nodes) else { throw UsageError("--nodes is 3, 5 or 7") }
+    if usesRunningCluster, target != .quartet { throw UsageError("--cluster names a running Quartet: no --target") }
+    if usesRunningCluster, encrypts || usesRoles {
+      throw UsageError("--encrypt and --roles set up a new cluster. A running one keeps its settings: leave them out")
+    }
+    let credentials: Set<String> = ["--tls-certificate", "--tls-key", "--tls-root", "--index-keys", "--token-file"]
+    if !usesRunningCluster, let option = given.intersection(credentials).min() {
+      throw UsageError("\(option) is for a running cluster: add --cluster FILE")
+    }
+    if transport != .fhir, !fhirServers.isEmpty { throw UsageError("--fhir takes no other --protocol") }
+    if transport != .fhir, let option = given.intersection(["--token-file", "--fhir-ca"]).min() {
+      throw UsageError("\(option) is for FHIR: add --fhir URL")
+    }
+    if encrypts, !isClinical { throw UsageError("--encrypt goes with --workload calls or --protocol fhir") }
+    if usesRoles, target != .quartet { throw UsageError("--roles is for Quartet: no --target") }
+    if target == .postgres, usesTLS || history != nil || kill != nil {
+      throw UsageError("PostgreSQL is measured without --tls, --history or --kill")
+    }
+  }
+
+  private func checkFault() throws(UsageError) {
+    if faultCommand?.isEmpty == true { throw UsageError("--fault-command is empty") }
+    if faultCommand != nil, kill != nil || target != .quartet {
+      throw UsageError("--fault-command is for Quartet, and goes without --kill")
+    }
+    if !hasFault, faultAt != nil || chart != nil {
+      throw UsageError("--fault-at and --chart need --kill or --fault-command")
+    }
+    if let faultAt, faultAt >= seconds { throw UsageError("--fault-at must be less than --seconds") }
+    if target == .etcd, kill == .nation { throw UsageError("etcd knows no nations: --kill leader, node or supplier") }
+  }
+
+  private func checkVersus() throws(UsageError) {
+    guard history == nil, cluster == nil else {
+      throw UsageError("'versus' starts clusters of its own: no --history or --cluster")
+    }
+    guard Workload(workload) != nil else {
+      throw UsageError("'versus' takes the workloads that peers have: \(Workload.names.joined(separator: ", "))")
+    }
+    var peer: RunOptions = self
+    peer.target = words == ["etcd"] ? .etcd : .postgres
+    peer.usesRoles = false
+    try peer.checkCluster(given: [])
+    try peer.checkFault()
+  }
+
+  private func checkFailover() throws(UsageError) {
+    guard target != .postgres else {
+      throw UsageError("PostgreSQL has no failover of its own: 'failover' takes the targets quartet and etcd")
+    }
+    guard workload == "put", keyspaces == 1, transport == .native, kill == nil, cluster == nil, report == nil else {
+      throw UsageError(
+        "'failover' puts through the client library into one keyspace of a cluster of its own and kills by itself: "
+          + "no --workload, --keyspaces, --protocol http, --kill, --cluster or --report")
+    }
+    if target == .etcd, transfers ?? 0 > 0 { throw UsageError("--transfers is Quartet's") }
+    guard kills > 0 || transfers ?? 10 > 0 else { throw UsageError("without --kills and --transfers nothing happens") }
+  }
+
+  private func checkStrain() throws(UsageError) {
+    let strain: Strain? = Strain(rawValue: words[0])
+    guard target == .quartet, transport == .native, kill == nil, cluster == nil, history == nil, rate == nil,
+      workload != "winter-weekend"
+    else {
+      throw UsageError(
+        "'strain' drives a cluster of its own through the client library and does by itself what goes wrong: "
+          + "no --target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
+    }
+    guard !usesTLS else { throw UsageError("'strain' uses TLS only where the strain needs it: no --tls") }
+    guard workload != "calls" || [.largeStore, .upkeep, .archive, .archiveGrowth].contains(strain) else {
+      throw UsageError("of the strains only large-store, upkeep, archive and archive-growth take --workload calls")
+    }
+    guard strain != .archiveGrowth || rounds >= 4 else { throw UsageError("archive-growth needs --rounds 4 or more") }
+  }
+}

@@ -1,0 +1,90 @@
+public import QuartetCLI
+
+extension RunOptions {
+  public init(_ command: BenchCommand, _ parsed: ParsedCommand) throws(UsageError) {
+    self.init()
+    words = parsed.arguments
+    for (name, last) in parsed.options.sorted(by: <) {
+      for value in parsed.repeatedOptions[name] ?? [last] { try set(name, value) }
+    }
+    let given: Set<String> = Set(parsed.options.keys)
+    try setDefaults(for: command, except: given)
+    try check(for: command, given: given)
+  }
+
+  /// Sets the defaults that depend on the command or on other options.
+  private mutating func setDefaults(for command: BenchCommand, except given: Set<String>) throws(UsageError) {
+    if !given.contains("--protocol"), !fhirServers.isEmpty { transport = .fhir }
+    if !given.contains("--workload"), transport == .fhir || command == .capacity { workload = "winter-weekend" }
+    if !given.contains("--keys"), allowsSyntheticCalls { keys = 1_000 }
+    // An open loop needs a client for each operation in flight. With too few, overload would stay in the generator.
+    if !given.contains("--clients"), command == .capacity || !fhirServers.isEmpty {
+      clients = transport == .native ? 8_000 : 1_000
+    }
+    guard command == .capacity else { return }
+    if !given.contains("--seconds") { seconds = 20 }
+    if connections == nil, transport == .native { connections = 16 }
+    if rate == nil, !isWinter { rate = 500 }
+    if requirements.isEmpty {
+      requirements = try Requirement.list(isWinter ? "p99<250ms,writes.p99<250ms" : "p99<250ms")
+    }
+  }
+
+  private mutating func set(_ name: String, _ value: String) throws(UsageError) {
+    switch name {
+    case "--target": target = try OptionValue.choice(name, value)
+    case "--protocol": transport = try OptionValue.choice(name, value)
+    case "--standbys": standbys = try OptionValue.choice(name, value)
+    case "--kill": kill = try OptionValue.choice(name, value) as KillKind
+    case "--nodes": nodes = try OptionValue.number(name, value, in: 3...7)
+    case "--workload": workload = try OptionValue.word(name, value, of: Workload.names + ["calls", "winter-weekend"])
+    case "--clients": clients = try OptionValue.number(name, value, in: 1...100_000)
+    case "--connections": connections = try OptionValue.number(name, value, in: 1...1_000)
+    case "--keyspaces": keyspaces = try OptionValue.number(name, value, in: 1...4)
+    case "--seconds": seconds = try OptionValue.seconds(name, value, in: 1...86_400)
+    case "--warm-up": warmUp = try OptionValue.seconds(name, value, in: 0...3_600)
+    case "--value-size": valueSize = try OptionValue.number(name, value, in: 16...1_000_000)
+    case "--keys": keys = try OptionValue.number(name, value, in: 1...1_000_000_000)
+    case "--timeout": timeout = try OptionValue.milliseconds(name, value, in: 1...3_600_000)
+    case "--hour": hour = try OptionValue.number(name, value, in: 0...23)
+    case "--backlog": backlog = try OptionValue.number(name, value, in: 0...10_000)
+    case "--kills": kills = try OptionValue.number(name, value, in: 0...10_000)
+    case "--transfers": transfers = try OptionValue.number(name, value, in: 0...10_000)
+    case "--rounds": rounds = try OptionValue.number(name, value, in: 1...100)
+    case "--seed": seed = try OptionValue.number(name, value, in: 0...UInt64.max)
+    case "--rate": rate = try OptionValue.quantity(name, value)
+    case "--scale": scale = try OptionValue.quantity(name, value)
+    case "--surge":
+      surge = try OptionValue.quantity(name, value)
+      guard surge >= 1 else { throw UsageError("--surge needs a number from 1") }
+    case "--cluster": cluster = value
+    case "--data": data = value
+    case "--history": history = value
+    case "--report": report = value
+    case "--thresholds": thresholds = value
+    case "--syncs": countsSyncs = true
+    case "--tls": usesTLS = true
+    case "--roles": (usesTLS, usesRoles) = (true, true)
+    case "--encrypt": encrypts = true
+    case "--hot": hasHotSpots = true
+    case "--keep": keepsThresholds = true
+    case "--fhir":
+      for url in value.split(separator: ",", omittingEmptySubsequences: false) {
+        fhirServers.append(try ServerURL(String(url).trimmed))
+      }
+    case "--token-file": tokenFile = value
+    case "--fhir-ca": fhirAuthority = value
+    case "--synthetic-calls": allowsSyntheticCalls = true
+    case "--clean": cleans = true
+    case "--require": requirements += try Requirement.list(value)
+    case "--fault-command": faultCommand = value.trimmed
+    case "--fault-at": faultAt = try OptionValue.seconds(name, value, in: 0...86_400)
+    case "--chart": chart = value
+    case "--step": step = try OptionValue.quantity(name, value)
+    case "--up-to": upTo = try OptionValue.quantity(name, value)
+    // ClusterAccess reads the files, and the output decides on JSON.
+    case "--tls-certificate", "--tls-key", "--tls-root", "--index-keys", "--json": break
+    default: preconditionFailure("the option \(name) is described, but not read")
+    }
+  }
+}

@@ -1,0 +1,94 @@
+import Glibc
+import QuartetJSON
+
+/// The charts of some runs. Each run has one colour.
+struct RunCharts {
+  let runs: [SavedRun]
+
+  func name(ofRun number: Int) -> String {
+    let run: SavedRun = runs[number]
+    return (runs.count > 1 ? "\(number + 1): " : "") + "\(run.system), \(run.load)"
+  }
+
+  /// It is nil unless the runs are open loops of one workload on one system.
+  var latencyByRate: Chart? {
+    let kinds: Set<[String]> = Set(runs.map { [$0.system, $0.text("workload"), $0.text("protocol")] })
+    guard kinds.count == 1, runs.allSatisfy({ $0.rate != nil && $0.fault == nil }) else { return nil }
+    let sorted: [SavedRun] = runs.sorted { $0.rate ?? 0 < $1.rate ?? 0 }
+    let series: [Chart.Series] = ["p50", "p99", "max"].enumerated().map { number, name in
+      Chart.Series(
+        name: name, colour: Chart.colour(number),
+        points: sorted.map { ($0.rate ?? 0, $0.json["all"]?["\(name)_us"]?.figure.map { $0 / 1e3 }) })
+    }
+    var events: [Chart.Mark] = []
+    if runs[0].peakMultiple != nil { events.append(Chart.Mark(x: WinterWeekend.peakRate, label: "national peak")) }
+    if let rate = sorted.first(where: { $0.verdict == "\(Verdict.failed)" })?.rate {
+      events.append(Chart.Mark(x: rate, label: "threshold missed"))
+    }
+    return Chart(
+      title: "Latency against rate, ms", xLabel: "operations offered a second", isLogarithmic: true, events: events,
+      series: series)
+  }
+
+  var aroundFault: Chart {
+    let series: [Chart.Series] = eachRun { Self.pairs($0.json["fault"]?["successes_by_tenth"]) }
+    let areWrites: Bool = runs.flatMap(\.operations).allSatisfy { OperationKind(name: $0.name)?.isRead == false }
+    return Chart(
+      title: "\(areWrites ? "Acknowledged writes" : "Successes") in each tenth of a second",
+      xLabel: "seconds since the fault", events: [Chart.Mark(x: 0, label: "fault")], series: series)
+  }
+
+  var throughput: Chart {
+    let failures: [Chart.Series] = overTime("failures_per_second", label: ", failed", isDashed: true)
+    return Chart(
+      title: "Operations a second", xLabel: "seconds", events: faults,
+      series: overTime("per_second") + failures.filter { $0.points.contains { $0.y ?? 0 > 0 } })
+  }
+
+  var latency: Chart {
+    let medians: [Chart.Series] = overTime("p50_us", label: ", p50", divisor: 1e3)
+    let tails: [Chart.Series] = overTime("p99_us", label: ", p99", divisor: 1e3, isDashed: true)
+    return Chart(
+      title: "Latency over time, ms", xLabel: "seconds, by scheduled start", isLogarithmic: true, events: faults,
+      series: zip(medians, tails).flatMap { [$0, $1] })
+  }
+
+  var percentiles: Chart {
+    // 90 % is at 1 and 99 % at 2, so that the tail gets the room.
+    func nines(_ percent: Double) -> Double { -log10(max(1 - percent / 100, 1e-9)) }
+    return Chart(
+      title: "Latency by percentile, ms", xLabel: "percentile", isLogarithmic: true,
+      ticks: [0, 50, 90, 99, 99.9, 99.99, 99.999].map { Chart.Mark(x: nines($0), label: shortNumber($0)) },
+      series: eachRun { run in Self.pairs(run.json["percentiles"]).map { (nines($0.x), $0.y.map { $0 / 1e3 }) } })
+  }
+
+  private var faults: [Chart.Mark] {
+    runs.enumerated().compactMap { number, run in
+      run.fault.map { Chart.Mark(x: $0.x, label: (runs.count > 1 ? "\(number + 1): " : "") + $0.label) }
+    }
+  }
+
+  private func overTime(_ field: String, label: String = "", divisor: Double = 1, isDashed: Bool = false) -> [Chart
+    .Series]
+  {
+    eachRun(label: label, isDashed: isDashed) { run in
+      (run.json["over_time"]?.array ?? []).compactMap { slice in
+        slice["at_s"]?.figure.map { ($0, slice[field]?.figure.map { $0 / divisor }) }
+      }
+    }
+  }
+
+  private func eachRun(
+    label: String = "", isDashed: Bool = false, points: (SavedRun) -> [(x: Double, y: Double?)]
+  ) -> [Chart.Series] {
+    let series: [Chart.Series] = runs.enumerated().map { number, run in
+      Chart.Series(
+        name: name(ofRun: number) + label, colour: Chart.colour(number), isDashed: isDashed, points: points(run))
+    }
+    return series.filter { !$0.points.isEmpty }
+  }
+
+  private static func pairs(_ list: JSONValue?) -> [(x: Double, y: Double?)] {
+    (list?.array ?? []).compactMap { pair in pair[0]?.figure.map { ($0, pair[1]?.figure) } }
+  }
+}

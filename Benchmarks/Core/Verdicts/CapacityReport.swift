@@ -1,0 +1,105 @@
+public import QuartetJSON
+
+/// The steps of `quartet-bench capacity`. It chooses each next step, and says what the cluster carries.
+///
+/// The search ends at the first step that fails. It never tries that rate again, because a threshold that fails only
+/// sometimes has still failed.
+public struct CapacityReport: Sendable {
+  /// A step must serve this share of its rate. Below it a backlog grows, whatever the other thresholds say.
+  private static let servedShare: Double = 0.9
+
+  private let options: RunOptions
+  public var steps: [RunReport] = []
+  public var leftovers: Leftovers = Leftovers()
+  public var isInterrupted: Bool = false
+
+  public init(_ options: RunOptions) { self.options = options }
+
+  /// The options of the next step, or nil if the search is over.
+  public var nextStep: RunOptions? {
+    guard !isInterrupted, steps.allSatisfy({ $0.verdict == .passed }) else { return nil }
+    let limit: Double = options.upTo ?? .infinity
+    if !steps.isEmpty, level(ofStep: steps.count - 1) >= limit - 1e-9 { return nil }
+
+    var next: RunOptions = options
+    let level: Double = min(level(ofStep: steps.count), limit)
+    if options.isWinter { next.scale = level } else { next.rate = level }
+    guard let rate = next.offeredRate, rate <= RunOptions.rateMax else { return nil }
+    next.seed &+= UInt64(steps.count)
+    next.requirements.append(.rate(atLeast: (rate * Self.servedShare).rounded(.down)))
+    return next
+  }
+
+  /// Returns a step's scale for winter-weekend, and its rate otherwise.
+  private func level(ofStep number: Int) -> Double {
+    let first: Double = options.rate ?? options.scale
+    if let step = options.step { return first + Double(number) * step }
+    return first * Double(1 << (number / 2)) * (number % 2 == 0 ? 1 : 1.5)
+  }
+
+  private var lastGood: RunReport? { steps.last { $0.verdict == .passed } }
+  private var firstBad: RunReport? { steps.first { $0.verdict == .failed } }
+
+  public var verdict: Verdict {
+    if isInterrupted { return .interrupted }
+    if lastGood == nil || !leftovers.losses.isEmpty { return .failed }
+    return leftovers.problems.isEmpty ? .passed : .incomplete
+  }
+
+  private var conclusion: String {
+    let troubles: String = (leftovers.losses + leftovers.problems).map { " But \($0)." }.joined()
+    let prefix: String = isInterrupted ? "INTERRUPTED. " : verdict == .failed ? "FAILED. " : ""
+    guard let lastGood else { return "\(prefix)No step met the thresholds.\(troubles)" }
+    let isLowerBound: Bool = firstBad == nil || firstBad?.generatorLimit != nil
+    let caveat: String = lastGood.peakMultiple ?? 1 < 0.995 ? " That is less than the winter needs." : ""
+    return "\(prefix)The cluster carried \(isLowerBound ? "at least " : "")\(lastGood.loadSummary).\(caveat)\(troubles)"
+  }
+
+  private var notes: [String] {
+    var notes: [String] = []
+    if let lastGood {
+      notes.append("met at \(lastGood.loadSummary): \(lastGood.results.map(\.description).joined(separator: "; "))")
+    }
+    if let firstBad {
+      notes.append("missed at \(firstBad.loadSummary): \(firstBad.shortfalls.joined(separator: "; "))")
+      notes += firstBad.failureLines
+      if lastGood == nil { notes.append("to find what it carries, lower \(options.isWinter ? "--scale" : "--rate")") }
+    } else {
+      notes.append("no step failed, so the limit was not found")
+    }
+    return notes + leftovers.lines
+  }
+
+  /// The deciding step's warnings stand for all, because each step would repeat them with other figures.
+  private var warnings: [String] { (firstBad ?? steps.last)?.warnings ?? [] }
+
+  private var conditions: [String] {
+    guard let first = steps.first else { return [] }
+    return [first.systemSummary + ", steps of \(options.seconds) s"] + first.clusterLines
+  }
+
+  public var lines: [String] {
+    var table = Columns(["offered", "served a second", "p50", "p99", "max", "failed", "result"])
+    for step in steps {
+      let latency: Histogram = step.recorder.allLatencies
+      let times: [String] = [50, 99, 100].map { latency.text(atPercentile: $0) }
+      table.add(
+        [step.loadSummary, grouped(step.recorder.perSecond)] + times + ["\(step.recorder.failed())", "\(step.verdict)"])
+    }
+    return Array(
+      [conditions, [""], table.lines, [""], notes, warnings.map { "warning: \($0)" }, ["", conclusion]].joined())
+  }
+
+  public var json: JSONValue {
+    let members: [JSONMember] = [
+      JSONMember("verdict", .string("\(verdict)")), JSONMember("conclusion", .string(conclusion)),
+      JSONMember("last_good_rate", lastGood?.options.offeredRate.map { .decimal($0) } ?? .null),
+      JSONMember("peak_multiple", lastGood?.peakMultiple.map { .decimal($0) } ?? .null),
+      JSONMember("first_bad_rate", firstBad?.options.offeredRate.map { .decimal($0) } ?? .null),
+      JSONMember("generator_limit", firstBad?.generatorLimit.map { .string($0.rawValue) } ?? .null),
+      JSONMember("conditions", .strings(conditions)), JSONMember("notes", .strings(notes)),
+      JSONMember("warnings", .strings(warnings)),
+    ]
+    return .object(members + leftovers.members + [JSONMember("steps", .array(steps.map(\.json)))])
+  }
+}

@@ -1,0 +1,57 @@
+public import QuartetBase
+import QuartetJSON
+
+/// What `--kill` or `--fault-command` did during a run.
+public struct CausedFault: Hashable, Sendable {
+  public enum Cause: Hashable, Sendable {
+    case kill(victims: String)
+    case command(String)
+  }
+
+  public let cause: Cause
+  /// From the start of the measured window.
+  public let start: Interval
+  /// When the command ended.
+  public var end: Interval?
+  /// Why the figures may not show the fault that was meant.
+  public var problem: String?
+  /// What was seen to change in the cluster afterwards. It is nil if nobody looked.
+  public var effects: [String]?
+
+  public init(_ cause: Cause, at start: Interval) {
+    self.cause = cause
+    self.start = start
+  }
+
+  var label: String {
+    switch cause {
+    case .kill(let victims): problem == nil ? "killed \(victims)" : "could not kill \(victims)"
+    case .command: problem == nil ? "fault command" : "fault command (failed)"
+    }
+  }
+
+  var lines: [String] {
+    var line: String = "\(label) at \(fixed(start.seconds, 1)) s"
+    if let end { line += ", until \(fixed(end.seconds, 1)) s" }
+    if case .command(let text) = cause { line += ": \(text)" }
+    guard let effects, !effects.isEmpty else { return [line] }
+    return [line, "seen after that: " + effects.joined(separator: "; ")]
+  }
+
+  var warnings: [String] {
+    guard effects?.isEmpty == true else { return [] }
+    return ["no failover was seen after the fault: no node or FHIR server stopped answering, and no leader changed"]
+  }
+
+  func members(with recorder: Recorder) -> [JSONMember] {
+    let tenths: [JSONValue] = recorder.tenths(around: start).map { [.decimal($0, digits: 1), .integer($1)] }
+    let fault: JSONValue = [
+      "what": .string(label), "at_ms": .integer(start.milliseconds),
+      "until_ms": end.map { .integer($0.milliseconds) } ?? .null, "problem": problem.map { .string($0) } ?? .null,
+      "effects": effects.map { .strings($0) } ?? .null, "successes_by_tenth": .array(tenths),
+    ]
+    guard case .kill(let victims) = cause, problem == nil else { return [JSONMember("fault", fault)] }
+    let kill: JSONValue = ["what": .string(victims), "at_ms": .integer(start.milliseconds)]
+    return [JSONMember("fault", fault), JSONMember("kill", kill)]
+  }
+}

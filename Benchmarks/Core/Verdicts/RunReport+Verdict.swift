@@ -1,0 +1,78 @@
+/// How a command ended. The raw value is its exit code.
+public enum Verdict: Int32, Sendable {
+  case passed = 0
+  case failed = 1
+  /// Something that was asked for could not be done, such as the fault or the clean-up.
+  case incomplete = 69
+  case interrupted = 130
+}
+
+/// Why a run's figures may describe the load generator, and not the cluster.
+public enum GeneratorLimit: String, Sendable {
+  case processor
+  case clients
+  case machine
+
+  var explanation: String {
+    switch self {
+    case .processor: "the load generator was the limit: it ran out of processor time. Use a faster machine, or several"
+    case .clients:
+      "the load generator was the limit: operations waited for a free client, and were fast enough once sent. "
+        + "Raise --clients"
+    case .machine:
+      "the load generator may have been the limit: other processes took the rest of its machine's processor time. "
+        + "Run it on a machine of its own"
+    }
+  }
+}
+
+extension RunReport {
+  private var requirements: [Requirement] { Requirement.completing(options.requirements) }
+
+  public var results: [Requirement.Result] { requirements.map { $0.result(of: recorder) } }
+
+  /// Each reason for which the run has failed.
+  var shortfalls: [String] {
+    var reasons: [String] = results.filter { !$0.holds }.map(\.description)
+    if recorder.total == 0 { reasons.append("no operation succeeded") }
+    if check?.findings.isEmpty == false { reasons.append("the history violates a guarantee") }
+    return reasons + leftovers.losses
+  }
+
+  private var problems: [String] { [fault?.problem].compactMap(\.self) + leftovers.problems }
+
+  public var verdict: Verdict {
+    if isInterrupted { return .interrupted }
+    if !shortfalls.isEmpty { return .failed }
+    return problems.isEmpty ? .passed : .incomplete
+  }
+
+  var conclusion: String {
+    let reasons: String = (shortfalls + problems).joined(separator: "; ")
+    return switch verdict {
+    case .passed: "Passed: " + results.map(\.description).joined(separator: "; ")
+    case .failed: "FAILED: \(reasons)"
+    case .incomplete: "INCOMPLETE: \(reasons)"
+    case .interrupted: "INTERRUPTED: these are the figures so far" + (reasons.isEmpty ? "" : ". Not met: \(reasons)")
+    }
+  }
+
+  /// Whether waiting in the load generator makes up a large part of the slowest operations' latency.
+  var hasStartedLate: Bool {
+    options.offeredRate != nil
+      && recorder.lateness.percentile(99) > max(2_000_000, recorder.allLatencies.percentile(99) / 4)
+  }
+
+  /// It is nil if the thresholds hold, or if nothing points at the generator.
+  public var generatorLimit: GeneratorLimit? {
+    guard !results.allSatisfy(\.holds) else { return nil }
+    if machine.generatorLoad >= 0.85 { return .processor }
+
+    // Clients also run out when the cluster is slow. Then it misses the thresholds even without the wait for a client.
+    let isClusterFast: Bool =
+      recorder.serviceTime.values.allSatisfy { $0.percentile(99) < 1_000_000_000 }
+      && requirements.allSatisfy { $0.isAboutRate || $0.result(of: recorder, latency: recorder.serviceTime).holds }
+    if hasStartedLate, isClusterFast, fault == nil { return .clients }
+    return machine.totalLoad >= 0.85 ? .machine : nil
+  }
+}

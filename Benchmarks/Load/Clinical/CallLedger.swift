@@ -1,0 +1,32 @@
+import QuartetBenchmarking
+import Synchronization
+
+/// A load that stores patients and calls.
+protocol ClinicalLoad: QuartetLoad {
+  var ledger: CallLedger { get }
+  /// Takes the calls that are still open to their end.
+  func closeCalls() async throws
+  /// Returns how many of these encounters the cluster holds.
+  func count(_ ids: [String]) async throws -> Int
+}
+
+/// Remembers which calls the cluster has acknowledged, so that they can be read back at the end.
+final class CallLedger: Sendable {
+  private let state: Mutex<(ids: [String], counts: Leftovers.Calls)> = Mutex(([], Leftovers.Calls()))
+
+  var ids: [String] { state.withLock { $0.ids } }
+  var counts: Leftovers.Calls { state.withLock { $0.counts } }
+
+  /// The call's outcome counts as unknown until ``noteOpened(_:)`` or ``noteRefused()``.
+  func noteAttempt() { state.withLock { $0.counts.unknown += 1 } }
+  func noteRefused() { state.withLock { $0.counts.unknown -= 1 } }
+  func noteClosed() { state.withLock { $0.counts.closed += 1 } }
+
+  func noteOpened(_ id: String) {
+    state.withLock { state in
+      state.ids.append(id)
+      state.counts.unknown -= 1
+      state.counts.acknowledged += 1
+    }
+  }
+}

@@ -1,0 +1,51 @@
+import QuartetBase
+import QuartetBenchmarking
+import QuartetClient
+import QuartetEncounters
+import QuartetModel
+
+/// Decides whether a clinical workload may run on a cluster that this program did not start. It only reads.
+///
+/// The first clinical operation binds a keyspace to its keys for ever, whether it comes through the library or through
+/// a FHIR server. So a cluster with TLS must be sealed already, unless `quartet dev` runs it.
+struct ClinicalGuard {
+  let options: RunOptions
+  let cluster: QuartetCluster
+  let client: QuartetClient
+
+  /// Returns the keys that the library must use.
+  func admit(keyFile: () throws -> IndexKeys?) async throws -> IndexKeys {
+    let seals: [Nation: Value] = try await seals()
+    if seals.count < Nation.allCases.count, cluster.tls != nil, !cluster.isDevelopment {
+      throw UsageError(
+        "the cluster is not sealed, and the first call would bind it to its keys for ever. An administrator must run "
+          + "'quartet encounters seal' first")
+    }
+    let hasOwnKeys: Bool = seals.contains { !IndexKeys.isDevelopmentSeal($0.value, of: $0.key) }
+    // The FHIR servers have their own key file.
+    let needsKeys: Bool = options.transport != .fhir && (hasOwnKeys || seals.isEmpty)
+    let keys: IndexKeys? = needsKeys ? try keyFile() : nil
+    if hasOwnKeys || keys != nil, !options.allowsSyntheticCalls {
+      throw UsageError(
+        "the cluster has keys of its own, so it may hold real patients. This workload stores synthetic calls, which "
+          + "stay there: add --synthetic-calls to allow that")
+    }
+    if needsKeys, hasOwnKeys, keys == nil {
+      throw UsageError("the cluster has keys of its own: give --index-keys FILE, or use --fhir URL, which needs none")
+    }
+    return keys ?? .development
+  }
+
+  private func seals() async throws -> [Nation: Value] {
+    var seals: [Nation: Value] = [:]
+    for nation in Nation.allCases {
+      do {
+        seals[nation] = try await client.keyspace("\(nation)").get(IndexKeys.sealKey).value?.value
+      } catch {
+        let hint: String = error.code == .unauthorised ? ". 'quartet-bench run --help' shows a load tester's role" : ""
+        throw Problem("cannot read the key fingerprint of \(nation): \(error)\(hint)")
+      }
+    }
+    return seals
+  }
+}

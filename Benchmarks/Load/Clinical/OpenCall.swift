@@ -1,0 +1,86 @@
+import QuartetBase
+import QuartetBenchmarking
+import QuartetEncounters
+import QuartetJSON
+
+/// An ambulance call that is worked one operation at a time.
+struct OpenCall: Sendable {
+  static let steps: [OperationKind] = [
+    .open, .triage, .disposition, .dispatch, .claim, .allocate, .dispatchStatus, .dispatchStatus, .dispatchStatus,
+    .close,
+  ]
+
+  let nation: Nation
+  private let number: Int = SyntheticData.nextNumber()
+  private let sendsMessage: Bool
+  private(set) var step: Int = 0
+  /// The step's request, while its outcome is unknown. Sending the same one again has at most one effect.
+  var unanswered: FHIRRequest?
+  /// The first value of each name that an answer has given.
+  private var results: [String: JSONValue] = [:]
+
+  init(in nation: Nation, sendsMessage: Bool) {
+    self.nation = nation
+    self.sendsMessage = sendsMessage
+  }
+
+  /// Whether the cluster may know of the call.
+  var isBegun: Bool { step > 0 || unanswered != nil }
+  var isClosed: Bool { step == Self.steps.count }
+
+  mutating func finishStep(with answer: JSONValue) {
+    for parameter in answer["parameter"]?.array ?? [] {
+      guard let name = parameter["name"]?.string, results[name] == nil else { continue }
+      results[name] = parameter.members?.last?.value
+    }
+    step += 1
+    unanswered = nil
+  }
+
+  var encounter: String? { results["encounter"]?["reference"]?.string }
+
+  var request: FHIRRequest {
+    let service = JSONValue.string("\(SyntheticData.service(number, of: nation))")
+    let (call, task) = (encounter ?? "", results["task"]?["reference"]?.string ?? "")
+    let unit = JSONValue.string("\(SyntheticData.service(number, of: nation))/A\(number)")
+    let outcome: JSONValue = ["system": .string(Vocabulary.pathwaysDisposition), "code": "Dx012"]
+    let priority: JSONValue = nation == .scotland || nation == .wales ? "red" : "C2"
+    func post(_ path: String, _ values: (name: String, member: String, value: JSONValue)...) -> FHIRRequest {
+      FHIRRequest(
+        path: path, caller: number,
+        parameters: values.map { .object([JSONMember("name", .string($0.name)), JSONMember($0.member, $0.value)]) })
+    }
+    switch Self.steps[step] {
+    case .open:
+      return post(
+        "Encounter/$openEncounter", ("service", "valueString", service),
+        ("newPatient", "resource", SyntheticData.newPatient().json),
+        ("encounter", "resource", R4.Encounter(.emergency).json))
+    case .triage:
+      return post(
+        "\(call)/$recordTriage",
+        ("response", "resource", R4.QuestionnaireResponse([("Is the person awake?", "yes")]).json))
+    case .disposition:
+      return post(
+        "\(call)/$setDisposition", ("disposition", "valueCoding", outcome), ("priority", "valueCode", priority))
+    case .dispatch:
+      return post(
+        "\(call)/$requestAmbulance", ("service", "valueString", service), ("priority", "valueCode", priority),
+        ("location", "resource", R4.Location("by the bandstand").json))
+    case .claim:
+      return post("\(task)/$claimTask", ("holder", "valueString", "desk"), ("seconds", "valueInteger", 3_600))
+    case .allocate:
+      return post(
+        "\(task)/$allocateUnit", ("unit", "valueString", unit), ("lease", "valueInteger", results["lease"] ?? 0))
+    case .dispatchStatus:
+      let statuses: [JSONValue] = ["mobile", "on-scene", "clear"]
+      return post(
+        "\(task)/$updateUnitStatus", ("unit", "valueString", unit),
+        ("status", "valueCode", statuses[step % statuses.count]))
+    default:
+      let (name, text): (String, String) =
+        sendsMessage ? ("sendTo", SyntheticData.organisation) : ("suppressed", SyntheticData.noMessageReason)
+      return post("\(call)/$closeEncounter", ("outcome", "valueCoding", outcome), (name, "valueString", .string(text)))
+    }
+  }
+}

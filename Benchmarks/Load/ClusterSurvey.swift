@@ -1,0 +1,31 @@
+import QuartetBase
+import QuartetClient
+import QuartetWire
+
+/// A cluster as its nodes describe it. The cluster file may be out of date.
+struct ClusterSurvey: Sendable {
+  let members: [ClusterMap.Node]
+  /// The names of the members that do not answer.
+  let unreachable: [String]
+  /// It is empty if the caller may not see the nodes' status.
+  let versions: [String]
+
+  init(_ client: QuartetClient) async throws {
+    let map: ClusterMap
+    do {
+      map = try await client.cluster(timeout: .seconds(10))
+    } catch {
+      throw Problem("cannot reach the cluster: \(error)")
+    }
+    members = map.nodes
+    let silent: Set<String> = await client.unreachable(among: members.map(\.client), within: .seconds(3))
+    unreachable = members.filter { silent.contains($0.client) }.map(\.name)
+    var versions: Set<String> = []
+    for member in members where !silent.contains(member.client) {
+      if let status = try? await client.status(at: member.client, timeout: .seconds(3)) {
+        versions.insert(status.version)
+      }
+    }
+    self.versions = versions.sorted()
+  }
+}

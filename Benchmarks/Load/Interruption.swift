@@ -1,0 +1,67 @@
+import Glibc
+import QuartetBase
+import QuartetBenchmarking
+import QuartetNetwork
+import QuartetSystem
+import Synchronization
+
+/// Handles Ctrl-C, SIGTERM and a lost terminal.
+///
+/// Within ``deferring(_:)``, the first signal only sets ``isRequested``, so that the run can end its window and clean up.
+/// Any other signal prints the figures so far, stops the child processes and ends the program.
+enum Interruption {
+  /// How long operations in flight may take after a signal. Then they are cancelled, and count as failed.
+  private static let grace: Interval = .seconds(2)
+  private static let requested: Atomic<Bool> = Atomic(false)
+  private static let isDeferred: Atomic<Bool> = Atomic(false)
+
+  static var isRequested: Bool { requested.load(ordering: .acquiring) }
+
+  /// Call this before any other thread exists, because each thread inherits the blocked signals.
+  static func listen() throws {
+    // A shell starts background jobs with SIGINT ignored, yet scripts stop them with it.
+    signal(SIGINT, SIG_DFL)
+    var signals: Signals = Signals.heard(among: [SIGINT, SIGTERM, SIGHUP])
+    signals.block()
+    Signals.ignore(SIGPIPE)
+    _ = try WorkerThread(name: "signals") { [signals] in
+      _ = signals.wait()
+      requested.store(true, ordering: .releasing)
+      System.say("\ninterrupted")
+      if isDeferred.load(ordering: .acquiring) {
+        System.say("ending the run; Ctrl-C again skips the clean-up")
+        // timeout(1) and sudo may deliver one interruption twice.
+        let first: Moment = Clock.now()
+        repeat { _ = signals.wait() } while Clock.now() - first < .milliseconds(200)
+      }
+      Reporter.printFiguresSoFar()
+      Children.all.stopAll()
+      _exit(Verdict.interrupted.rawValue)
+    }
+  }
+
+  static func deferring<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+    isDeferred.store(true, ordering: .releasing)
+    defer { isDeferred.store(false, ordering: .releasing) }
+    return try await body()
+  }
+
+  /// Runs `body`, and cancels it shortly after a signal.
+  static func cancelling<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
+    let work: Task<Value, any Error> = Task.detached(operation: body)
+    let watcher: Task<Void, any Error> = Task.detached {
+      try await Polling.wait(until: .never, every: .milliseconds(100)) { isRequested }
+      try await Run.sleep(until: Clock.now() + grace)
+      work.cancel()
+    }
+    defer { watcher.cancel() }
+    return try await work.value
+  }
+
+  /// Sleeps until the moment, or until a signal.
+  static func sleep(until moment: Moment) async throws {
+    while !isRequested, Clock.now() < moment {
+      try await Run.sleep(until: min(moment, Clock.now() + .milliseconds(100)))
+    }
+  }
+}

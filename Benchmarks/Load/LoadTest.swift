@@ -1,0 +1,195 @@
+import QuartetBase
+import QuartetBenchmarking
+import QuartetCLI
+import QuartetClient
+import QuartetNetwork
+import QuartetOperating
+import QuartetWire
+
+/// One workload on one Quartet cluster, from the checks before it to the clean-up after it. `run` measures one window
+/// in between, and `capacity` several.
+///
+/// Everything that can refuse the test does so before the first key or call is stored.
+struct LoadTest: Sendable {
+  /// The command line's options, with the nodes, TLS and cluster file as they were found.
+  private(set) var options: RunOptions
+  let driver: any QuartetLoad
+  /// What the set-up wrote, with times that count from ``origin``.
+  private(set) var setUpEvents: [HistoryEvent] = []
+  let origin: Moment = Clock.now()
+  private let cluster: QuartetCluster
+  /// This client watches the cluster, and carries no load.
+  private let observer: QuartetClient
+  private let survey: ClusterSurvey
+  private let fileSystem: String
+
+  /// - Parameter access: nil starts a cluster for this test.
+  static func perform<Result>(
+    _ options: RunOptions, _ access: ClusterAccess?, _ body: (LoadTest) async throws -> Result
+  ) async throws -> (Result, Leftovers) {
+    if let command = options.faultCommand { try FaultCommand(command).checkSyntax() }
+    var cluster: QuartetCluster
+    if let access {
+      cluster = QuartetCluster(access)
+    } else {
+      cluster = try await QuartetCluster.start(
+        nodes: options.nodes, usesTLS: options.usesTLS, under: try Run.dataRoot(options).path)
+    }
+    defer { cluster.stop() }
+    if options.usesRoles { try cluster.becomeService() }
+    let observer: QuartetClient = try cluster.client(named: "quartet-bench", options)
+    defer { observer.closeBeforeExit() }
+    var test: LoadTest = try await LoadTest(options, cluster, observer, access)
+    defer { test.close() }
+
+    return try await Interruption.deferring {
+      do {
+        try await test.setUp()
+        return (try await body(test), await test.cleanUp())
+      } catch  where access != nil {
+        let leftovers: Leftovers = await test.cleanUp()
+        for line in leftovers.lines { System.say(line) }
+        throw error
+      }
+    }
+  }
+
+  private init(_ given: RunOptions, _ found: QuartetCluster, _ observer: QuartetClient, _ access: ClusterAccess?)
+    async throws
+  {
+    var (options, cluster): (RunOptions, QuartetCluster) = (given, found)
+    if options.usesTLS, cluster.tls == nil {
+      throw CommandFailure.usage(
+        "--tls needs a certificate, and the cluster file names none: give --tls-certificate FILE")
+    }
+    let keyspaces = Array(QuartetCluster.keyspaces.prefix(Workload(options.workload) == nil ? 4 : options.keyspaces))
+    if cluster.isOwn { try await cluster.waitUntilSettled(observer, keyspaces: keyspaces) }
+    survey = try await ClusterSurvey(observer)
+    options.nodes = survey.members.count
+    options.usesTLS = cluster.tls != nil
+    options.cluster = access?.path
+    if options.transport == .fhir { options.clients = options.connectionCount(of: .quartet) }
+
+    if let access {
+      try Self.checkProcesses(of: &cluster, survey, options)
+      if options.isClinical {
+        cluster.keys = try await ClinicalGuard(options: options, cluster: cluster, client: observer).admit {
+          try access.keys()
+        }
+      } else {
+        for name in keyspaces {
+          try await BenchKeys.requirePermission(in: observer.keyspace(name), cleans: options.cleans)
+        }
+      }
+      if cluster.isDevelopment { try await cluster.waitForHomeLeaders(observer, keyspaces: keyspaces) }
+    }
+    fileSystem = cluster.pids.isEmpty ? "" : try System.durableFileSystem(of: cluster.directory)
+    driver = try await Self.driver(options, cluster)
+    self.options = options
+    self.cluster = cluster
+    self.observer = observer
+  }
+
+  /// Processes can be killed and metered only if those of all running members are on this machine.
+  private static func checkProcesses(of cluster: inout QuartetCluster, _ survey: ClusterSurvey, _ options: RunOptions)
+    throws
+  {
+    let known: [String] = cluster.nodes.filter { $0.pid > 0 }.map(\.name) + survey.unreachable
+    if let pid = cluster.pids.first, survey.members.allSatisfy({ known.contains($0.name) }) {
+      return BuildCheck.inspect("/proc/\(pid)/exe")
+    }
+    for position in cluster.nodes.indices { cluster.nodes[position].pid = 0 }
+    if options.kill != nil {
+      throw CommandFailure.usage(
+        "--kill cannot reach this cluster's processes. Cause the fault yourself, as with "
+          + "--fault-command 'ssh NODE systemctl stop quartet'")
+    }
+    if options.countsSyncs { throw CommandFailure.usage("--syncs cannot reach this cluster's processes") }
+  }
+
+  private static func driver(_ options: RunOptions, _ cluster: QuartetCluster) async throws -> any QuartetLoad {
+    if let workload = Workload(options.workload) { return try await QuartetDriver(options, workload, cluster) }
+    if options.transport == .fhir { return try await FHIRDriver(options, cluster) }
+    if options.isWinter { return try await WinterDriver(options, cluster) }
+    return try await CallsDriver(options, cluster)
+  }
+
+  private mutating func setUp() async throws {
+    if options.isClinical, !cluster.isOwn { System.say("storing synthetic calls, which will stay in the cluster") }
+    if options.isWinter { System.say("setting up \(grouped(Double(options.keys))) open encounters") }
+    setUpEvents = try await Interruption.cancelling { [driver, origin] in try await driver.fill(since: origin) }
+  }
+
+  /// Warms up, and measures one window at the rate of these options.
+  func window(_ options: RunOptions, from begun: Moment = Clock.now()) async throws -> (RunReport, [HistoryEvent]) {
+    var paced: (any PacedLoad)? = driver as? any PacedLoad
+    paced?.options = options
+    let fhir: FHIRClient? = (driver as? FHIRDriver)?.server
+    let unreachableServers: [String] = fhir?.pool.failedServers.keys.map(\.description).sorted() ?? []
+    let fault = FaultRunner(options: options, cluster: cluster, observer: observer, survey: survey, servers: fhir?.pool)
+    async let caused: CausedFault? = fault.run(in: options.window(from: begun))
+
+    var (report, events) = try await Run.window(options, cluster, paced ?? driver, from: begun)
+    report.fault = try await caused
+    report.version = survey.versions.joined(separator: " and ")
+    report.unreachable = survey.unreachable + unreachableServers
+    report.retries = fhir?.takeRetries() ?? 0
+    report.machine.fileSystem = fileSystem
+    if report.server.isMeasured { report.server.disk = cluster.diskBytes }
+    return (report, events)
+  }
+
+  // MARK: The end
+
+  /// What would stay in the cluster without any clean-up.
+  var leftovers: Leftovers {
+    var leftovers = Leftovers()
+    leftovers.calls = (driver as? any ClinicalLoad)?.ledger.counts
+    leftovers.calls?.stay = !cluster.isOwn
+    if !options.isClinical, !cluster.isOwn { leftovers.keyPrefix = driver.prefix }
+    return leftovers
+  }
+
+  private func cleanUp() async -> Leftovers {
+    if let clinical = driver as? any ClinicalLoad { return await closeAndCount(clinical) }
+    var leftovers: Leftovers = leftovers
+    guard options.cleans, let prefix = leftovers.keyPrefix else { return leftovers }
+    System.say("removing this run's keys")
+    do {
+      leftovers.removedKeys = try await BenchKeys.remove(
+        under: prefix, from: driver.keyspaceNames.map(observer.keyspace))
+      leftovers.keyPrefix = nil
+    } catch {
+      leftovers.problems.append("the keys could not be removed: \(error)")
+    }
+    return leftovers
+  }
+
+  private func closeAndCount(_ load: any ClinicalLoad) async -> Leftovers {
+    var problems: [String] = []
+    if !cluster.isOwn {
+      // Only ended calls are ever archived.
+      if !load.ledger.ids.isEmpty { System.say("closing the open calls, and reading all back") }
+      do { try await load.closeCalls() } catch { problems.append("not all calls could be closed: \(error)") }
+    }
+    var leftovers: Leftovers = leftovers
+    do {
+      let ids: [String] = load.ledger.ids
+      var found: Int = 0
+      for first in stride(from: 0, to: ids.count, by: 100) {
+        found += try await load.count(Array(ids[first...].prefix(100)))
+      }
+      leftovers.calls?.found = found
+    } catch {
+      problems.append("the calls could not be read back: \(error)")
+    }
+    leftovers.problems = problems
+    return leftovers
+  }
+
+  /// Waits until the clients have ended their sessions, which would count against the caller's quota for an hour.
+  private func close() {
+    driver.close()
+    for client in driver.clients { client.closeBeforeExit() }
+  }
+}
