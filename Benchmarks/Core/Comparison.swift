@@ -34,7 +34,7 @@ public struct Comparison: Sendable {
       if left != right { differences.append("\(name): \(left.text()) and \(right.text())") }
     }
     for (side, runs) in [("before", first.map(SavedRun.init)), ("after", second.map(SavedRun.init))] {
-      conditions.append("\(side): \(runs[0].conditions[0])")
+      conditions.append("\(side): \(runs[0].conditions[0])" + (runs[0].fault.map { "; \($0.label)" } ?? ""))
       warnings += Set(runs.flatMap(\.warnings) + runs.filter(\.isBad).compactMap(\.conclusion)).sorted().map { "\(side): \($0)" }
     }
     func add(_ name: String, high: Bool, _ path: [String]) {

@@ -2,8 +2,8 @@ public import QuartetBase
 
 /// What is kept of every operation of a run: latencies by kind and over time, and when there was a success.
 ///
-/// The window is what is measured, after warming up. Latencies are of operations that were *meant to begin* in it,
-/// whenever they ended, so that one that hangs beyond the end is not left out. Throughput is of those that *ended* in
+/// The window is what is measured, after warming up. Latencies and failures are of operations that were due or in
+/// flight in it, so that one that hangs across either end is not left out. Throughput is of those that *ended* in
 /// it, whenever they began.
 public struct Recorder: Sendable {
   /// A window is at most this many slices of a second or more for the curve over time.
@@ -65,16 +65,17 @@ public struct Recorder: Sendable {
   public mutating func record(
     _ kind: OperationKind, intended: Moment, begun: Moment, end: Moment, failure: String?, payload: Int
   ) {
-    if window.contains(intended) { lateness.record((begun - intended).nanoseconds) }
-    // An operation of the warm-up may hang through the whole window, and its failure must not go unreported.
-    if let failure, intended < window.end, end >= window.start {
-      failures[kind, default: [:]][failure, default: 0] += 1
-      if failure != Self.lostRace { slices[slice(at: max(intended, window.start))].failures += 1 }
-    }
-    if failure == nil, window.contains(intended) {
-      latency[kind, default: Histogram()].record((end - intended).nanoseconds)
-      serviceTime[kind, default: Histogram()].record((end - begun).nanoseconds)
-      slices[slice(at: intended)].latency.record((end - intended).nanoseconds)
+    if intended < window.end, end >= window.start {
+      lateness.record((begun - intended).nanoseconds)
+      let slice = slice(at: max(intended, window.start))
+      if let failure {
+        failures[kind, default: [:]][failure, default: 0] += 1
+        if failure != Self.lostRace { slices[slice].failures += 1 }
+      } else {
+        latency[kind, default: Histogram()].record((end - intended).nanoseconds)
+        serviceTime[kind, default: Histogram()].record((end - begun).nanoseconds)
+        slices[slice].latency.record((end - intended).nanoseconds)
+      }
     }
     if failure == nil, window.contains(end) {
       completed[kind, default: 0] += 1

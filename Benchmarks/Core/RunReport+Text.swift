@@ -27,7 +27,7 @@ extension RunReport {
     guard let rate = options.offeredRate else { return "closed loop" }
     let perSecond: String = "\(rate < 10 ? shortNumber(rate) : grouped(rate))/s"
     guard let peakMultiple else { return perSecond }
-    return "\(shortNumber((peakMultiple * 100).rounded() / 100)) × the national peak (\(perSecond))"
+    return "\(shortNumber(peakMultiple)) × the national peak (\(perSecond))"
   }
 
   var clusterLines: [String] {
@@ -76,8 +76,13 @@ extension RunReport {
     let gap: (start: Interval, length: Interval) = recorder.longestGap
     let gapLine: String =
       "longest gap without a success \(gap.length.milliseconds) ms, at \(fixed(gap.start.seconds, 1)) s"
+      + (options.isWinter || options.keyspaces > 1 ? "; one nation's pause shows in max instead" : "")
+    let late: Int = recorder.allLatencies.count - recorder.total
+    let lateLines: [String] =
+      late * 20 > recorder.total ? ["\(late) operations succeeded after the end, and count only for latency"] : []
     return Array(
-      [useLines, [gapLine], fault?.lines ?? [], failureLines, historyLines, leftovers.lines, goalLines].joined())
+      [useLines, [gapLine], lateLines, fault?.lines ?? [], failureLines, historyLines, leftovers.lines, goalLines]
+        .joined())
   }
 
   var failureLines: [String] {
@@ -91,17 +96,19 @@ extension RunReport {
   }
 
   private var historyLines: [String] {
-    guard let check else { return [] }
+    guard let check else {
+      return recorder.payload > 0 && options.target != .postgres
+        ? ["writes were not read back: --history FILE checks them"] : []
+    }
     let summary: String =
       "history: \(check.operations) operations on \(check.keys) keys, \(check.unknown) of unknown outcome: "
       + (check.findings.isEmpty ? "nothing lost, nothing twice, linearizable" : "\(check.findings.count) FINDINGS")
     return [summary] + check.findings.prefix(20).map { "  \($0)" }
   }
 
-  /// A tester's own thresholds take the place of the workload's goals.
   private var goalLines: [String] {
-    guard options.isWinter, options.requirements.isEmpty else { return [] }
-    return ["the workload's goals (use --require to set the exit code):"]
+    guard options.isWinter else { return [] }
+    return ["the workload's goals (times of successes; only thresholds set the exit code):"]
       + passLines.map { "\($0.passed.map { $0 ? "pass" : "FAIL" } ?? "unknown"): \($0.line)" }
   }
 

@@ -92,7 +92,8 @@ public struct RunReport: Sendable {
     return !options.fhirServers.isEmpty && options.fhirServers.allSatisfy(\.usesTLS)
   }
 
-  var peakMultiple: Double? { options.isWinter ? options.winterModel.rate / WinterWeekend.peakRate : nil }
+  /// Another hour has as many polls but fewer writes, so it is no multiple of the peak.
+  var peakMultiple: Double? { options.isWinter && options.hour == WinterWeekend.peakHour ? options.scale : nil }
 
   func perOperation(_ amount: Int64) -> Double? { recorder.total == 0 ? nil : Double(amount) / Double(recorder.total) }
 
@@ -112,7 +113,7 @@ public struct RunReport: Sendable {
   }
 
   public var warnings: [String] {
-    var list = builds.warnings + (fault?.warnings ?? [])
+    var list = builds.warnings + faultDoubts
     if !unreachable.isEmpty { list.append("no answer before the run from \(unreachable.joined(separator: ", "))") }
     if !machine.isQuiet, server.isMeasured {
       list.append(

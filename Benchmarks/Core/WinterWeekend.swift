@@ -28,8 +28,8 @@ public struct WinterWeekend: Hashable, Sendable {
   /// Shares of the nations, in the order of ``QuartetBase/Nation``'s keyspaces: England, Scotland, Wales, Northern Ireland.
   private static let nations = [0.82, 0.106, 0.044, 0.03]
 
-  /// Operations a second in the peak hour.
-  static let peakRate = WinterWeekend(hour: 10, scale: 1, open: 1, seed: 0).rate
+  static let peakHour = 10
+  static let peakRate = WinterWeekend(hour: peakHour, scale: 1, open: 1, seed: 0).rate
 
   /// Queues that desks look at in each nation.
   public static let queues = 200

@@ -5,8 +5,8 @@ import QuartetWire
 /// A cluster as its nodes describe it. The cluster file may be out of date.
 struct ClusterSurvey: Sendable {
   let members: [ClusterMap.Node]
-  /// The names of the members that do not answer.
-  let unreachable: [String]
+  /// The members that do not answer.
+  let unreachable: [ClusterMap.Node]
   /// It is empty if the caller may not see the nodes' status.
   let versions: [String]
 
@@ -19,7 +19,7 @@ struct ClusterSurvey: Sendable {
     }
     members = map.nodes
     let silent: Set<String> = await client.unreachable(among: members.map(\.client), within: .seconds(3))
-    unreachable = members.filter { silent.contains($0.client) }.map(\.name)
+    unreachable = members.filter { silent.contains($0.client) }
     var versions: Set<String> = []
     for member in members where !silent.contains(member.client) {
       if let status = try? await client.status(at: member.client, timeout: .seconds(3)) {
@@ -28,4 +28,8 @@ struct ClusterSurvey: Sendable {
     }
     self.versions = versions.sorted()
   }
+}
+
+extension ClusterMap.Node {
+  var nameWithSupplier: String { "\(name) (supplier \(supplier))" }
 }

@@ -169,8 +169,8 @@ extension Run {
       switch words.first {
       case "ready": tell("go")
       case "window":
-        try meter.begin()
         begun = Clock.now()
+        try meter.begin()
       case "progress":
         second += 1
         meter.look()

@@ -10,7 +10,7 @@ struct FaultRunner: Sendable {
   let cluster: QuartetCluster
   let observer: QuartetClient
   let survey: ClusterSurvey
-  let servers: HTTPPool?
+  let servers: FHIRServers?
 
   /// Returns nil if the run has no fault, or was interrupted before it.
   func run(in window: Recorder.Window) async throws -> CausedFault? {
@@ -43,22 +43,23 @@ struct FaultRunner: Sendable {
 
   /// Looks for what the command did, because its exit code does not show that it reached this cluster.
   private func watch(until end: Moment, leaders before: [String: String]) async throws -> [String] {
-    let members: [ClusterMap.Node] = survey.members.filter { !survey.unreachable.contains($0.name) }
-    let failedBefore: [ServerURL: String] = servers?.failedServers ?? [:]
+    let members: [ClusterMap.Node] = survey.members.filter { !survey.unreachable.contains($0) }
+    var lostServers: Set<String> = []
     var silent: Set<String> = []
     var moved: Set<String> = []
     repeat {
       try await Interruption.sleep(until: min(end, Clock.now() + .milliseconds(250)))
       let others: [String] = members.map(\.client).filter { !silent.contains($0) }
       silent.formUnion(await observer.unreachable(among: others, within: .seconds(1)))
+      lostServers.formUnion(await servers?.unreachable().map(\.description) ?? [])
       moved.formUnion(await leaders().filter { before[$0.key] ?? $0.value != $0.value }.keys)
     } while Clock.now() < end && !Interruption.isRequested
 
-    let lostServers: [String] = servers?.failedServers.keys.filter { failedBefore[$0] == nil }.map(\.description) ?? []
-    let lost: [String] = members.filter { silent.contains($0.client) }.map(\.name) + lostServers.sorted()
+    let lost: [String] = members.filter { silent.contains($0.client) }.map(\.nameWithSupplier) + lostServers.sorted()
     var effects: [String] = []
     if !lost.isEmpty { effects.append("\(lost.joined(separator: ", ")) stopped answering") }
     if !moved.isEmpty { effects.append("the leader changed in \(moved.sorted().joined(separator: ", "))") }
+    if moved.isEmpty, !lost.isEmpty { effects.append("no change of leader") }
     return effects
   }
 

@@ -21,7 +21,8 @@ final class Gate: Sendable {
   private struct State {
     var due: [Arrival] = []
     var taken = 0
-    var idle: [CheckedContinuation<Arrival?, Never>] = []
+    /// Clients take turns, because each has its own connection and keyspace.
+    var idle = Fifo<CheckedContinuation<Arrival?, Never>>()
     var isClosed = false
   }
   private let state = Mutex(State())
@@ -44,7 +45,7 @@ final class Gate: Sendable {
 
   private func arrive(_ arrival: Arrival) {
     let waiter = state.withLock { state -> CheckedContinuation<Arrival?, Never>? in
-      if let waiter = state.idle.popLast() { return waiter }
+      if let waiter = state.idle.pop() { return waiter }
       if state.taken == state.due.count {
         state.due.removeAll(keepingCapacity: true)
         state.taken = 0
@@ -65,12 +66,12 @@ final class Gate: Sendable {
   }
 
   private func close() {
-    let idle = state.withLock { state in
+    var idle = state.withLock { state in
       state.isClosed = true
-      defer { state.idle = [] }
+      defer { state.idle = Fifo() }
       return state.idle
     }
-    for waiter in idle { waiter.resume(returning: nil) }
+    while let waiter = idle.pop() { waiter.resume(returning: nil) }
   }
 
   /// Lets arrivals in as the schedule says, on a thread of its own: timers of the concurrency pool may be a

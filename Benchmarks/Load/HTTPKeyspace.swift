@@ -13,19 +13,18 @@ final class HTTPPool: Sendable {
   private let thread: WorkerThread
   private let isClosed = Mutex(false)
   let connections: Int
-  let serverCount: Int
   private let status = HTTPStatus()
 
-  /// The servers that could not be connected to at some time.
-  var failedServers: [ServerURL: String] { status.failures.withLock { $0 } }
+  private var failedServers: [ServerURL: String] { status.failures.withLock { $0 } }
 
   /// Returns when all connections are open, so that no run measures their handshakes.
   convenience init(servers: [ServerURL], tls: ClientTLS.Context?, connections: Int) async throws {
     try System.requireOpenFiles(connections)
     try self.init(starting: servers, tls, connections)
-    func isOpen() -> Bool { status.openConnections.load(ordering: .relaxed) == connections }
+    // One connection may be busy trying each server that is down.
+    func isOpen() -> Bool { status.openConnections.load(ordering: .relaxed) >= max(1, connections - failedServers.count) }
     try await Polling.wait(until: Clock.now() + .seconds(120), every: .milliseconds(20)) {
-      isOpen() || failedServers.count == serverCount
+      isOpen() || failedServers.count == Set(servers).count
     }
     if isOpen() { return }
     let causes = failedServers.map { "cannot connect to \($0): \($1)" }.sorted()
@@ -35,7 +34,6 @@ final class HTTPPool: Sendable {
 
   private init(starting servers: [ServerURL], _ tls: ClientTLS.Context?, _ connections: Int) throws {
     self.connections = connections
-    serverCount = Set(servers).count
     let reactor = try Reactor()
     let mailbox = Mailbox<HTTPMessage>(waking: reactor.waker)
     let loop = try HTTPLoop(reactor, mailbox, status, nodes: servers, tls: tls, connections: connections)

@@ -17,7 +17,7 @@ extension GatewayRequest: WrittenRequest {
 /// What an ``HTTPLoop`` tells other threads of its connections.
 final class HTTPStatus: Sendable {
   let openConnections = Atomic<Int>(0)
-  /// The servers to which a connection could not be made, with the last cause.
+  /// The servers that are down now, with the cause.
   let failures = Mutex<[ServerURL: String]>([:])
 }
 
@@ -65,12 +65,14 @@ struct Fifo<Element> {
 }
 
 /// The owner of a reactor whose connections each carry one request at a time, as HTTP's users have it. They are spread
-/// over all nodes; one that breaks is made anew, to the next node that takes it.
+/// over all nodes; one that breaks is made anew, to the next node that takes it, and moves back when its own returns.
 final class HTTPLoop: ReactorHandler {
   private struct Node {
     var url: ServerURL
     var address: Address
-    var downUntil = Moment.zero
+    /// When it may be tried again. It is nil while the node is up.
+    var downUntil: Moment?
+    var lastHeard = Moment.zero
   }
 
   private struct Lane {
@@ -145,6 +147,7 @@ final class HTTPLoop: ReactorHandler {
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) {
     guard let lane = byConnection[connection] else { return bytes.removeAll() }
+    nodes[lanes[lane].node].lastHeard = reactor.now
     guard let tls = lanes[lane].tls else { return readAnswer(lane, &bytes) }
     do {
       try tls.receive(bytes.take(bytes.count))
@@ -195,8 +198,8 @@ final class HTTPLoop: ReactorHandler {
   private func connect(_ lane: Int) {
     guard connecting.count < Self.connectingMax else { return }
     for step in 0..<nodes.count {
-      let node = (lanes[lane].node + step) % nodes.count
-      guard nodes[node].downUntil <= reactor.now else { continue }
+      let node = (lane + step) % nodes.count
+      guard mayDial(node) else { continue }
       let connection = reactor.connect(to: nodes[node].address, options: Self.options.loopbackOnly(if: !nodes[node].url.usesTLS))
       connecting.insert(lane)
       lanes[lane].tls = nil
@@ -209,13 +212,19 @@ final class HTTPLoop: ReactorHandler {
     }
   }
 
+  /// Only one lane at a time tries a node that is down.
+  private func mayDial(_ node: Int) -> Bool {
+    guard let downUntil = nodes[node].downUntil else { return true }
+    return downUntil <= reactor.now && !connecting.contains { lanes[$0].node == node }
+  }
+
   private func passOver(_ node: Int, _ cause: String) {
     nodes[node].downUntil = reactor.now + Self.refusedPause
     status.failures.withLock { [url = nodes[node].url] in $0[url] = cause }
   }
 
-  private func fail(_ lane: Int, _ cause: String) {
-    passOver(lanes[lane].node, cause)
+  private func fail(_ lane: Int, _ cause: String, isNodeDown: Bool = true) {
+    if isNodeDown { passOver(lanes[lane].node, cause) }
     finish(lane, .failure(.lost(cause)))
     drop(lane)
   }
@@ -234,6 +243,9 @@ final class HTTPLoop: ReactorHandler {
 
   private func rest(_ lane: Int) {
     connecting.remove(lane)
+    if nodes[lanes[lane].node].downUntil.take() != nil {
+      status.failures.withLock { [url = nodes[lanes[lane].node].url] in $0[url] = nil }
+    }
     lanes[lane].state = .idle
     lanes[lane].since = reactor.now
     lanes[lane].turns += 1
@@ -250,7 +262,7 @@ final class HTTPLoop: ReactorHandler {
   private func takeIdle() -> Int? {
     while let entry = idle.pop() {
       guard lanes[entry.lane].state == .idle, lanes[entry.lane].turns == entry.turns else { continue }
-      if lanes[entry.lane].since + Self.restMax > reactor.now { return entry.lane }
+      if lanes[entry.lane].since + Self.restMax > reactor.now, nodes[lanes[entry.lane].node].downUntil == nil { return entry.lane }
       drop(entry.lane)
     }
     return nil
@@ -289,20 +301,23 @@ final class HTTPLoop: ReactorHandler {
 
   /// What only time tells: who takes too long, and who may be tried again.
   private func lookAround(_ now: Moment) {
+    status.openConnections.store(lanes.count { $0.state == .idle || $0.state == .busy }, ordering: .relaxed)
     for lane in lanes.indices {
+      // A node that answers on other connections is busy, and not down.
+      let isSilent = nodes[lanes[lane].node].lastHeard <= lanes[lane].since && lanes[lane].since + Self.connectMax <= now
       switch lanes[lane].state {
       case .down: connect(lane)
       case .connecting:
         guard lanes[lane].since + Self.connectMax <= now else { continue }
-        fail(lane, "connecting timed out")
+        fail(lane, "connecting timed out", isNodeDown: isSilent)
       case .busy:
         guard let call = lanes[lane].call, call.deadline + .seconds(1) <= now else { continue }
-        finish(lane, .failure(.lost("no answer in time")))
-        drop(lane)
-      case .idle: break
+        fail(lane, "no answer in time", isNodeDown: isSilent)
+      case .idle:
+        let own = lane % nodes.count
+        if lanes[lane].node != own, connecting.count < min(Self.connectingMax, lanes.count / 2), mayDial(own) { drop(lane) }
       }
     }
-    status.openConnections.store(lanes.count { $0.state == .idle || $0.state == .busy }, ordering: .relaxed)
     // All calls have much the same patience, so the first of them is the first to lose it.
     while let call = waiting.first, call.deadline <= now {
       _ = waiting.pop()

@@ -94,7 +94,7 @@ struct LoadTest: Sendable {
   private static func checkProcesses(of cluster: inout QuartetCluster, _ survey: ClusterSurvey, _ options: RunOptions)
     throws
   {
-    let known: [String] = cluster.nodes.filter { $0.pid > 0 }.map(\.name) + survey.unreachable
+    let known: [String] = cluster.nodes.filter { $0.pid > 0 }.map(\.name) + survey.unreachable.map(\.name)
     if let pid = cluster.pids.first, survey.members.allSatisfy({ known.contains($0.name) }) {
       return BuildCheck.inspect("/proc/\(pid)/exe")
     }
@@ -124,16 +124,15 @@ struct LoadTest: Sendable {
   func window(_ options: RunOptions, from begun: Moment = Clock.now()) async throws -> (RunReport, [HistoryEvent]) {
     var paced: (any PacedLoad)? = driver as? any PacedLoad
     paced?.options = options
-    let fhir: FHIRClient? = (driver as? FHIRDriver)?.server
-    let unreachableServers: [String] = fhir?.pool.failedServers.keys.map(\.description).sorted() ?? []
-    let fault = FaultRunner(options: options, cluster: cluster, observer: observer, survey: survey, servers: fhir?.pool)
+    let fhir: FHIRServers? = (driver as? FHIRDriver)?.servers
+    let fault = FaultRunner(options: options, cluster: cluster, observer: observer, survey: survey, servers: fhir)
     async let caused: CausedFault? = fault.run(in: options.window(from: begun))
 
     var (report, events) = try await Run.window(options, cluster, paced ?? driver, from: begun)
     report.fault = try await caused
     report.version = survey.versions.joined(separator: " and ")
-    report.unreachable = survey.unreachable + unreachableServers
-    report.retries = fhir?.takeRetries() ?? 0
+    report.unreachable = survey.unreachable.map(\.nameWithSupplier) + (fhir?.skipped ?? []).map(\.description)
+    report.retries = fhir?.client.takeRetries() ?? 0
     report.machine.fileSystem = fileSystem
     if report.server.isMeasured { report.server.disk = cluster.diskBytes }
     return (report, events)

@@ -21,7 +21,9 @@ extension QuartetCluster {
       let numbers: Range<Int> = clients.count..<min(count, clients.count + Self.connectingMax)
       for client in try numbers.map({ try client(named: "quartet-bench-\($0)", options) }) {
         if let address = await client.unreachable(among: answering, within: .seconds(30)).first {
-          throw Problem("\(address) does not take connection \(clients.count + 1) of \(count): lower --connections")
+          throw Problem(
+            "\(address) stopped answering at connection \(clients.count + 1) of \(count): it is down, or --connections is too high"
+          )
         }
         clients.append(client)
       }

@@ -40,7 +40,8 @@ extension ClusterScenarios {
         ).json
         #expect(interrupted["all"]?["count"]?.int64 ?? 0 > 0 && interrupted["keys_removed"]?.int64 ?? 0 > 0)
 
-        #expect(try await tester.count("bench/") > 1)
+        try await tester.run("run --keyspaces 4 --rate 20")
+        for nation in LabCluster.keyspaces { #expect(try await tester.count("bench/", in: [nation]) > 0) }
         try await tester.run("clean")
         #expect(try await tester.count("bench/") == 1)
       }
@@ -70,6 +71,10 @@ extension ClusterScenarios {
         for way in [library, fhir] {
           #expect(try await tester.run("run \(way) --synthetic-calls", code: 64).errors.contains("not sealed"))
         }
+        try await LabCluster.with(LabCluster.Options(nodes: Self.threeNodes.nodes)) { other in
+          let refusal = try await LoadTester(other).run("run \(fhir)", code: 64).errors
+          #expect(refusal.contains("does not serve the cluster"))
+        }
         #expect(try await tester.count("meta/") == 0)
         _ = try await lab.does("encounters", "seal", "--index-keys", keys)
         for way in [library, fhir] {
@@ -91,7 +96,7 @@ extension ClusterScenarios {
         var acknowledged = 0
         for calls in reports.map({ $0["calls"] }) {
           let count = try #require(calls?["acknowledged"])
-          #expect(count != 0 && calls?["found"] == count && calls?["closed"] == count && calls?["unknown"] == 0)
+          #expect(count != 0 && calls?["found"] == count && calls?["open"] == [] && calls?["unknown"] == 0)
           acknowledged += Int(count.int64 ?? 0)
         }
         #expect(try await tester.count("r/Encounter/") == acknowledged)
@@ -132,9 +137,9 @@ private struct LoadTester {
     return (json, errors)
   }
 
-  func count(_ prefix: String) async throws -> Int {
+  func count(_ prefix: String, in keyspaces: [String] = LabCluster.keyspaces) async throws -> Int {
     var count = 0
-    for name in LabCluster.keyspaces {
+    for name in keyspaces {
       let query = RangeQuery(range: KeyRange(prefix: Key(prefix)), keysOnly: true)
       for try await page in lab.client.keyspace(name).pages(query) { count += page.value.items.count }
     }

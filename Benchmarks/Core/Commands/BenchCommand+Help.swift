@@ -12,7 +12,7 @@ extension BenchCommand {
 
       \(list([
         ("0", "Every threshold holds."),
-        ("1", "An operation failed, a threshold or goal was missed, or a write was lost."),
+        ("1", "An operation failed, a threshold was missed, or a check found a lost write."),
         ("64", "Invalid or refused command line."),
         ("69", "The run, its fault or its clean-up could not be completed."),
         ("130", "Interrupted."),
@@ -33,7 +33,7 @@ extension BenchCommand {
 
   private static let thresholds: String = """
     A threshold is a figure, one of < <= = >= > and a limit. The figures are p50, p99, p99.9 or any other percentile, \
-    max, gap (the longest time without any success), rate (successes a second) and failed (a count, or a share such as \
+    max, gap (the longest time in which no nation had a success), rate (successes a second) and failed (a count, or a share such as \
     0.1%). To judge some operations only, write writes.p99, reads.p99 or dispatch.p99. Latency counts from an \
     operation's scheduled start, and covers successes only. So failed=0 applies unless you set another limit on failed.
     """
@@ -66,7 +66,8 @@ extension BenchCommand {
         rawValue, "Measure one workload, optionally with a fault",
         discussion: """
           It starts a cluster on this machine, unless --cluster or --fhir names a running one. Each client waits for \
-          its last answer (a closed loop), unless --rate or winter-weekend sets a schedule (an open loop).
+          its last answer (a closed loop), unless --rate or winter-weekend sets a schedule (an open loop). \
+          Unless you set a latency threshold, winter-weekend has max<5s, and the other workloads have none.
 
           \(Self.thresholds)
 
@@ -80,8 +81,10 @@ extension BenchCommand {
             "Puts on a running cluster."),
           .init(
             "quartet-bench run \(Self.overFHIR) \\\n"
-              + "    --seconds 1m --fault-command 'ssh england-1 systemctl stop quartet' --report fault.html",
-            "The national peak while a node stops."),
+              + "    --seconds 1m --report fault.html \\\n"
+              + "    --fault-command 'for n in england-1 scotland-1; do ssh $n systemctl kill -s STOP quartet; done'",
+            "The national peak while a supplier's nodes freeze. Undo it with -s CONT. A plain stop would transfer leadership "
+              + "first, and hide the cost."),
         ])
     case .capacity:
       CommandSpec(
@@ -91,8 +94,8 @@ extension BenchCommand {
           that cluster, unless --up-to ends the search before. The first step is --scale 1, the national peak, or \
           --rate 500. If it fails, the exit code is 1. To measure without a supplier, stop its nodes first.
 
-          Each step must serve 90 % of its rate. The default thresholds are p99<250ms,failed=0, and for winter-weekend \
-          also writes.p99<250ms.
+          Each step must serve 90 % of its rate. Unless you set a latency threshold, it must also meet p99<250ms, and for \
+          winter-weekend writes.p99<250ms and max<5s.
 
           \(Self.thresholds)
 

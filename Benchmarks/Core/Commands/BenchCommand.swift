@@ -46,13 +46,13 @@ public enum BenchCommand: String, Sendable, CaseIterable {
     let own: [String] = ["--nodes", "--data"]
     let cluster: [String] = ["--cluster"] + OptionSpec.tls.map(\.name)
     let running: [String] = cluster + ["--fhir", "--token-file", "--fhir-ca", "--synthetic-calls", "--clean"]
-    let paced: [String] = ["--require", "--report", "--protocol", "--rate", "--scale", "--hour"]
+    let paced: [String] = ["--require", "--report", "--protocol", "--rate", "--scale"]
     let security: [String] = ["--tls", "--roles", "--encrypt"]
     let groups: [[String]] =
       switch self {
       case .run:
         [
-          running, ["--index-keys"], paced, ["--surge", "--backlog", "--hot"], load, clients,
+          running, ["--index-keys"], paced, ["--hour", "--surge", "--backlog", "--hot"], load, clients,
           ["--fault-command", "--kill", "--fault-at", "--chart", "--history"], own, security,
           ["--syncs", "--target", "--standbys"],
         ]

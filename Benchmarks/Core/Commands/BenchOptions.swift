@@ -69,7 +69,9 @@ enum BenchOptions {
       .init("--synthetic-calls", nil, "Allow synthetic calls in a cluster with keys of its own. They stay there."),
       .init("--clean", nil, "Remove this run's plain keys at the end. Calls are never removed."),
       OptionSpec("--require", "LIST", "Thresholds that set the exit code, such as 'p99<250ms,failed=0'.").repeatable,
-      .init("--fault-command", "COMMAND", "Run this with 'bash -e' to cause a fault. Nothing undoes it."),
+      .init(
+        "--fault-command", "COMMAND",
+        "Run this with 'bash -e' to cause a fault. Nothing undoes it. The report quotes it, so keep secrets out."),
       .init("--fault-at", "TIME", "When the fault begins, after the warm-up. Default: halfway."),
       .init("--chart", "FILE", "Write an SVG chart of the successes in each tenth of a second around the fault."),
       .init(

@@ -21,13 +21,16 @@ extension RunOptions {
     if !given.contains("--clients"), command == .capacity || !fhirServers.isEmpty {
       clients = transport == .native ? 8_000 : 1_000
     }
+    if !requirements.contains(where: \.isAboutLatency) {
+      if command == .capacity {
+        requirements += try Requirement.list(isWinter ? "p99<250ms,writes.p99<250ms" : "p99<250ms")
+      }
+      if isWinter { requirements += try Requirement.list("max<5s") }
+    }
     guard command == .capacity else { return }
     if !given.contains("--seconds") { seconds = 20 }
     if connections == nil, transport == .native { connections = 16 }
     if rate == nil, !isWinter { rate = 500 }
-    if requirements.isEmpty {
-      requirements = try Requirement.list(isWinter ? "p99<250ms,writes.p99<250ms" : "p99<250ms")
-    }
   }
 
   private mutating func set(_ name: String, _ value: String) throws(UsageError) {

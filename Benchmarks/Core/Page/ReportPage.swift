@@ -34,7 +34,7 @@ public struct ReportPage: Sendable {
     <meta name="viewport" content="width=device-width, initial-scale=1">
     <style>
     body { font: 15px/1.5 system-ui, sans-serif; max-width: 980px; margin: 2em auto; padding: 0 1em }
-    table { border-collapse: collapse; margin: 1em 0; display: block; overflow-x: auto; white-space: nowrap }
+    table { border-collapse: collapse; margin: 1em 0; display: block; overflow-x: auto }
     td, th { padding: .2em .6em; text-align: right; border-bottom: 1px solid #ddd }
     td:first-child, th:first-child { text-align: left }
     li, p { overflow-wrap: anywhere }
@@ -95,7 +95,10 @@ public struct ReportPage: Sendable {
 
   private static func overview(_ charts: RunCharts) -> String {
     let rows: [String] = charts.runs.enumerated().map { number, run in
-      let rest: [String] = [time(run.json["server"]?["cpu_us_per_op"]), run.verdict ?? ""]
+      let rest: [String] = [
+        time(run.json["server"]?["cpu_us_per_op"]),
+        (run.verdict ?? "") + (run.warnings.isEmpty ? "" : ", with warnings"),
+      ]
       return row([charts.name(ofRun: number)] + figures(run.json["all"], failed: run.failed) + rest, isBad: run.isBad)
     }
     return table(["run"] + figureHeadings + ["server CPU", "result"], rows)

@@ -7,7 +7,8 @@ struct RunCharts {
 
   func name(ofRun number: Int) -> String {
     let run: SavedRun = runs[number]
-    return (runs.count > 1 ? "\(number + 1): " : "") + "\(run.system), \(run.load)"
+    let system: String = runs.allSatisfy { $0.system == run.system } ? "" : "\(run.system), "
+    return (runs.count > 1 ? "\(number + 1): " : "") + system + run.load
   }
 
   /// It is nil unless the runs are open loops of one workload on one system.

@@ -25,6 +25,8 @@ public struct CapacityReport: Sendable {
     let level: Double = min(level(ofStep: steps.count), limit)
     if options.isWinter { next.scale = level } else { next.rate = level }
     guard let rate = next.offeredRate, rate <= RunOptions.rateMax else { return nil }
+    // A warm-up before a later step would hide what happens just when the load rises.
+    if !steps.isEmpty { next.warmUp = 0 }
     next.seed &+= UInt64(steps.count)
     next.requirements.append(.rate(atLeast: (rate * Self.servedShare).rounded(.down)))
     return next
@@ -49,10 +51,17 @@ public struct CapacityReport: Sendable {
   private var conclusion: String {
     let troubles: String = (leftovers.losses + leftovers.problems).map { " But \($0)." }.joined()
     let prefix: String = isInterrupted ? "INTERRUPTED. " : verdict == .failed ? "FAILED. " : ""
-    guard let lastGood else { return "\(prefix)No step met the thresholds.\(troubles)" }
+    let down: [String] = steps.first?.unreachable ?? []
+    let circumstances: String =
+      (options.isWinter && !options.isClinical ? " with plain keys in place of calls" : "")
+      + (down.isEmpty ? "" : " without \(down.joined(separator: ", "))")
+    guard let lastGood else { return "\(prefix)No step met the thresholds\(circumstances).\(troubles)" }
     let isLowerBound: Bool = firstBad == nil || firstBad?.generatorLimit != nil
-    let caveat: String = lastGood.peakMultiple ?? 1 < 0.995 ? " That is less than the winter needs." : ""
-    return "\(prefix)The cluster carried \(isLowerBound ? "at least " : "")\(lastGood.loadSummary).\(caveat)\(troubles)"
+    let belowPeak: String =
+      isLowerBound ? " This does not show that it will carry the winter." : " That is less than the winter needs."
+    let caveat: String = lastGood.peakMultiple ?? 1 < 1 ? belowPeak : ""
+    return
+      "\(prefix)The cluster carried \(isLowerBound ? "at least " : "")\(lastGood.loadSummary)\(circumstances).\(caveat)\(troubles)"
   }
 
   private var notes: [String] {

@@ -38,7 +38,12 @@ public struct CausedFault: Hashable, Sendable {
     return [line, "seen after that: " + effects.joined(separator: "; ")]
   }
 
-  var warnings: [String] {
+  /// Says why the figures may miss a fault whose command has succeeded.
+  func doubts(windowLength: Interval) -> [String] {
+    guard problem == nil else { return [] }
+    if let end, end > windowLength {
+      return ["the fault command outlasted the run, so its end was not measured: raise --seconds"]
+    }
     guard effects?.isEmpty == true else { return [] }
     return ["no failover was seen after the fault: no node or FHIR server stopped answering, and no leader changed"]
   }

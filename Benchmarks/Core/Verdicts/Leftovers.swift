@@ -7,7 +7,8 @@ public struct Leftovers: Hashable, Sendable {
     public var acknowledged: Int = 0
     /// Attempts to open a call that may or may not have been applied.
     public var unknown: Int = 0
-    public var closed: Int = 0
+    /// The ids of the acknowledged calls that were not closed.
+    public var open: Set<String> = []
     /// How many of the acknowledged calls were read back. It is nil if they could not be read.
     public var found: Int?
     /// Whether the cluster outlives the command.
@@ -36,7 +37,12 @@ public struct Leftovers: Hashable, Sendable {
         "calls, with set-up and warm-up: \(calls.acknowledged) acknowledged, "
           + (calls.found.map { "\($0) read back" } ?? "not read back") + ", \(calls.unknown) of unknown outcome")
       if calls.stay {
-        lines.append("these synthetic calls stay in the cluster; \(calls.acknowledged - calls.closed) are still open")
+        lines.append("these synthetic calls stay in the cluster; \(calls.open.count) are still open")
+      }
+      if calls.stay, !calls.open.isEmpty {
+        let ids: String = calls.open.sorted().prefix(20).joined(separator: " ") + (calls.open.count > 20 ? " …" : "")
+        lines.append(
+          "they are in no real service's queue. 'quartet encounter cancel --help' says how to end them: \(ids)")
       }
     }
     if let removedKeys { lines.append("removed this run's \(grouped(Double(removedKeys))) keys") }
@@ -48,7 +54,7 @@ public struct Leftovers: Hashable, Sendable {
     let counts: JSONValue? = calls.map { calls in
       [
         "acknowledged": .integer(calls.acknowledged), "unknown": .integer(calls.unknown),
-        "closed": .integer(calls.closed), "found": calls.found.map { .integer($0) } ?? .null,
+        "open": .strings(calls.stay ? calls.open.sorted() : []), "found": calls.found.map { .integer($0) } ?? .null,
       ]
     }
     return [

@@ -127,6 +127,7 @@ public struct Requirement: Hashable, Sendable {
 
   // MARK: Judging
 
+  var isAboutLatency: Bool { if case .percentile = figure { true } else { false } }
   var isAboutRate: Bool { figure == .rate }
 
   /// - Parameter latency: replaces the recorder's latencies.

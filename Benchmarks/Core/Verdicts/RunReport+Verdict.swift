@@ -47,10 +47,23 @@ extension RunReport {
     return problems.isEmpty ? .passed : .incomplete
   }
 
+  /// What a reader of the conclusion alone must still know about a run that has passed.
+  private var caveats: [String] {
+    var caveats: [String] = faultDoubts
+    if !options.requirements.contains(where: \.isAboutLatency) {
+      caveats.append("latency has no threshold, and the longest was \(recorder.allLatencies.text(atPercentile: 100))")
+    }
+    let missed: [String] = options.isWinter ? passLines.filter { $0.passed == false }.map(\.line) : []
+    return missed.isEmpty ? caveats : caveats + ["it missed the workload's goals: \(missed.joined(separator: "; "))"]
+  }
+
+  var faultDoubts: [String] { fault?.doubts(windowLength: recorder.window.length) ?? [] }
+
   var conclusion: String {
     let reasons: String = (shortfalls + problems).joined(separator: "; ")
     return switch verdict {
-    case .passed: "Passed: " + results.map(\.description).joined(separator: "; ")
+    case .passed:
+      "Passed: " + results.map(\.description).joined(separator: "; ") + caveats.map { ". But \($0)" }.joined()
     case .failed: "FAILED: \(reasons)"
     case .incomplete: "INCOMPLETE: \(reasons)"
     case .interrupted: "INTERRUPTED: these are the figures so far" + (reasons.isEmpty ? "" : ". Not met: \(reasons)")
@@ -67,12 +80,14 @@ extension RunReport {
   public var generatorLimit: GeneratorLimit? {
     guard !results.allSatisfy(\.holds) else { return nil }
     if machine.generatorLoad >= 0.85 { return .processor }
+    if fault != nil { return nil }
 
-    // Clients also run out when the cluster is slow. Then it misses the thresholds even without the wait for a client.
+    // Clients also run out when the cluster is slow. Then it misses the thresholds even without the wait for a client,
+    // or, after a stall, its slowest answer took about as long as that wait.
     let isClusterFast: Bool =
-      recorder.serviceTime.values.allSatisfy { $0.percentile(99) < 1_000_000_000 }
+      recorder.serviceTime.values.allSatisfy { $0.max < min(1_000_000_000, recorder.lateness.percentile(99) / 2) }
       && requirements.allSatisfy { $0.isAboutRate || $0.result(of: recorder, latency: recorder.serviceTime).holds }
-    if hasStartedLate, isClusterFast, fault == nil { return .clients }
+    if hasStartedLate, isClusterFast { return .clients }
     return machine.totalLoad >= 0.85 ? .machine : nil
   }
 }

@@ -140,6 +140,6 @@ struct CallDesk: Sendable {
       message: sendsMessage
         ? .send(to: [SyntheticData.organisation]) : .suppressed(reason: SyntheticData.noMessageReason))
     _ = try await perform(.close, closing, at: handler)
-    ledger?.noteClosed()
+    ledger?.noteClosed(encounter.text)
   }
 }

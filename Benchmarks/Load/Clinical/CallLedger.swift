@@ -20,11 +20,12 @@ final class CallLedger: Sendable {
   /// The call's outcome counts as unknown until ``noteOpened(_:)`` or ``noteRefused()``.
   func noteAttempt() { state.withLock { $0.counts.unknown += 1 } }
   func noteRefused() { state.withLock { $0.counts.unknown -= 1 } }
-  func noteClosed() { state.withLock { $0.counts.closed += 1 } }
+  func noteClosed(_ id: String) { state.withLock { _ = $0.counts.open.remove(id) } }
 
   func noteOpened(_ id: String) {
     state.withLock { state in
       state.ids.append(id)
+      state.counts.open.insert(id)
       state.counts.unknown -= 1
       state.counts.acknowledged += 1
     }

@@ -3,11 +3,10 @@ import QuartetBenchmarking
 import QuartetClient
 import QuartetJSON
 import QuartetNetwork
-import QuartetOperating
-import QuartetSystem
 import Synchronization
 
 struct FHIRRequest: WrittenRequest {
+  /// It counts from `/fhir/R4/`, unless it begins with a slash.
   let path: String
   /// Chooses the token. All requests of one call have the same.
   var caller: Int = 0
@@ -18,7 +17,8 @@ struct FHIRRequest: WrittenRequest {
   let id: Identifier = Identifier.random()
 
   func append(to bytes: inout [UInt8], for server: ServerURL, timeout: Interval) {
-    bytes += "\(parameters == nil ? "GET" : "POST") \(server.pathPrefix)/fhir/R4/\(path) HTTP/1.1\r\n".utf8
+    let base: String = server.pathPrefix + (path.hasPrefix("/") ? "" : "/fhir/R4/")
+    bytes += "\(parameters == nil ? "GET" : "POST") \(base)\(path) HTTP/1.1\r\n".utf8
     bytes += "Host: \(server.authority)\r\n".utf8
     if let token { bytes += "Authorization: Bearer \(token)\r\n".utf8 }
     if let purpose { bytes += "X-Purpose: \(purpose)\r\n".utf8 }
@@ -55,60 +55,10 @@ final class FHIRClient: Sendable {
   private let timeout: Interval
   private let retries: Atomic<Int> = Atomic(0)
 
-  init(_ options: RunOptions, _ cluster: QuartetCluster) async throws {
-    let local: [ServerURL] = cluster.nodes.compactMap(\.serve).map { ServerURL(address: $0, usesTLS: false) }
-    let servers: [ServerURL] = options.fhirServers.isEmpty ? local : options.fhirServers
-    guard !servers.isEmpty else { throw UsageError("the cluster file names no FHIR server: give --fhir URL") }
-    let ownTokens: [String] = cluster.isOwn && cluster.tls != nil ? [try cluster.createToken()] : []
-    tokens = try options.tokenFile.map(Self.readTokens) ?? ownTokens
-    timeout = options.operationTimeout
-
-    for server in options.fhirServers { try await Self.probe(server, options, cluster) }
-    let tls = try ClientTLS.Context(authority: options.fhirAuthority, own: tokens.isEmpty ? cluster.tls : nil)
-    pool = try await HTTPPool(servers: servers, tls: tls, connections: options.connectionCount(of: .quartet))
-  }
-
-  private static func readTokens(_ path: String) throws -> [String] {
-    // The path is not repeated, because people give the token itself by mistake.
-    let text: String
-    do {
-      text = TypedText.decode(try LocalFiles.contents(of: path, limit: 1 << 20))
-    } catch {
-      throw Problem("cannot read the file of --token-file: \(SystemText.error(error.code))")
-    }
-    let lines: [[Substring]] = text.split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
-    let tokens: [String] = lines.joined().map(String.init)
-    guard !tokens.isEmpty, lines.allSatisfy({ $0.count <= 1 }),
-      tokens.joined().utf8.allSatisfy({ (0x21...0x7E).contains($0) })
-    else { throw Problem("'\(path)' must have one token on each line, and nothing else") }
-    return tokens
-  }
-
-  /// Checks a URL before any token or call goes there. It shows the cluster's certificate, which the server of another
-  /// cluster refuses: the guard against sealing has looked at the cluster file's cluster only.
-  private static func probe(_ server: ServerURL, _ options: RunOptions, _ cluster: QuartetCluster) async throws {
-    let mismatch: String =
-      "Does it serve the cluster of \(options.cluster ?? "the cluster file")? If not, give --cluster FILE"
-    if server.usesTLS, cluster.tls == nil { throw Problem("\(server) has TLS, but the cluster has none. \(mismatch)") }
-    let tls = try ClientTLS.Context(authority: options.fhirAuthority, own: cluster.tls)
-    let pool = try await HTTPPool(servers: [server], tls: tls, connections: 1)
-    defer { pool.close() }
-    switch await pool.exchange(FHIRRequest(path: "metadata"), until: Clock.now() + attemptTimeout) {
-    case .success(let answer):
-      guard [200, 401, 403].contains(answer.status) else { throw Problem("\(server): \(failure(of: answer))") }
-    case .failure(.lost(let cause)), .failure(.notSent(let cause)):
-      throw Problem("\(server) gave no answer: \(cause). \(mismatch)")
-    }
-  }
-
-  /// Waits until the servers accept every token. They learn of a new one within a second.
-  func awaitAdmission(to path: String) async throws {
-    let deadline: Moment = Clock.now() + .seconds(5)
-    try await Polling.retry(until: deadline, every: .milliseconds(200)) {
-      for attempt in 0..<max(1, tokens.count) * pool.serverCount {
-        _ = try await send(FHIRRequest(path: path, caller: attempt / pool.serverCount))
-      }
-    }
+  init(_ pool: HTTPPool, tokens: [String], timeout: Interval) {
+    self.pool = pool
+    self.tokens = tokens
+    self.timeout = timeout
   }
 
   /// Returns the number of retries since the last call.

@@ -4,6 +4,7 @@ import QuartetClient
 import QuartetEncounters
 import QuartetJSON
 import QuartetNetwork
+import QuartetWire
 import Synchronization
 
 /// The winter weekend over FHIR. Reads, listings and writes arrive as in the model. Each write is the next operation of
@@ -11,20 +12,27 @@ import Synchronization
 struct FHIRDriver: PacedLoad, ClinicalLoad {
   /// The open calls that no client is working on.
   private final class WaitingCalls: Sendable {
-    let byNation: Mutex<[Nation: Fifo<OpenCall>]> = Mutex([:])
+    /// The encounter that was last worked on, which is the one that readers look at.
+    let latest: Mutex<[Nation: String]> = Mutex([:])
+    private let byNation: Mutex<[Nation: Fifo<OpenCall>]> = Mutex([:])
 
     func take(in nation: Nation) -> OpenCall? { byNation.withLock { $0[nation]?.pop() } }
-    func putBack(_ call: OpenCall) { byNation.withLock { $0[call.nation, default: Fifo()].append(call) } }
+
+    func putBack(_ call: OpenCall) {
+      byNation.withLock { $0[call.nation, default: Fifo()].append(call) }
+      if let encounter = call.encounter { latest.withLock { $0[call.nation] = encounter } }
+    }
   }
 
-  /// The clients that open calls before the run, and close them after it.
-  private static let workers: Int = 16
+  /// The clients that open calls before the run, and close them after it. It shares no factor with the
+  /// number of steps, so that each client leaves calls at every step.
+  private static let workers: Int = 17
 
   var options: RunOptions
   let clients: [QuartetClient]
   let prefix: String = ""
   let ledger: CallLedger = CallLedger()
-  let server: FHIRClient
+  let servers: FHIRServers
   private let cluster: QuartetCluster
   private let waiting: WaitingCalls = WaitingCalls()
 
@@ -32,14 +40,14 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     self.options = options
     self.cluster = cluster
     clients = [try cluster.client(named: "quartet-bench-0", options)]
-    server = try await FHIRClient(options, cluster)
+    servers = try await FHIRServers(options, cluster, clusterID: try await clients[0].cluster().cluster)
   }
 
   var keyspaceNames: [String] { QuartetCluster.keyspaces }
-  var connections: Int { server.pool.connections }
+  var connections: Int { servers.client.pool.connections }
 
   func close() {
-    server.pool.close()
+    servers.close()
     clients[0].close()
   }
 
@@ -47,14 +55,15 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
 
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
     try await cluster.sealIfOwn(clients[0], encrypts: options.encrypts)
-    try await server.awaitAdmission(to: Self.queue(0, of: .england))
     // One whole call comes first, so that a missing role leaves only that one open.
     try await advance(newCall(in: .england), to: OpenCall.steps.count)
     let model: WinterWeekend = options.winterModel
+    // Equally many calls wait before each step, opening included, so that even a short run has the whole mix.
+    let count: Int = options.keys + options.keys / (OpenCall.steps.count - 1)
     try await inParallel { worker in
-      for number in stride(from: worker, to: options.keys, by: Self.workers) {
+      for number in stride(from: worker, to: count, by: Self.workers) {
         let call: OpenCall = newCall(in: Nation.allCases[model.action(number).nation])
-        try await advance(call, to: 1 + number % (OpenCall.steps.count - 1))
+        try await advance(call, to: (1 + number) % OpenCall.steps.count)
       }
     }
     return []
@@ -72,7 +81,7 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
 
   func count(_ ids: [String]) async throws -> Int {
     let request = FHIRRequest(path: "Encounter?_summary=count&_id=\(ids.joined(separator: ","))")
-    guard let total = try JSONValue(parsing: try await server.send(request))["total"]?.int64 else {
+    guard let total = try JSONValue(parsing: try await servers.client.send(request))["total"]?.int64 else {
       throw Problem("a search's answer has no total")
     }
     return Int(total)
@@ -82,7 +91,7 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
   var encounters: [String] { ledger.ids.dropFirst().map { "Encounter/\($0)" } }
 
   func read(_ path: String, purpose: String) async throws {
-    _ = try await server.send(FHIRRequest(path: path, purpose: purpose))
+    _ = try await servers.client.send(FHIRRequest(path: path, purpose: purpose))
   }
 
   private func inParallel(_ work: @escaping @Sendable (Int) async throws -> Void) async throws {
@@ -117,10 +126,10 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     var failure: String?
     do throws(FHIRClient.Failure) {
       if action.writes.isEmpty {
-        let encounter: String? = action.list == nil ? waiting.byNation.withLock { $0[nation]?.first?.encounter } : nil
+        let encounter: String? = action.list == nil ? waiting.latest.withLock { $0[nation] } : nil
         if encounter == nil { kind = .pollDesk }
         let request = FHIRRequest(path: encounter ?? Self.queue(arrival.number, of: nation), caller: arrival.number)
-        _ = try await server.send(request, scheduled: arrival.moment)
+        _ = try await servers.client.send(request, scheduled: arrival.moment)
       } else {
         // A closed call makes way for a new one, so the number of open calls stays steady.
         let call: OpenCall = waiting.take(in: nation) ?? newCall(in: nation)
@@ -129,12 +138,13 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
         if kind == .close { waiting.putBack(newCall(in: nation)) }
       }
     } catch {
-      failure = error.reason
+      // The text of a 429 says which limit was reached.
+      failure = error.status == 429 ? "\(error.reason): \(error.detail)" : error.reason
     }
     shard.record(kind, intended: arrival.moment, since: begun, failure: failure)
   }
 
-  private static func queue(_ number: Int, of nation: Nation) -> String {
+  static func queue(_ number: Int, of nation: Nation) -> String {
     "Task?dispatch-queue=\(SyntheticData.service(number, of: nation))"
   }
 
@@ -143,19 +153,19 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
   /// Performs a call's steps up to that one. Unless the call is closed, it then waits again, also after a failure.
   private func advance(_ call: OpenCall, to step: Int, scheduled: Moment? = nil) async throws(FHIRClient.Failure) {
     var call: OpenCall = call
-    defer { if call.isClosed { ledger.noteClosed() } else { waiting.putBack(call) } }
+    defer { if call.isClosed { ledger.noteClosed(call.id) } else { waiting.putBack(call) } }
     while call.step < step {
       let request: FHIRRequest = call.unanswered ?? call.request
       if !call.isBegun { ledger.noteAttempt() }
       do {
-        let body: [UInt8] = try await server.send(request, scheduled: scheduled ?? Clock.now())
+        let body: [UInt8] = try await servers.client.send(request, scheduled: scheduled ?? Clock.now())
         call.finishStep(with: (try? JSONValue(parsing: body)) ?? .null)
       } catch {
         if error.mayBeApplied { call.unanswered = request }
         if !call.isBegun { ledger.noteRefused() }
         throw error
       }
-      if call.step == 1 { ledger.noteOpened(String(call.encounter?.split(separator: "/").last ?? "")) }
+      if call.step == 1 { ledger.noteOpened(call.id) }
     }
   }
 }

@@ -37,6 +37,7 @@ struct OpenCall: Sendable {
     unanswered = nil
   }
 
+  var id: String { String(encounter?.split(separator: "/").last ?? "") }
   var encounter: String? { results["encounter"]?["reference"]?.string }
 
   var request: FHIRRequest {

@@ -49,7 +49,7 @@ struct LatencyTests {
 
   private func at(_ milliseconds: Int64) -> Moment { Moment(nanoseconds: milliseconds * 1_000_000) }
 
-  @Test("An operation that hangs beyond the window keeps its latency; one that ends in it counts for throughput")
+  @Test("An operation that hangs across an end of the window keeps its latency; one that ends in it counts for throughput")
   func window() {
     var recorder = Recorder(Self.window)
     func put(_ begun: Int64, _ end: Int64, _ failure: String? = nil) {
@@ -63,7 +63,7 @@ struct LatencyTests {
     put(3_000, 3_500, "overloaded")
     #expect(recorder.total == 2)
     #expect(recorder.payload == 200)
-    #expect(recorder.latency[.put]?.count == 2)
+    #expect(recorder.latency[.put]?.count == 3)
     #expect(recorder.latency[.put]?.max == 9_100_000_000)
     #expect(recorder.failures[.put] == ["overloaded": 1])
     #expect(recorder.slices.count == 10 && recorder.slices[2].failures == 1)

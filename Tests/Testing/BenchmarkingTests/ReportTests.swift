@@ -148,8 +148,8 @@ struct DriverFileTests {
     let window = Recorder.Window(start: start, end: start + .seconds(10))
     let log = "0 1 2500 1 1700000003 250000\n3 1 900 0 1700000003 350000\n0 2 4000 0 1700000000 1000\n"
     let recorder = try PgbenchLog(log, window: window, kinds: [.get, .put], payload: 256).recorder
-    #expect(recorder.latency[.put]?.max == 2_500_000 && recorder.latency[.get]?.count == 1)
-    // Begun before the window: no latency of it, but it ended within.
+    #expect(recorder.latency[.put]?.max == 2_500_000 && recorder.latency[.get]?.count == 2)
+    // One began before the window, and counts because it ended within.
     #expect(recorder.total == 3 && recorder.payload == 256)
     #expect(throws: SampleFile.Unreadable(line: 1)) {
       try PgbenchLog("0 1 2500 7 1700000003 250000", window: window, kinds: [.get], payload: 0)

@@ -48,6 +48,14 @@ struct VerdictTests {
     }
   }
 
+  @Test(arguments: ["winter-weekend", "put"])
+  func anOutageWithoutFailuresShowsInTheConclusion(workload: String) throws {
+    var report = RunReport(try RunOptions(["--workload", workload]))
+    report.recorder.record(.put, intended: .zero, begun: .zero, end: .zero + .seconds(15), failure: nil, payload: 0)
+    #expect(report.lines.last?.contains("15.0 s") == true)
+    #expect(report.verdict == (workload == "put" ? .passed : .failed))
+  }
+
   @Test func aMissingCallFailsTheRun() {
     var report = RunReport(RunOptions())
     report.leftovers.calls = Leftovers.Calls()
@@ -61,6 +69,17 @@ struct VerdictTests {
     report.recorder.endWindow(at: .zero + .milliseconds(250))
     #expect(report.recorder.perSecond == 400 && report.recorder.longestGap.length == .milliseconds(240))
     #expect(report.json["over_time"]?[0]?["per_second"]?.double == 400)
+  }
+
+  @Test func aPassDoubtsAFaultThatWasNotSeenWhole() {
+    var report = RunReport(RunOptions())
+    report.fault = CausedFault(.command("stop"), at: .zero)
+    report.fault?.effects = []
+    #expect(report.lines.last?.contains("But no failover was seen") == true)
+    report.fault?.effects = ["wales-1 stopped answering"]
+    #expect(report.lines.last?.contains("fault") == false)
+    report.fault?.end = .seconds(2)
+    #expect(report.lines.last?.contains("outlasted the run") == true)
   }
 
   @Test func theFaultIsMarkedAndCountedByTenths() throws {
@@ -84,6 +103,7 @@ struct CapacityTests {
   @Test func givesTheLastGoodStep() throws {
     let report = try search { RunReport($0, served: $0.scale > 3 ? 300 : 10) }
     #expect(report.steps.map(\.options.scale) == [1, 1.5, 2, 3, 4])
+    #expect(report.steps.map(\.options.warmUp) == [2, 0, 0, 0, 0])
     #expect(report.verdict == .passed && report.json["peak_multiple"]?.double == 3)
     #expect(report.lines.last?.hasPrefix("The cluster carried 3 × the national peak") == true)
     #expect(try ReportPage([report.json]).html.contains("Latency against rate"))
@@ -92,6 +112,11 @@ struct CapacityTests {
   @Test func failsIfTheFirstStepDoes() throws {
     let report = try search { RunReport($0, failing: 1) }
     #expect(report.verdict == .failed && report.json["last_good_rate"] == .null)
+  }
+
+  @Test func anotherThresholdKeepsTheDefaultLatencies() throws {
+    #expect(try search("--require", "failed<1%", "--up-to", "1") { RunReport($0, served: 300) }.verdict == .failed)
+    #expect(try search("--require", "p99<1s", "--up-to", "1") { RunReport($0, served: 300) }.verdict == .passed)
   }
 
   @Test func aRateThatIsNotServedIsNotCarried() throws {
@@ -105,14 +130,18 @@ struct CapacityTests {
     #expect(report.lines.last?.contains("at least 2.5 ×") == true)
   }
 
-  @Test func aNightIsLessThanThePeak() throws {
-    let report = try search("--hour", "4", "--up-to", "1") { RunReport($0) }
-    #expect(report.lines.last?.contains("less than the winter needs") == true)
+  @Test func lessThanThePeakPromisesNothing() throws {
+    let report = try search("--scale", "0.5", "--up-to", "0.5") { RunReport($0) }
+    #expect(report.lines.last?.contains("does not show that it will carry the winter") == true)
   }
 
   @Test func namesTheGeneratorOnlyWhenItWasTheLimit() throws {
     let options = try RunOptions([], of: .capacity)
     #expect(RunReport(options, waiting: 400, served: 10).generatorLimit == .clients)
+    var stalled = RunReport(options, waiting: 400, served: 10)
+    stalled.recorder.record(
+      .put, intended: .zero, begun: .zero, end: .zero + .milliseconds(400), failure: nil, payload: 0)
+    #expect(stalled.generatorLimit == nil)
     var slow = RunReport(options, waiting: 400, served: 300)
     #expect(slow.generatorLimit == nil)
     slow.machine.totalLoad = 0.99

@@ -1,0 +1,96 @@
+import QuartetBase
+import QuartetBenchmarking
+import QuartetJSON
+import QuartetNetwork
+import QuartetOperating
+import QuartetSystem
+
+/// The FHIR servers of a load test. Only those that are known to serve the cluster file's cluster get any load, because
+/// that is the cluster which ``ClinicalGuard`` has looked at, and which the report describes.
+struct FHIRServers: Sendable {
+  /// It spreads its connections over all servers.
+  let client: FHIRClient
+  /// The servers of the cluster file that did not answer at the start.
+  private(set) var skipped: [ServerURL] = []
+  /// One connection to each server, which carries no load.
+  private var probes: [(server: ServerURL, pool: HTTPPool)] = []
+
+  init(_ options: RunOptions, _ cluster: QuartetCluster, clusterID: Identifier) async throws {
+    let ownTokens: [String] = cluster.isOwn && cluster.tls != nil ? [try cluster.createToken()] : []
+    let tokens: [String] = try options.tokenFile.map(Self.readTokens) ?? ownTokens
+    let tls = try ClientTLS.Context(authority: options.fhirAuthority, own: tokens.isEmpty ? cluster.tls : nil)
+    let listed: [ServerURL] = cluster.nodes.compactMap(\.serve).map { ServerURL(address: $0, usesTLS: false) }
+    for server in options.fhirServers.isEmpty ? listed : options.fhirServers {
+      do {
+        probes.append((server, try await HTTPPool(servers: [server], tls: tls, connections: 1)))
+      } catch {
+        guard options.fhirServers.isEmpty else {
+          throw Problem("\(error). To measure without it, leave out its --fhir")
+        }
+        skipped.append(server)
+      }
+    }
+    guard !probes.isEmpty else { throw UsageError("the cluster file names no running FHIR server: give --fhir URL") }
+
+    for (server, pool) in probes {
+      guard try await Self.clusterID(of: server, pool, tokens: tokens) == clusterID.description else {
+        throw UsageError(
+          "\(server) does not serve the cluster of \(options.cluster ?? "this run"): give the right --cluster FILE")
+      }
+    }
+    let pool = try await HTTPPool(
+      servers: probes.map(\.server), tls: tls, connections: options.connectionCount(of: .quartet))
+    client = FHIRClient(pool, tokens: tokens, timeout: options.operationTimeout)
+  }
+
+  private static func readTokens(_ path: String) throws -> [String] {
+    let text: String
+    do {
+      text = TypedText.decode(try LocalFiles.contents(of: path, limit: 1 << 20))
+    } catch {
+      // The path is not repeated, because people give the token itself by mistake.
+      throw Problem("cannot read the file of --token-file: \(SystemText.error(error.code))")
+    }
+    let lines: [[Substring]] = text.split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
+    let tokens: [String] = lines.joined().map(String.init)
+    guard !tokens.isEmpty, lines.allSatisfy({ $0.count <= 1 }),
+      tokens.joined().utf8.allSatisfy({ (0x21...0x7E).contains($0) })
+    else { throw Problem("'\(path)' must have one token on each line, and nothing else") }
+    return tokens
+  }
+
+  /// Asks a server for its cluster, once it accepts every token. It learns of a new one within a second.
+  private static func clusterID(of server: ServerURL, _ pool: HTTPPool, tokens: [String]) async throws -> String? {
+    let client = FHIRClient(pool, tokens: tokens, timeout: .seconds(20))
+    let poll: String = FHIRDriver.queue(0, of: .england)
+    for caller in 0..<max(1, tokens.count) {
+      do {
+        try await Polling.retry(until: Clock.now() + .seconds(3), every: .milliseconds(200)) {
+          _ = try await client.send(FHIRRequest(path: poll, caller: caller))
+        }
+      } catch {
+        throw Problem("\(server), with \(tokens.isEmpty ? "no token" : "token \(caller + 1)"): \(error)")
+      }
+    }
+    do {
+      return try JSONValue(parsing: try await client.send(FHIRRequest(path: "/board/cluster")))["cluster"]?.string
+    } catch {
+      throw Problem("\(server)/board/cluster must tell which cluster it serves: \(error)")
+    }
+  }
+
+  /// Returns the servers that do not answer now.
+  func unreachable() async -> [ServerURL] {
+    var silent: [ServerURL] = []
+    for (server, pool) in probes {
+      let answer: HTTPAnswer? = try? await pool.exchange(FHIRRequest(path: "/livez"), until: Clock.now() + .seconds(1))
+        .get()
+      if answer?.status ?? 500 >= 500 { silent.append(server) }
+    }
+    return silent
+  }
+
+  func close() {
+    for pool in probes.map(\.pool) + [client.pool] { pool.close() }
+  }
+}
