@@ -20,7 +20,7 @@ enum BenchOptions {
         + "The report gives the default."),
     .init("--keyspaces", "1-4", "The nations that a key-value workload is spread over. Default 1."),
     .init("--seconds", "TIME", "How long to measure, as 30, 30s or 5m. Default 10s, or 20s for each capacity step."),
-    .init("--warm-up", "TIME", "Load before that, which is not measured. Default 2s."),
+    .init("--warm-up", "TIME", "Load before that, which is not measured. Default 2s, or 20s for capacity over FHIR."),
     .init("--value-size", "BYTES", "The size of each value. Default 256."),
     .init(
       "--keys", "N",

@@ -29,6 +29,8 @@ extension RunOptions {
     }
     guard command == .capacity else { return }
     if !given.contains("--seconds") { seconds = 20 }
+    // A server's first poll of each queue costs far more than later ones, which would fail the first step alone.
+    if !given.contains("--warm-up"), transport == .fhir { warmUp = 20 }
     if connections == nil, transport == .native { connections = 16 }
     if rate == nil, !isWinter { rate = 500 }
   }
