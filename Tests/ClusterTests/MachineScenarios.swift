@@ -62,6 +62,7 @@ extension ClusterScenarios {
       #expect(completed == "replace remove readmit\n--by\n")
       let control = try await machines.shell("dpkg-deb --field quartet.deb; ls package package/usr/share/doc/quartet")
       #expect(control.contains("libsqlite3-0 (>=") && control.contains("changelog.gz") && !control.contains("\nlib\n"))
+      #expect(try await machines.shell("package/usr/bin/quartet-bench --version").hasPrefix("quartet-bench "))
       let page = try await machines.shell("zcat package/usr/share/man/man1/quartet.1.gz")
       #expect(page.contains("quartet cluster replace NODE") && page.contains("\\-\\-accept\\-loss\\-of"))
     }
