@@ -72,8 +72,7 @@ struct HostedGroup {
   var confirmation: Confirmation?
   /// The moment that `confirmation` is about; nil if it is from before the start.
   var confirmedAsOf: Moment?
-  /// Set while it takes no part.
-  var quarantine: Quarantine?
+  var causes = Availability.ReplicaCauses()
   /// Set while the leader's history is known to lack entries that are committed here.
   var contradiction: Contradiction?
   /// Histories that this node keeps, as of the last look.
@@ -84,41 +83,21 @@ struct HostedGroup {
   var rebuilds = RebuildPace()
   /// At a leader: who cannot vouch for its state.
   var sick = SickList()
-  var doubt: Doubt?
   var scrub = Scrub()
   /// Who the control rows want as members; nil while they say nothing of this group.
   var goal: GroupGoal?
   var drive = MembershipDrive()
-  /// Why a replica that has yet to join, or has left, serves no callers.
-  var absence: String?
-
-  /// Replicas differ, and nobody knows yet whose state is right.
-  struct Doubt: Sendable {
-    var since: Moment
-    /// Nobody has told for so long that callers are not served any more.
-    var isInForce = false
-    var isLogged = false
-    /// The log was made to reach the next comparison, and will be again after `pause`.
-    var asked: (at: Moment, pause: Interval)?
-  }
 
   /// Since when, in a term in which it leads, it waits for others to agree with its state before it gives it away.
   var vouching: (term: Term, since: Moment)?
 
   /// Why it takes no part; empty when it does.
-  var outOfService: String { quarantine?.reason ?? "" }
-
-  /// Whether the state can take in what is committed.
-  var mayApply: Bool { quarantine?.isContradicted ?? true }
+  var outOfService: String { causes.quarantine?.reason ?? "" }
 
   var applied: LogIndex { LogIndex(header.applied) }
   var revision: Revision { header.revision }
   /// Between the durable change of files and the state's opening, appends of the old log must not be accepted.
   var isInstalling: Bool { receiving?.isInstalling ?? false }
-  /// Whether the state file is in service and is not being replaced.
-  var isStateReadable: Bool { quarantine == nil && !isInstalling }
-  /// Whether others may take this state over. A state in doubt could make a wrong majority.
-  var mayGiveOutState: Bool { isStateReadable && doubt == nil }
 
   /// - Parameter damage: why the state file could not be opened; nil when it could.
   init(
@@ -155,17 +134,17 @@ struct HostedGroup {
     // Of a log that lost something the replica itself knows, and is silent.
     let isLogWhole = header.applied <= last
     if let damage {
-      quarantine = Quarantine(
-        reason: "its state file cannot be read: \(damage)", cure: .snapshot(floor: .zero), isLogWhole: isLogWhole)
+      causes.beginQuarantine(Quarantine(
+        reason: "its state file cannot be read: \(damage)", cure: .snapshot(floor: .zero), isLogWhole: isLogWhole))
     } else if header.applied < first || header.applied > last {
-      quarantine = Quarantine(
+      causes.beginQuarantine(Quarantine(
         reason: "its state file holds the log through \(header.applied), its log runs from \(first) to \(last): they do "
-          + "not belong together", cure: .snapshot(floor: .zero), isLogWhole: isLogWhole)
+          + "not belong together", cure: .snapshot(floor: .zero), isLogWhole: isLogWhole))
     } else if var dispute = record.dispute {
       savedDispute = dispute
       if dispute.opponents.isEmpty { dispute.opponents = raft.configuration.incoming.filter { $0 != replica } }
       digests = DigestLedger(dispute: dispute)
-      doubt = Doubt(since: now, isInForce: true)
+      causes.beginMismatch(at: now, isLasting: true)
     }
   }
 

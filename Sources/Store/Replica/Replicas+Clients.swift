@@ -92,12 +92,12 @@ extension Replicas {
     return groups.indices.allSatisfy { slot in
       let group = groups[slot]
       // Under load applying is always a batch or two behind; `/readyz?sync` asks for more.
-      return whyNotServing(slot) == nil && group.raft.leader != nil && group.applied + 4_096 >= group.raft.commit
+      return availability(slot).allows(.serve) && group.raft.leader != nil && group.applied + 4_096 >= group.raft.commit
     }
   }
 
   /// Who refuses this store, and why.
-  var disownedText: String { text(of: disowning.sorted { $0.node < $1.node }.map(\.why)) }
+  var disownedText: String { text(of: causes.refusals.sorted { $0.node < $1.node }.map(\.why)) }
 
   private func text(of refusals: [FailedHandshake]) -> String {
     refusals.map { why in
@@ -124,8 +124,8 @@ extension Replicas {
       let refusals = text(of: links.refusals.map(\.why))
       return refusals.isEmpty ? "belongs to no cluster yet" : refusals
     }
-    if isForsworn { return disownedText }
-    if let absence = groups.first?.absence, groups.allSatisfy({ $0.absence == absence }) { return absence }
+    if nodeAvailability.has(.duplicateProcess) { return disownedText }
+    if let absence = groups.first?.causes.absence, groups.allSatisfy({ $0.causes.absence == absence }) { return absence }
     if case let rejection = rejectionText, !rejection.isEmpty { return rejection }
     let awaited = awaitedText(at: now)
     let reasons = groups.indices.compactMap { slot in
@@ -138,7 +138,7 @@ extension Replicas {
     }
     if !awaited.isEmpty { return "has started and \(awaited)" }
     if disk.isFull { return "no disk space left" }
-    if !disowning.isEmpty { return disownedText }
+    if !causes.refusals.isEmpty { return disownedText }
     let others = knownNodes.filter { $0.name != configuration.node.name }
     let refusing = others.filter { peer in
       NodeID(peer.name).map { links.outbound(to: $0) == nil && !links.refusal(of: $0).isEmpty } ?? false

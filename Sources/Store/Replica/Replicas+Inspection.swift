@@ -39,7 +39,9 @@ public struct ReplicaPulse: Hashable, Sendable {
 
 extension Replicas {
   /// Whether a peer's word keeps this node from voting.
-  public var isDisowned: Bool { !disowning.isEmpty || isSuperseded }
+  public var isDisowned: Bool { nodeAvailability.has(.refusedByPeer) || nodeAvailability.has(.supersededCluster) }
+  /// Whether another process runs from a copy of this node's data directory.
+  public var isForsworn: Bool { nodeAvailability.has(.duplicateProcess) }
 
   /// The pulses of all replicas, ascending by group, into an array that is kept by the caller.
   /// - Returns: which of them differ from what the array held: a bit for each, the first the lowest.
@@ -72,7 +74,7 @@ extension Replicas {
   }
 
   /// What the state at a place of the pulses holds; nil while it is not to be believed.
-  public func stateInService(_ slot: Int) -> StateHeader? { groups[slot].quarantine == nil ? groups[slot].header : nil }
+  public func stateInService(_ slot: Int) -> StateHeader? { groups[slot].causes.quarantine == nil ? groups[slot].header : nil }
 
   /// Whether one group's log may lack what it acknowledged; false where there is no such group.
   package func isCatchingUp(_ group: GroupID) -> Bool { slot(group).map { groups[$0].raft.isCatchingUp } ?? false }

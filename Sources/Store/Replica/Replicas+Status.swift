@@ -28,7 +28,7 @@ extension Replicas {
   }
 
   /// Whether another replica's state contradicts the one here, and it is open which is right.
-  public func isInDoubt(_ group: GroupID) -> Bool { slot(group).map { groups[$0].doubt?.isInForce ?? false } ?? false }
+  public func isInDoubt(_ group: GroupID) -> Bool { slot(group).map { availability($0).has(.lastingDigestMismatch) } ?? false }
 
   /// What is told of each replica besides, in the same order.
   public func groupDetails(at now: Moment) -> [NodeStatus.GroupDetail] {
@@ -58,7 +58,7 @@ extension Replicas {
       // Commands rank configurations by it, and those of a banned replica may be of another history.
       let configurationIndex = raft.isBanned ? .genesis : raft.committedConfigurationIndex
       return NodeStatus.ReplicaFacts(
-        group: groups[slot].group, serves: whyNotServing(slot) == nil && !disk.isFull,
+        group: groups[slot].group, serves: availability(slot).allows(.serve) && !disk.isFull,
         hasLostEntries: raft.hardState.suspended, configurationIndex: configurationIndex.rawValue,
         heard: heard.map(\.node.name))
     }
@@ -67,7 +67,7 @@ extension Replicas {
 
   /// Whether this node is blank, and a peer that has a cluster has refused it.
   var isRefusedByCluster: Bool {
-    genesis == nil && (!disowning.isEmpty || links.refusals.contains { $0.why.refusal == .notAMember })
+    genesis == nil && (!causes.refusals.isEmpty || links.refusals.contains { $0.why.refusal == .notAMember })
   }
 
   /// What a blank node tells its callers.
@@ -119,7 +119,7 @@ extension Replicas {
     guard genesis != nil, !groups.isEmpty, !isStopping else { return false }
     return groups.indices.allSatisfy { slot in
       let group = groups[slot]
-      guard whyNotServing(slot) == nil else { return false }
+      guard availability(slot).allows(.serve) else { return false }
       if group.raft.leader != nil { return group.applied + 4_096 >= group.raft.commit }
       return group.reads.freshness.basis(applied: group.applied) != nil || servesByDate(slot, at: now)
     }
@@ -129,8 +129,8 @@ extension Replicas {
   /// that belongs to no cluster what the others say of it, rather than that it refuses them.
   public func reasonNotToServe(at now: Moment) -> String {
     guard genesis == nil else { return notServing(at: now) }
-    guard let first = disowning.min(by: { $0.node < $1.node }) else { return "belongs to no cluster yet" }
-    let names = disowning.map(\.node.name).sorted().joined(separator: ", ")
+    guard let first = causes.refusals.min(by: { $0.node < $1.node }) else { return "belongs to no cluster yet" }
+    let names = causes.refusals.map(\.node.name).sorted().joined(separator: ", ")
     return "refused by \(names): \(first.why.refusal.text(refused: configuration.node.name, by: first.node.name))"
   }
 
@@ -169,7 +169,7 @@ extension Replicas {
 
   private func roleName(_ slot: Int) -> String {
     let group = groups[slot]
-    if group.quarantine != nil { return "quarantined" }
+    if group.causes.quarantine != nil { return "quarantined" }
     if group.raft.isCatchingUp || isDisowned { return "suspended" }
     if group.raft.configuration.member(group.replica)?.role == .learner { return "learner" }
     return group.raft.role.rawValue

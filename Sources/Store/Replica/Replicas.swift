@@ -29,20 +29,12 @@ public struct Replicas: Sendable {
   var clock = ClusterClock()
   /// When leadership was last given up because of this node's clock.
   var clockHandOver: (at: Moment, pause: Interval)?
-  /// Peers that know of this store what it has forgotten: it was wiped, restored from a copy, or runs twice. Until they
-  /// take it back its promises are worth nothing, so it neither votes nor campaigns, with whomever it still talks.
-  var disowning: [(node: NodeID, why: FailedHandshake)] = []
+  var causes = Availability.NodeCauses()
   /// Members that refuse this node as revoked, removed or superseded, until they accept it.
   var rejections: [NodeID: Rejection] = [:]
   var successor: Successor?
-  /// Members of two suppliers belong to a later cluster, so this node neither votes nor campaigns.
-  var isSuperseded = false
   /// From when to when peers have said that another process of this store is there.
   var doubled: (since: Moment, last: Moment)?
-  /// A peer has told what cannot be mended while this process lives: the store is not what it was, or is not alone. It
-  /// may have voted in a term that it has forgotten, so that even what it hears and acknowledges now would give a deposed
-  /// leader a majority: its replicas neither hear nor say anything more (profile core, seeds 2898, 3299, 3360, 4280).
-  public internal(set) var isForsworn = false
   var outbox: [(node: NodeID, messages: [GroupMessage])] = []
   var writes: [GroupWrite] = []
   var operations: [LogOperation] = []
@@ -113,7 +105,7 @@ public struct Replicas: Sendable {
     // What is to be written goes out with the first turn.
     var notes: [ReplicaEffect] = []
     followControl(at: now, into: &notes)
-    for slot in groups.indices where groups[slot].quarantine != nil { updateSuspension(slot, at: now, into: &notes) }
+    for slot in groups.indices where groups[slot].causes.quarantine != nil { updateSuspension(slot, at: now, into: &notes) }
   }
 
   /// When ``ReplicaEvent/tick`` is due next. Mutating, though it changes nothing: asked after every turn, it would copy
@@ -258,7 +250,7 @@ public struct Replicas: Sendable {
       groups[slot].reads.retrying = []
     case .configurationChanged:
       groups[slot].configurationChanged()
-      groups[slot].absence = absence(slot)
+      groups[slot].causes.noteAbsence(absence(slot))
     default: break
     }
     // What an earlier leadership knew of the others' states is old.
@@ -271,8 +263,8 @@ public struct Replicas: Sendable {
 
   /// Puts a message where the end of the turn collects it. A replica talks to itself without the network.
   mutating func post(_ slot: Int, _ message: Message) {
-    guard !isForsworn, !(peerClocks.isInDoubt && message.body.isPromise), let node = destination(slot, message.to)
-    else { return }
+    let needed: Availability.Capability = message.body.isPromise ? [.communicate, .acknowledge] : .communicate
+    guard availability(slot).allows(needed), let node = destination(slot, message.to) else { return }
     let groupMessage = GroupMessage(group: groups[slot].group, message: asPeerKnows(message, node))
     if let position = outbox.firstIndex(where: { $0.node == node }) {
       outbox[position].messages.append(groupMessage)
@@ -402,15 +394,6 @@ public struct Replicas: Sendable {
       step(slot, .fsyncAge(report.fsyncAge), at: now, into: &effects)
       if report.isFull != wasFull { updateSuspension(slot, at: now, into: &effects) }
     }
-  }
-
-  /// Whether the replica may campaign and lead, and whether it may vote: any one reason against it is enough, and the end of
-  /// one leaves the others.
-  mutating func updateSuspension(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    let isSilent = disk.isFull || groups[slot].isInstalling || isDisowned
-    let quarantine = groups[slot].quarantine
-    let votes = !isSilent && quarantine?.isLogWhole ?? true
-    step(slot, .suspend(isSilent || quarantine != nil, votes: votes), at: now, into: &effects)
   }
 
   private mutating func stopping(at now: Moment, into effects: inout [ReplicaEffect]) {

@@ -243,7 +243,7 @@ struct ReplicasTests {
         stateFile: record.stateFile, tail: Array(entries[..<19]), trail: [], configurations: [], last: entries[18].mark),
       header: bench.replicas.groups[0].header, genesis: bench.genesis, replica: ReplicaID(1), bootCount: 2, seed: 1,
       timing: Timing(), capacity: Capacity(), at: bench.now)
-    #expect(opened.quarantine != nil)
+    #expect(opened.causes.quarantine != nil)
     #expect(opened.raft.hardState.suspended)
     // The state may lose what it is ahead by with the next loss of power, and then nothing else tells of the damage.
     var raft = opened.raft

@@ -4,10 +4,8 @@ import QuartetRaft
 extension Replicas {
   package func backupSources(at now: Moment) -> [BackupPace.Source] {
     groups.indices.map { slot in
-      let hasUsableState = groups[slot].mayGiveOutState && groups[slot].applied > .genesis
-
       var source = BackupPace.Source(group: groups[slot].group, keyspace: groups[slot].keyspace)
-      source.isSound = hasUsableState && !isForsworn
+      source.isSound = availability(slot).allows([.export, .communicate]) && groups[slot].applied > .genesis
       source.asOf = backupBasis(slot, at: now)
       source.rebuilds = groups[slot].rebuilds.count
       return source

@@ -27,10 +27,13 @@ extension Replicas {
   }
 
   mutating func tendHealth(after pause: Interval, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard genesis != nil, !isForsworn else { return }
+    guard genesis != nil, nodeAvailability.allows(.communicate) else { return }
     let elapsed = min(pause, .milliseconds(150))
     health.runningTime = health.runningTime + elapsed
-    for slot in groups.indices { groups[slot].measureStalls(after: elapsed) }
+    for slot in groups.indices {
+      let isInService = availability(slot).allows(.read)
+      groups[slot].measureStalls(after: elapsed, isInService: isInService)
+    }
     health.probes.expire(at: health.runningTime)
     if health.runningTime >= health.probes.nextRound {
       let addresses = Dictionary(knownNodes.map { ($0.name, $0.client) }) { first, _ in first }
@@ -112,10 +115,9 @@ extension Replicas {
 }
 
 extension HostedGroup {
-  fileprivate mutating func measureStalls(after elapsed: Interval) {
+  fileprivate mutating func measureStalls(after elapsed: Interval, isInService: Bool) {
     let applied = applied
     // A replica that is out of service applies nothing, and does not lead anyway.
-    let isInService = isStateReadable
     applyStall.observe(applied, goal: isInService ? min(raft.commit, applied + 1) : applied, after: elapsed)
     writeStall.observe(applied, goal: raft.lastIndex, after: raft.leader == nil ? .zero : elapsed)
   }

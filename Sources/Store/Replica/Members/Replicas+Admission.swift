@@ -132,7 +132,7 @@ extension Replicas {
     let isLearner = groups[slot].raft.configuration.member(groups[slot].replica) != nil
     let votesInSystem =
       control.slot.flatMap { groups[$0].raft.configuration.member(groups[$0].replica)?.votes } ?? false
-    if isLearner, votesInSystem, groups[slot].absence == nil { return nil }
+    if isLearner, votesInSystem, groups[slot].causes.absence == nil { return nil }
     let isToVote = groups[slot].goal?.members.contains { $0.store == store && $0.votes } ?? false
     return isToVote ? "this node is joining the cluster and has not caught up" : nil
   }

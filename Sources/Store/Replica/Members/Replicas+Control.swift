@@ -42,24 +42,24 @@ extension Replicas {
       sendToAll(.links(links.mutual), into: &effects)
     }
     // A node that is dialled no more cannot take its word back.
-    for (node, why) in disowning where why.refusal.isOfOtherStore && !control.view.isReplaced {
+    for (node, why) in causes.refusals where why.refusal.isOfOtherStore && !control.view.isReplaced {
       if !control.view.peers.contains(where: { $0.node == node }) { takenBack(by: node, at: now, into: &effects) }
     }
     control.isAwaited = false
     for slot in groups.indices {
-      groups[slot].absence = absence(slot)
+      groups[slot].causes.noteAbsence(absence(slot))
       driveMembership(slot, at: now, into: &effects)
     }
     renewView(into: &effects)
   }
 
   private func sendToAll(_ frame: PeerFrame, into effects: inout [ReplicaEffect]) {
-    guard !isForsworn else { return }
+    guard nodeAvailability.allows(.communicate) else { return }
     for node in links.nodes where links.version(of: node) >= 2 { effects.append(.send(node, frame)) }
   }
 
   private mutating func readControl(at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard let slot = control.slot, control.reading == nil, groups[slot].mayGiveOutState else { return }
+    guard let slot = control.slot, control.reading == nil, availability(slot).allows(.export) else { return }
     let knowsCommit = groups[slot].raft.role != .leader || groups[slot].raft.hasCommittedInTerm
     let asOf = knowsCommit ? basis(slot, at: now) : nil
     guard control.own?.revision != groups[slot].revision else {
@@ -75,7 +75,7 @@ extension Replicas {
   mutating func controlRead(_ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard let slot = control.slot, let reading = control.reading else { return }
     control.reading = nil
-    guard done.id >= groups[slot].firstJob, groups[slot].quarantine == nil else { return }
+    guard done.id >= groups[slot].firstJob, groups[slot].causes.quarantine == nil else { return }
     if case .failed(.storage(.corrupt(let what))) = done.result {
       return foundDamage(slot, "\(what)", at: now, into: &effects)
     }
@@ -136,7 +136,7 @@ extension Replicas {
           control.contradictions.append("in '\(groups[slot].keyspace)' \(error)")
         }
       }
-      groups[slot].absence = absence(slot)
+      groups[slot].causes.noteAbsence(absence(slot))
     }
     renewView(into: &effects)
   }

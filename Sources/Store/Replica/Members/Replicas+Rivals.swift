@@ -16,7 +16,7 @@ extension Replicas {
 
   /// The keyspaces in which this node may not campaign, and has no leader that would end that.
   public var bannedKeyspaces: [String] {
-    groups.filter { $0.raft.isBanned && $0.raft.leader == nil && $0.absence == nil }.map(\.keyspace)
+    groups.filter { $0.raft.isBanned && $0.raft.leader == nil && $0.causes.absence == nil }.map(\.keyspace)
   }
 
   /// A node that is refused at its greeting never sets its writes aside. Only the ends of its logs show what it has.

@@ -95,13 +95,12 @@ extension Replicas {
     }
     // A store that is being caught up gives no promise that it should not, so it need not wait for the welcome of the peer that found
     // it out.
-    guard isForsworn || refusal.isOfOtherStore else { return }
+    guard nodeAvailability.has(.duplicateProcess) || refusal.isOfOtherStore else { return }
     disown(node, why, at: now, into: &effects)
   }
 
   private mutating func disown(_ node: NodeID, _ why: FailedHandshake, at now: Moment, into effects: inout [ReplicaEffect]) {
-    disowning.removeAll { $0.node == node }
-    disowning.append((node, why))
+    causes.noteRefusal(by: node, why)
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
   }
 
@@ -111,7 +110,7 @@ extension Replicas {
 
   /// Another process of this store counts: this one may say nothing more.
   private mutating func forswear() {
-    isForsworn = true
+    causes.noteDuplicate(true)
     outbox.removeAll()
   }
 
@@ -161,10 +160,10 @@ extension Replicas {
 
   /// What `node` said against this store counts no more.
   mutating func takenBack(by node: NodeID, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard !isForsworn, !disowning.isEmpty else { return }
+    guard !nodeAvailability.has(.duplicateProcess), !causes.refusals.isEmpty else { return }
     let isMember = isRecordedMember(node)
-    disowning.removeAll { $0.node == node || (isMember && $0.why.refusal == .notAMember) }
-    guard disowning.isEmpty else { return }
+    causes.withdrawRefusals { $0.node == node || (isMember && $0.why.refusal == .notAMember) }
+    guard causes.refusals.isEmpty else { return }
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
   }
 
@@ -178,12 +177,13 @@ extension Replicas {
     cuts.followed = nodes
     stepAll(.isolated(nodes), at: now, into: &effects)
     for node in nodes { noteRejection(nil, by: node, at: now, into: &effects) }
-    guard disowning.contains(where: { nodes.contains($0.node) }) else { return }
-    disowning.removeAll { nodes.contains($0.node) }
-    guard disowning.isEmpty else { return }
-    if isForsworn {
+    guard causes.refusals.contains(where: { nodes.contains($0.node) }) else { return }
+    causes.withdrawRefusals { nodes.contains($0.node) }
+    guard causes.refusals.isEmpty else { return }
+    if nodeAvailability.has(.duplicateProcess) {
       // This is as safe as a restart. If the other process still runs, the remaining peers say so.
-      (isForsworn, doubled) = (false, nil)
+      causes.noteDuplicate(false)
+      doubled = nil
       beginAgain(after: bootCount, .startedAgain, at: now, into: &effects)
     }
     for slot in groups.indices { updateSuspension(slot, at: now, into: &effects) }
@@ -286,7 +286,7 @@ extension Replicas {
   }
 
   mutating func received(_ link: LinkID, _ frame: PeerFrame, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard !isForsworn, let peer = links.node(of: link), let store = links.store(of: link) else { return }
+    guard nodeAvailability.allows(.communicate), let peer = links.node(of: link), let store = links.store(of: link) else { return }
     guard !cuts.silences(peer) else { return }
     switch frame {
     case .hello, .welcome, .timedWelcome, .refused, .fragment:
@@ -393,7 +393,7 @@ extension Replicas {
     judgeDigests(slot, at: now, into: &effects)
     // Who comes there later than the others may have forgotten, by a restart, what they said; or it did not hear them, and knows only
     // of one who differs. Whoever is told what it knows says nothing more, so that this ends.
-    if isNews, !isForsworn, let own = groups[slot].digests.report(of: groups[slot].replica, at: report.index),
+    if isNews, nodeAvailability.allows(.communicate), let own = groups[slot].digests.report(of: groups[slot].replica, at: report.index),
       own != (report.chainHead, report.setHash) || groups[slot].digests.settled >= report.index
     {
       let answer = DigestReport(group: report.group, index: report.index, chainHead: own.chain, setHash: own.set)

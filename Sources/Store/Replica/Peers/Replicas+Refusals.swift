@@ -23,13 +23,13 @@ extension Replicas {
 
   /// Tells the replicas whether they may do without silent voters. The control rows decide whose word counts.
   mutating func followRejections(at now: Moment, into effects: inout [ReplicaEffect]) {
-    let (members, wasSuperseded) = (rejectingMembers, isSuperseded)
+    let members = rejectingMembers
     // One supplier's disks may be left from a trial of a restore, and must not stop the cluster that is in use.
     let suppliers = members.filter { rejections[$0] == .superseded }.compactMap { placement(of: $0)?.supplier }
-    isSuperseded = Set(suppliers).count >= 2
+    let hasChanged = causes.noteSuperseded(Set(suppliers).count >= 2)
     for slot in groups.indices {
       groups[slot].raft.isRefused = !members.isEmpty
-      if isSuperseded != wasSuperseded { updateSuspension(slot, at: now, into: &effects) }
+      if hasChanged { updateSuspension(slot, at: now, into: &effects) }
     }
   }
 
@@ -54,7 +54,9 @@ extension Replicas {
   /// Names the members that keep this node from taking part, and the way out. It is empty if there are none.
   var rejectionText: String {
     let members = rejectingMembers
-    guard !members.isEmpty, isSuperseded || groups.contains(where: \.raft.isAsking) else { return "" }
+    guard !members.isEmpty, nodeAvailability.has(.supersededCluster) || groups.contains(where: \.raft.isAsking) else {
+      return ""
+    }
     let names = members.map(\.name).joined(separator: ", ")
     let reasons = members.compactMap { rejections[$0] }
     let advice =

@@ -60,7 +60,7 @@ extension Replicas {
   }
 
   mutating func recordConfirmation(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard groups[slot].quarantine == nil, !groups[slot].isInstalling, let basis = basis(slot, at: now),
+    guard availability(slot).allows(.read), let basis = basis(slot, at: now),
       basis - (groups[slot].confirmedAsOf ?? groups[slot].reads.agesKeptSince) >= Self.confirmEvery
     else { return }
     let date = WallTime(milliseconds: wallTime.milliseconds &- (now - basis).milliseconds)

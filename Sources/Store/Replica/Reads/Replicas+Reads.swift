@@ -203,7 +203,7 @@ extension Replicas {
     _ slot: Int, _ read: ReadTable.Pending, _ revision: Revision, at now: Moment, into effects: inout [ReplicaEffect],
     body: (Staleness?) -> ClientReply.Body
   ) {
-    guard whyNotServing(slot) == nil else {
+    guard availability(slot).allows(.serve) else {
       refuse(slot, read.client, into: &effects)
       return
     }

@@ -50,13 +50,13 @@ extension Replicas {
     // It moves only when a leader's entries follow those that are here.
     if groups[slot].raft.commit > contradiction.commit {
       groups[slot].contradiction = nil
-      guard groups[slot].quarantine?.isContradicted ?? false else { return }
-      groups[slot].quarantine = nil
+      guard availability(slot).has(.divergentLog) else { return }
+      groups[slot].causes.endQuarantine()
       return updateSuspension(slot, at: now, into: &effects)
     }
-    guard groups[slot].quarantine?.isContradicted ?? false else { return }
+    guard availability(slot).has(.divergentLog) else { return }
     let reason = reasonToWait(slot)
-    groups[slot].quarantine?.reason = reason
+    groups[slot].causes.explainQuarantine(reason)
   }
 
   private func reasonToWait(_ slot: Int) -> String {
@@ -95,7 +95,7 @@ extension Replicas {
     _ slot: Int, _ receiving: SnapshotReceiving, at now: Moment, into effects: inout [ReplicaEffect]
   ) -> HistoryVerdict {
     // A state that is damaged, or that others have outvoted, tells nothing of the log.
-    let isReadable = groups[slot].mayApply
+    let isReadable = availability(slot).allows(.apply)
     if isReadable, groups[slot].applied > .genesis {
       // What is committed belongs into the state that may be set aside.
       guard groups[slot].applied >= groups[slot].raft.commit else { return .wait }

@@ -15,10 +15,9 @@ extension Replicas {
     _ slot: Int, _ reason: String, _ cure: Quarantine.Cure = .snapshot(floor: .zero), condemning: Bool = true,
     isLogWhole: Bool = false, isContradicted: Bool = false, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    // A contradiction says nothing of the state: what does takes its place.
-    guard groups[slot].quarantine.map({ $0.isContradicted && !isContradicted }) ?? true else { return }
-    groups[slot].quarantine = Quarantine(
+    let quarantine = Quarantine(
       reason: reason, cure: cure, isCondemned: condemning, isLogWhole: isLogWhole, isContradicted: isContradicted)
+    guard groups[slot].causes.beginQuarantine(quarantine) else { return }
     groups[slot].scrub.stop()
     effects.append(.note(.leftService(groups[slot].group, reason: reason)))
     if condemning { condemn(slot, reason, into: &effects) }
@@ -39,36 +38,9 @@ extension Replicas {
     effects.append(.state(.condemn(groups[slot].group, file: groups[slot].stateFile, reason: reason)))
   }
 
-  /// Why callers are not served by this replica just now; nil when they are.
-  func whyNotServing(_ slot: Int) -> String? {
-    // Asked of every request: the group is not copied for it.
-    if let quarantine = groups[slot].quarantine {
-      // Of a contradiction the reason says it itself.
-      let obstacle = quarantine.isContradicted ? nil : whyNotSetAside(slot)
-      return "this replica is out of service: \(quarantine.reason)"
-        + (obstacle.map { "; it also holds acknowledged entries that the leader's history lacks, and \($0)" } ?? "")
-    }
-    if let absence = groups[slot].absence { return absence }
-    if isForsworn { return "this node's store is not what it was, or runs twice: \(disownedText)" }
-    if groups[slot].doubt?.isInForce ?? false {
-      return "the replicas' states differ, and too few have told theirs to say which is right"
-    }
-    if groups[slot].raft.role == .leader, !isMajorityWell(slot) {
-      return "a majority of the replicas is out of service: the group has stopped; see 'A keyspace cannot repair itself' in RECOVERY.md"
-    }
-    return nil
-  }
-
   mutating func refuse(_ slot: Int, _ client: ClientToken, into effects: inout [ReplicaEffect]) {
     guard let reason = whyNotServing(slot) else { return }
     reply(slot, client, Failure(code: .notServing, outcome: .notApplied, message: reason), into: &effects)
-  }
-
-  private func isMajorityWell(_ slot: Int) -> Bool {
-    if groups[slot].sick.isEmpty { return true }
-    let configuration = groups[slot].raft.configuration
-    let halves = [configuration.incoming, configuration.outgoing].filter { !$0.isEmpty }
-    return halves.allSatisfy { groups[slot].sick.leavesMajority(of: $0) }
   }
 
   // MARK: Comparing
@@ -85,20 +57,20 @@ extension Replicas {
       effects.append(.state(.dispute(groups[slot].group, file: groups[slot].stateFile, groups[slot].savedDispute)))
     }
     switch verdict {
-    case .agreed: groups[slot].doubt = nil
+    case .agreed: groups[slot].causes.endMismatch()
     case .undecided:
-      guard groups[slot].doubt == nil else { return }
-      groups[slot].doubt = HostedGroup.Doubt(since: now)
+      guard groups[slot].causes.mismatch == nil else { return }
+      groups[slot].causes.beginMismatch(at: now)
       // What is on its way may hold the difference, and would make others like this replica: a majority, perhaps.
       if let index = groups[slot].sending?.index, index <= groups[slot].digests.settled { return }
       abandonSending(slot, at: now, into: &effects)
     case .outvoted:
-      groups[slot].doubt = nil
+      groups[slot].causes.endMismatch()
       leaveService(
         slot, "its state differs from what a majority of the replicas agrees on", isLogWhole: true, at: now,
         into: &effects)
     case .noMajority:
-      groups[slot].doubt = nil
+      groups[slot].causes.endMismatch()
       leaveService(
         slot,
         "the replicas' states differ and no majority agrees; the group has stopped: see 'A keyspace cannot repair itself' in RECOVERY.md",
@@ -109,10 +81,9 @@ extension Replicas {
   /// A difference that nobody has decided: to serve on would be to give answers of which one half is wrong. The replica
   /// goes on leading, or the one that could decide would not catch up.
   mutating func weighDoubt(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard let doubt = groups[slot].doubt, now - doubt.since >= Self.doubtPatience else { return }
+    guard let doubt = groups[slot].causes.mismatch, now - doubt.since >= Self.doubtPatience else { return }
     guard !doubt.isLogged else { return compareAgain(slot, doubt, at: now, into: &effects) }
-    groups[slot].doubt?.isLogged = true
-    groups[slot].doubt?.isInForce = true
+    groups[slot].causes.escalateMismatch()
     effects.append(.note(.inDoubt(groups[slot].group)))
     for read in groups[slot].reads.takeUnstarted() { refuse(slot, read.client, into: &effects) }
   }
@@ -143,13 +114,13 @@ extension Replicas {
   /// have been started again since. Nobody writes to a group that is in doubt, so its leader brings the log to the next index
   /// at which everybody reports. A follower asks for that, because its leader may have no doubt.
   private mutating func compareAgain(
-    _ slot: Int, _ doubt: HostedGroup.Doubt, at now: Moment, into effects: inout [ReplicaEffect]
+    _ slot: Int, _ doubt: Availability.DigestMismatch, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    guard let leader = groups[slot].raft.leader, groups[slot].quarantine == nil else { return }
+    guard let leader = groups[slot].raft.leader, groups[slot].causes.quarantine == nil else { return }
     if let asked = doubt.asked, now - asked.at < asked.pause { return }
     // Who could decide may be away for days.
     let pause = min((doubt.asked?.pause ?? Self.doubtPatience / 2) * 2, .seconds(60))
-    groups[slot].doubt?.asked = (now, pause)
+    groups[slot].causes.noteComparison(at: now, nextAfter: pause)
     if leader == groups[slot].replica { return startComparison(slot, at: now, into: &effects) }
     guard let node = destination(slot, leader), links.version(of: node) >= 2 else { return }
     effects.append(.send(node, .digests([.request(groups[slot].group)])))
@@ -166,7 +137,7 @@ extension Replicas {
 
   /// The least index at which a snapshot would cure the replica; nil when none would.
   func cureFloor(_ slot: Int) -> LogIndex? {
-    guard case .snapshot(let floor)? = groups[slot].quarantine?.cure, whyNotSetAside(slot) == nil else { return nil }
+    guard case .snapshot(let floor)? = groups[slot].causes.quarantine?.cure, whyNotSetAside(slot) == nil else { return nil }
     // Entries below the log's start are nowhere on this node.
     return max(floor, groups[slot].raft.firstIndex - 1)
   }
@@ -184,9 +155,9 @@ extension Replicas {
     groups[slot].digests.forget(groups[slot].replica)
     groups[slot].savedDispute = nil
     groups[slot].confirmation = nil
-    groups[slot].doubt = nil
+    groups[slot].causes.endMismatch()
     groups[slot].scrub.stop()
-    guard let quarantine = groups[slot].quarantine else { return }
+    guard let quarantine = groups[slot].causes.quarantine else { return }
     // The reason may have come up while the snapshot was being put in force.
     guard let floor = cureFloor(slot), groups[slot].applied >= floor else {
       if quarantine.isCondemned {
@@ -194,7 +165,7 @@ extension Replicas {
       }
       return
     }
-    groups[slot].quarantine = nil
+    groups[slot].causes.endQuarantine()
     groups[slot].rebuilds.done(at: now)
     effects.append(.note(.rebuilt(groups[slot].group, groups[slot].applied)))
   }
@@ -210,10 +181,10 @@ extension Replicas {
     }
     // It says itself that its state is wrong: what it reported of it contradicts nobody any more.
     groups[slot].digests.disregard(peer)
-    if groups[slot].doubt != nil { judgeDigests(slot, at: now, into: &effects) }
+    if groups[slot].causes.mismatch != nil { judgeDigests(slot, at: now, into: &effects) }
     // Only a leader that has committed in its term knows that its state is not an old one. A majority that is sick is
     // never cured by the rest: what most of them hold may be what was agreed on.
-    guard groups[slot].raft.hasCommittedInTerm, whyNotServing(slot) == nil, !groups[slot].isInstalling else { return }
+    guard groups[slot].raft.hasCommittedInTerm, availability(slot).allows([.serve, .read]) else { return }
     // What the peer gives up reaches further than this log. Where nobody writes, the leader brings its own there.
     if floor > groups[slot].raft.lastIndex { step(slot, .pad(through: floor), at: now, into: &effects) }
     guard groups[slot].applied >= floor else { return }

@@ -11,7 +11,7 @@ extension Replicas {
   private static let patience: Int64 = 10
 
   mutating func scrub(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard let pause = configuration.scrubPause, groups[slot].isStateReadable,
+    guard let pause = configuration.scrubPause, availability(slot).allows(.read),
       groups[slot].scrub.isDue(at: now), !groups.contains(where: { $0.scrub.job != nil })
     else { return }
     let running = groups.reduce(jobs.count) { $0 + $1.reads.running.count }

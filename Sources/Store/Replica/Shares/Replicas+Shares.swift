@@ -113,7 +113,8 @@ extension Replicas {
     _ slot: Int, _ check: RepeatChecks.Check, _ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     // What was read of a state that is replaced or in doubt counts for nothing.
-    guard done.id >= groups[slot].firstJob, whyNotServing(slot) == nil, case .remembered(let earlier?) = done.result,
+    guard done.id >= groups[slot].firstJob, availability(slot).allows(.serve),
+      case .remembered(let earlier?) = done.result,
       earlier.body == check.bodyChecksum, let result = try? earlier.answer()
     else { return refuse(slot, check, at: now, into: &effects) }
     tell(slot, check.client, result, revision: earlier.revision, logTime: earlier.logTime, into: &effects)

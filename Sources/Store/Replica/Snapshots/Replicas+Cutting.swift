@@ -8,9 +8,9 @@ extension Replicas {
     reviewHolds(slot, at: now)
     guard !groups[slot].isCutting, !groups[slot].isInstalling else { return }
     // A voter that is away can decide a dispute only if it catches up from the log.
-    guard groups[slot].doubt == nil || isLowOnSpace else { return }
+    guard groups[slot].causes.mismatch == nil || isLowOnSpace else { return }
     let retained = configuration.retainedEntries
-    if groups[slot].quarantine == nil { checkpointForCut(slot, retained, into: &effects) }
+    if groups[slot].causes.quarantine == nil { checkpointForCut(slot, retained, into: &effects) }
     guard let needless = needless(slot) else { return }
     let heavy = min(needless, groups[slot].weight.excess(over: configuration.retainedBytes))
     var through = max(heavy, needless.rawValue > retained ? needless - retained : .zero)
@@ -58,7 +58,7 @@ extension Replicas {
   /// Where one is to be replaced, the log must meet the snapshot, which may be under way: it goes only when it takes the room that
   /// the node's other replicas need.
   private func needless(_ slot: Int) -> LogIndex? {
-    guard let quarantine = groups[slot].quarantine else { return groups[slot].stateDurable }
+    guard let quarantine = groups[slot].causes.quarantine else { return groups[slot].stateDurable }
     if quarantine.cure == .none || groups[slot].contradiction != nil { return groups[slot].stateDurable }
     guard groups[slot].raft.role == .follower, groups[slot].raft.leader != nil, groups[slot].receiving == nil, isLowOnSpace
     else { return nil }

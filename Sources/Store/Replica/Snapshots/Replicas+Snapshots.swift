@@ -12,12 +12,12 @@ extension Replicas {
   mutating func snapshotNeeded(
     _ slot: Int, _ peer: ReplicaID, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    if groups[slot].doubt != nil {
+    if groups[slot].causes.mismatch != nil {
       groups[slot].digests.cannotTell(peer)
       judgeDigests(slot, at: now, into: &effects)
     }
     // A state that is not to be trusted is given to nobody.
-    guard groups[slot].mayGiveOutState, isVouchedFor(slot, at: now, into: &effects) else {
+    guard availability(slot).allows(.export), isVouchedFor(slot, at: now, into: &effects) else {
       return step(slot, .snapshotSent(to: peer, nil), at: now, into: &effects)
     }
     guard snapshotShortage(slot, for: peer) == nil else {
@@ -98,7 +98,7 @@ extension Replicas {
     _ slot: Int, to replica: ReplicaID, transfer: UInt64, _ body: SnapshotFrame.Body,
     into effects: inout [ReplicaEffect]
   ) {
-    guard !isForsworn, let node = destination(slot, replica) else { return }
+    guard nodeAvailability.allows(.communicate), let node = destination(slot, replica) else { return }
     let frame = SnapshotFrame(
       group: groups[slot].group, from: groups[slot].replica, to: replica, transfer: transfer, body: body)
     effects.append(.send(node, .snapshot(frame)))
@@ -159,7 +159,7 @@ extension Replicas {
     case .received(let offset):
       guard let position = groups[slot].sending?.peer(frame.transfer) else {
         // The word that it was taken back may have been lost.
-        if groups[slot].doubt != nil || groups[slot].quarantine != nil {
+        if groups[slot].causes.mismatch != nil || groups[slot].causes.quarantine != nil {
           send(slot, to: frame.from, transfer: frame.transfer, .failed, into: &effects)
         }
         return
@@ -317,7 +317,7 @@ extension Replicas {
   private func use(_ slot: Int, of mark: LogMark) -> SnapshotUse {
     let raft = groups[slot].raft
     let isHeld = raft.holds(mark)
-    guard groups[slot].quarantine != nil else {
+    guard groups[slot].causes.quarantine != nil else {
       return mark.index <= groups[slot].applied || isHeld ? .needless : .replacesAll
     }
     guard let floor = cureFloor(slot), mark.index >= floor, mark.index >= raft.firstIndex - 1 else { return .useless }

@@ -38,11 +38,11 @@ extension HostedGroup {
   /// - Parameters:
   ///   - rest: how long entries may gather at most.
   ///   - countMax: how many may.
-  mutating func takeApplicable(restingFor rest: Interval, countMax: UInt64, at now: Moment) -> Applicable {
+  mutating func takeApplicable(if mayApply: Bool, restingFor rest: Interval, countMax: UInt64, at now: Moment) -> Applicable {
     let rested = restEnds
     restEnds = .never
     let through = applicable
-    guard through > applied, !isApplying, loadingToApply == nil, !isInstalling, mayApply else { return .nothing }
+    guard through > applied, !isApplying, loadingToApply == nil, mayApply else { return .nothing }
     let from = applied + 1
     // Clients wait for a leader's state, for that of a read here, and for that of a write that was proposed here; without
     // a leader they will wait for whoever becomes one, and the leader itself waits for its successor. A snapshot that is here

@@ -8,7 +8,8 @@ extension Replicas {
   mutating func applyMore(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     // A revocation, or a grant that is taken back, must count at once.
     let (rest, countMax) = (slot == control.slot ? .zero : configuration.followerRest, configuration.followerRestEntries)
-    switch groups[slot].takeApplicable(restingFor: rest, countMax: countMax, at: now) {
+    let mayApply = availability(slot).allows(.apply)
+    switch groups[slot].takeApplicable(if: mayApply, restingFor: rest, countMax: countMax, at: now) {
     case .nothing: break
     case .load(let load): effects.append(.load(groups[slot].group, load))
     case .apply(let entries): apply(slot, entries, at: now, into: &effects)
@@ -33,8 +34,7 @@ extension Replicas {
     }
     groups[slot].loadingToApply = nil
     // While the disk was read the replica may have left service, or adopted a snapshot.
-    guard groups[slot].mayApply, groups[slot].applied + 1 == load.from, !groups[slot].isApplying,
-      !groups[slot].isInstalling
+    guard availability(slot).allows(.apply), groups[slot].applied + 1 == load.from, !groups[slot].isApplying
     else { return }
     guard let entries, entries.first?.index == load.from else {
       leaveService(
@@ -123,7 +123,7 @@ extension Replicas {
     groups[slot].pace.settled(settled.count, leaving: waitingProposals(slot), at: now)
     for (client, fate) in settled { settle(slot, client, fate, into: &effects) }
     runReady(slot, into: &effects)
-    guard !report.digests.isEmpty, !isForsworn, groups[slot].raft.hasCommittedInEra else { return }
+    guard !report.digests.isEmpty, nodeAvailability.allows(.communicate), groups[slot].raft.hasCommittedInEra else { return }
     for digest in report.digests {
       groups[slot].digests.record(
         digest.index, from: groups[slot].replica, chain: digest.chainHead, set: digest.setHash)

@@ -125,7 +125,7 @@ extension Replicas {
       reply(keyspace, token, unknownKeyspace(keyspace), into: &effects)
       return nil
     }
-    guard whyNotServing(slot) == nil else {
+    guard availability(slot).allows(.serve) else {
       refuse(slot, token, into: &effects)
       return nil
     }

@@ -101,7 +101,7 @@ struct ControlTests {
     #expect(bench.replicas.replica(of: Bench.group) == ReplicaID(4))
     #expect(bench.replicas.admission(for: second) == nil)
     bench.feed(.refused(node: second, .otherStore(bound: old)))
-    #expect(bench.replicas.disowning.isEmpty)
+    #expect(bench.replicas.causes.refusals.isEmpty)
     #expect(bench.replicas.admission(for: second) != nil)
   }
 
@@ -155,9 +155,9 @@ struct ControlTests {
   func goneAccuser() throws {
     try showUntakenReplacement()
     bench.feed(.refused(node: try #require(NodeID("gone-1")), .otherStore(bound: newStore)))
-    #expect(!bench.replicas.disowning.isEmpty)
+    #expect(!bench.replicas.causes.refusals.isEmpty)
     bench.wait(.milliseconds(100))
-    #expect(bench.replicas.disowning.isEmpty)
+    #expect(bench.replicas.causes.refusals.isEmpty)
   }
 
   @Test(

@@ -64,7 +64,7 @@ struct EraTests {
     let own = EntryID(index: LogIndex(40), term: Term(2))
     let rejection = AppendReply.Result.rejected(previous: .genesis, hint: own, last: own.index)
     #expect(results(bench) == [rejection, .hashDiffers(at: LogIndex(4))])
-    #expect(bench.replicas.groups[0].quarantine?.isContradicted == true)
+    #expect(bench.replicas.groups[0].causes.quarantine?.isContradicted == true)
   }
 
   @Test("Another term at its commit index is a contradiction")
@@ -93,7 +93,7 @@ struct EraTests {
     let entries = bench.entries(through: 41)
     bench.receive(from: 3, term: era, bench.append(Array(entries.prefix(3)), commit: 4))
     bench.receive(from: 3, term: era, bench.append(Array(entries.suffix(1)), commit: 41))
-    #expect(results(bench).last == .matched(LogIndex(41)) && bench.replicas.groups[0].quarantine == nil)
+    #expect(results(bench).last == .matched(LogIndex(41)) && bench.replicas.groups[0].causes.quarantine == nil)
   }
 
   @Test("It answers a linearizable read only in the era of its last committed entry", arguments: [true, false])
@@ -118,7 +118,7 @@ struct EraTests {
     #expect(bench.frames.contains { if case .digests = $0.frame { true } else { false } } == !isLaterEra)
     let other = DigestReport(group: Bench.group, index: LogIndex(index), chainHead: Digest(of: [1]), setHash: .zero)
     for link in UInt64(2)...3 { bench.feed(.received(LinkID(link), .digests([other]))) }
-    #expect((bench.replicas.groups[0].quarantine == nil) == isLaterEra)
+    #expect((bench.replicas.groups[0].causes.quarantine == nil) == isLaterEra)
   }
 
   @Test("It takes a snapshot from before the era only from the era's leader", arguments: [2, 3] as [UInt64])

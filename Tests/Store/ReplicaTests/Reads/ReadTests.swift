@@ -72,14 +72,14 @@ struct ReadTests {
     let snapshot = try bench.snapshot(of: bench.entries(through: 40))
     bench.receive(from: 3, transfer: 7, .offer(snapshot.description))
     bench.receive(from: 3, transfer: 7, .chunk(offset: 0, bytes: snapshot.bytes))
-    try #require(bench.replicas.groups[0].quarantine == nil && bench.replicas.groups[0].applied == LogIndex(40))
+    try #require(bench.replicas.groups[0].causes.quarantine == nil && bench.replicas.groups[0].applied == LogIndex(40))
 
     let value = ReadResult.Value.range(RangeResult(items: [], more: false, count: 0))
     let result: ReadDone.Result =
       isDamaged ? .failed(.storage(.corrupt(what: "a row"))) : .value(value, Revision(40))
     bench.feed(.readDone(ReadDone(id: job.id, group: Bench.group, result: result)))
     #expect(bench.replies.isEmpty)
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
   }
 
   /// Confirms the leader, and answers the newest read with a state of `revision`; returns which read that was.

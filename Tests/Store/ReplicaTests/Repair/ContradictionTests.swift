@@ -71,7 +71,7 @@ struct ContradictionTests {
     #expect(bench.snapshotFrames.map(\.body) == [.wanted(atLeast: LogIndex(11))])
     try give(bench, leaders)
     #expect(bench.replicas.groups[0].applied == LogIndex(20))
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
     try expectKept(bench, own)
     try bench.restart()
     #expect(bench.replicas.groups[0].applied == LogIndex(20))
@@ -172,7 +172,7 @@ struct ContradictionTests {
     try #require(longer.starts(with: own))
     bench.receive(from: 3, term: 5, bench.append(Array(longer[9...]), commit: 12))
     bench.wait(.milliseconds(150))
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
     #expect(bench.replicas.groups[0].applied == LogIndex(12))
     #expect(bench.replicas.setAside == [])
   }

@@ -55,7 +55,7 @@ struct QuarantineTests {
     let (bench, entries) = try follower()
     let group = { bench.replicas.groups[0] }
     report(bench, from: 2, chain: Digest(9, 0, 0, 0))
-    #expect(group().quarantine == nil)
+    #expect(group().causes.quarantine == nil)
     report(bench, from: 3, chain: Digest(9, 0, 0, 0))
     #expect(group().outOfService.contains("differs"))
     #expect(bench.replicas.groupStatus(at: bench.now)[0].role == "quarantined")
@@ -74,7 +74,7 @@ struct QuarantineTests {
 
     // Its log holds the snapshot's place and goes on: nothing of it that was acknowledged may go.
     give(bench, try bench.snapshot(of: Array(entries[..<1_025])))
-    #expect(group().quarantine == nil)
+    #expect(group().causes.quarantine == nil)
     #expect(group().rebuilds.count == 1)
     #expect(group().applied == LogIndex(Limits.digestInterval + 6))
     #expect(bench.logged.contains { if case .rebuild = $0 { true } else { false } })
@@ -86,7 +86,7 @@ struct QuarantineTests {
         == .heartbeatReply(HeartbeatReply(round: Round(3), fsyncAge: .zero, isSuspended: false)))
 
     try bench.restart()
-    #expect(group().quarantine == nil)
+    #expect(group().causes.quarantine == nil)
     #expect(group().applied >= LogIndex(1_026))
     #expect(group().raft.lastIndex == LogIndex(Limits.digestInterval + 6))
     #expect(group().raft.firstIndex == LogIndex(1_027))
@@ -123,11 +123,11 @@ struct QuarantineTests {
     bench.wait(.milliseconds(150))
     #expect(bodies(bench) == [.wanted(atLeast: LogIndex(1))])
     give(bench, try bench.snapshot(of: bench.entries(through: 60)))
-    #expect(group().quarantine == nil)
+    #expect(group().causes.quarantine == nil)
     #expect(group().applied == LogIndex(60))
     #expect(group().raft.lastIndex == LogIndex(60))
     try bench.restart()
-    #expect(group().quarantine == nil && group().applied == LogIndex(60))
+    #expect(group().causes.quarantine == nil && group().applied == LogIndex(60))
     _ = entries
   }
 
@@ -151,11 +151,11 @@ struct QuarantineTests {
       waits.append(steps)
       give(bench, bad, transfer: transfer)
       #expect(bodies(bench).last == .failed)
-      #expect(bench.replicas.groups[0].quarantine != nil)
+      #expect(bench.replicas.groups[0].causes.quarantine != nil)
     }
     #expect(waits == [1, 20, 40])
     give(bench, good, transfer: 9)
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
   }
 
   @Test("Where no majority agrees nobody asks for anything, and nothing is taken")
@@ -170,7 +170,7 @@ struct QuarantineTests {
     bench.receive(from: 3, transfer: 7, .offer(try bench.snapshot(of: Array(entries[..<30])).description))
     #expect(bodies(bench) == [.failed])
     try bench.restart()
-    #expect(bench.replicas.groups[0].quarantine != nil)
+    #expect(bench.replicas.groups[0].causes.quarantine != nil)
   }
 
   @Test("While replicas differ and the one that could decide is silent, nobody is served; its word ends that")
@@ -189,14 +189,14 @@ struct QuarantineTests {
     read(bench)
     #expect(failures(bench).map(\.code) == [.notServing, .notServing])
     #expect(!bench.replicas.isReady(at: bench.now))
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
     bench.feed(
       .received(
         LinkID(2),
         .digests([
           DigestReport(group: Bench.group, index: own.index, chainHead: own.chainHead, setHash: own.setHash)
         ])))
-    #expect(bench.replicas.groups[0].doubt == nil)
+    #expect(bench.replicas.groups[0].causes.mismatch == nil)
     read(bench)
     #expect(failures(bench).count == 2)
   }
@@ -276,7 +276,7 @@ struct QuarantineTests {
       bench.wait(.milliseconds(50))
       acknowledge()
     }
-    try #require(bench.replicas.groups[0].doubt?.isInForce ?? false)
+    try #require(bench.replicas.groups[0].causes.mismatch?.isLasting ?? false)
     #expect(raft().lastIndex == LogIndex(2 * Limits.digestInterval))
     bench.call { replicas, now, effects in replicas.snapshotNeeded(0, ReplicaID(2), at: now, into: &effects) }
     #expect(bench.replicas.groups[0].sending == nil)
@@ -287,7 +287,7 @@ struct QuarantineTests {
       }.last)
     #expect(own.index == LogIndex(2 * Limits.digestInterval))
     for number in UInt64(2)...3 { bench.feed(.received(LinkID(number), .digests([own]))) }
-    #expect(bench.replicas.groups[0].doubt == nil)
+    #expect(bench.replicas.groups[0].causes.mismatch == nil)
   }
 
   // MARK: Finding damage
@@ -332,7 +332,7 @@ struct QuarantineTests {
     bench.replicas.scrubs(every: .milliseconds(100))
     bench.wait(.milliseconds(150))
     #expect(bench.replicas.groups[0].scrub.passes == 1)
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
     try rot(bench)
     for _ in 0..<80 { bench.wait(.milliseconds(100)); acknowledge(bench) }
     #expect(bench.replicas.groups[0].outOfService.contains("damaged"))
@@ -345,7 +345,7 @@ struct QuarantineTests {
     try rot(bench)
     read(bench)
     #expect(failures(bench).map(\.code) == [.notServing])
-    #expect(bench.replicas.groups[0].quarantine != nil)
+    #expect(bench.replicas.groups[0].causes.quarantine != nil)
     #expect(!bench.replies.contains { if case .read = $0.body { true } else { false } })
   }
 
@@ -357,7 +357,7 @@ struct QuarantineTests {
       .client(
         client, .digest(keyspace: "england", DigestQuery(revision: .zero, range: .all, limit: 0, perRow: false))))
     #expect(bench.replies.contains { if case .digest(let digest) = $0.body { !digest.damaged.isEmpty } else { false } })
-    #expect(bench.replicas.groups[0].quarantine != nil)
+    #expect(bench.replicas.groups[0].causes.quarantine != nil)
   }
 
   @Test("A replica whose state is damaged and whose log is whole votes for who holds as much, and does not stand itself")
@@ -394,7 +394,7 @@ struct QuarantineTests {
     let (bench, entries) = try follower(through: 40)
     let load = LogLoad(peer: ReplicaID(2), from: LogIndex(10), through: LogIndex(30), bytesMax: 1_000)
     bench.feed(.logDamaged(Bench.group, load))
-    #expect(bench.replicas.groups[0].quarantine != nil)
+    #expect(bench.replicas.groups[0].causes.quarantine != nil)
     heartbeat(bench)
     bench.forgetFrames()
     bench.wait(.milliseconds(150))
@@ -402,7 +402,7 @@ struct QuarantineTests {
     bench.receive(from: 3, transfer: 6, .offer(try bench.snapshot(of: Array(entries[..<20])).description))
     #expect(bodies(bench).last == .failed)
     give(bench, try bench.snapshot(of: Array(entries[..<30])))
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
     #expect(bench.replicas.groups[0].raft.firstIndex == LogIndex(32))
     #expect(bench.replicas.groups[0].raft.lastIndex == LogIndex(40))
   }
@@ -418,9 +418,9 @@ struct QuarantineTests {
     bench.wait(.milliseconds(150))
     #expect(bench.replicas.groups[0].raft.firstIndex <= LogIndex(41))
     #expect(bench.replicas.groups[0].applied == LogIndex(40))
-    #expect(bench.replicas.groups[0].quarantine?.isLogWhole == true)
+    #expect(bench.replicas.groups[0].causes.quarantine?.isLogWhole == true)
     try bench.restart()
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
     bench.receive(from: 3, term: 3, bench.append(Array(entries[998...]), commit: 1_000))
     #expect(bench.replicas.groups[0].applied == LogIndex(1_000))
   }
@@ -451,7 +451,7 @@ struct QuarantineTests {
     #expect(try bench.worker.run(.condemn(Bench.group, file: old, reason: "a test")) == nil)
     #expect(bench.worker.isSound(Bench.group))
     try bench.restart()
-    #expect(bench.replicas.groups[0].quarantine == nil)
+    #expect(bench.replicas.groups[0].causes.quarantine == nil)
   }
 
   // MARK: The leader's side

@@ -129,9 +129,9 @@ struct SnapshotInstallTests {
     bench.wait(.seconds(5))
     #expect(!bench.replicas.groups[0].isInstalling)
     #expect(bench.hasCampaigned == isCurable)
-    #expect((bench.replicas.groups[0].quarantine == nil) == isCurable)
+    #expect((bench.replicas.groups[0].causes.quarantine == nil) == isCurable)
     try bench.restart()
-    #expect((bench.replicas.groups[0].quarantine == nil) == isCurable)
+    #expect((bench.replicas.groups[0].causes.quarantine == nil) == isCurable)
   }
 
   @Test("A snapshot that finds no more space is given up: its sender hears of it, and what came of it makes room")
