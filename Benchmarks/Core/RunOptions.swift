@@ -66,6 +66,8 @@ public struct RunOptions: Hashable, Sendable {
   public var scale = 1.0
   /// Of winter-weekend: the hour of the day whose arrivals there are.
   public var hour = 10
+  /// The dispatch queues of each nation, in a run over FHIR.
+  public var queues = WinterWeekend.queues
   /// Of winter-weekend: clients that replay paper meanwhile, as fast as they are answered.
   public var backlog = 0
   /// Of winter-weekend: how many times the arrivals they become within the first half of the run.

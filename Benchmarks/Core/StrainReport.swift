@@ -14,8 +14,10 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case stolenKey = "stolen-key"
   case recordedReads = "recorded-reads"
   case archive
-  /// It has no windows.
   case archiveGrowth = "archive-growth"
+  case reconnect
+
+  var hasWindows: Bool { self != .archiveGrowth && self != .reconnect }
 
   var summary: String {
     switch self {
@@ -32,6 +34,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .recordedReads: "Every call that is read over FHIR needs a new access log record."
     case .archive: "Four services take calls while --keys old calls are archived."
     case .archiveGrowth: "The state file's growth while --keys calls are archived, --rounds times."
+    case .reconnect: "800 TLS clients, or --connections, start together and write 200 times a second."
     }
   }
 
@@ -41,7 +44,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stalledClients, .watchers, .recordedReads: 0.9
     case .overload: 0.8
     case .largeStore: 0.8
-    case .compaction, .backup, .oldQueue, .stolenKey, .upkeep, .archive, .archiveGrowth: nil
+    case .compaction, .backup, .oldQueue, .stolenKey, .upkeep, .archive, .archiveGrowth, .reconnect: nil
     }
   }
 
@@ -50,7 +53,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stolenKey, .archive: 2
     case .compaction: 3
     case .backup: 1.5
-    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep, .archiveGrowth: nil
+    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep, .archiveGrowth, .reconnect: nil
     }
   }
 
@@ -69,6 +72,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .stolenKey: "beside a stolen key"
     case .recordedReads: "each read recorded"
     case .archive, .archiveGrowth: "while archiving"
+    case .reconnect: "while clients connect"
     }
   }
 }
@@ -132,7 +136,7 @@ public struct StrainReport: Sendable {
       }
   }
 
-  public var holds: Bool { (ratios != nil || strain == .archiveGrowth) && goals.allSatisfy(\.holds) }
+  public var holds: Bool { (ratios != nil || !strain.hasWindows) && goals.allSatisfy(\.holds) }
 
   /// Why operations failed in the strained windows, and how often.
   public var failures: [(reason: String, count: Int)] {

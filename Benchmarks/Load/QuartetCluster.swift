@@ -104,7 +104,7 @@ struct QuartetCluster {
     throw Problem("the cluster did not start:\n\(log)")
   }
 
-  /// Of a running cluster. Its file may be old or from another machine, so no pid is taken on trust.
+  /// Describes a running cluster. Its file may be old or from another machine, so each pid is checked.
   init(_ access: ClusterAccess) {
     tls = access.tls
     nodes = access.file.nodes

@@ -24,6 +24,7 @@ struct StrainRun {
   static func measure(_ options: RunOptions) async throws -> StrainReport {
     guard let strain = Strain(rawValue: options.words[0]) else { preconditionFailure("the parser checks the scenario") }
     if [.archive, .archiveGrowth].contains(strain) { return try await ArchiveStrain.measure(strain, options) }
+    if strain == .reconnect { return try await ReconnectStorm.measure(options) }
     let root = try Run.dataRoot(options)
     let cluster = try await QuartetCluster.start(
       nodes: options.nodes, usesTLS: strain == .stolenKey, writesBackups: [.backup, .upkeep].contains(strain),
@@ -61,7 +62,7 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth:
+      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth, .reconnect:
         preconditionFailure("this strain has windows of its own")
       }
     }

@@ -52,7 +52,7 @@ public enum BenchCommand: String, Sendable, CaseIterable {
       switch self {
       case .run:
         [
-          running, ["--index-keys"], paced, ["--hour", "--surge", "--backlog", "--hot"], load, clients,
+          running, ["--index-keys"], paced, ["--hour", "--surge", "--backlog", "--hot", "--queues"], load, clients,
           ["--fault-command", "--kill", "--fault-at", "--chart", "--history"], own, security,
           ["--syncs", "--target", "--standbys"],
         ]

@@ -66,6 +66,7 @@ enum BenchOptions {
         "Bearer tokens for FHIR with the roles call-handling and dispatch, one per line. Each is a caller with its own "
           + "quotas. Default: your certificate."),
       .init("--fhir-ca", "FILE", "The CA of the FHIR servers' certificates. Default: the system's."),
+      .init("--queues", "N", "Over FHIR: the queues of each nation. With fewer, more calls wait in each. Default 200."),
       .init("--synthetic-calls", nil, "Allow synthetic calls in a cluster with keys of its own. They stay there."),
       .init("--clean", nil, "Remove this run's plain keys at the end. Calls are never removed."),
       OptionSpec("--require", "LIST", "Thresholds that set the exit code, such as 'p99<250ms,failed=0'.").repeatable,

@@ -9,6 +9,7 @@ extension RunOptions {
     }
     let given: Set<String> = Set(parsed.options.keys)
     try setDefaults(for: command, except: given)
+    if given.contains("--queues"), transport != .fhir { throw UsageError("--queues needs --protocol fhir or --fhir") }
     try check(for: command, given: given)
   }
 
@@ -52,6 +53,7 @@ extension RunOptions {
     case "--keys": keys = try OptionValue.number(name, value, in: 1...1_000_000_000)
     case "--timeout": timeout = try OptionValue.milliseconds(name, value, in: 1...3_600_000)
     case "--hour": hour = try OptionValue.number(name, value, in: 0...23)
+    case "--queues": queues = try OptionValue.number(name, value, in: 1...WinterWeekend.queues)
     case "--backlog": backlog = try OptionValue.number(name, value, in: 0...10_000)
     case "--kills": kills = try OptionValue.number(name, value, in: 0...10_000)
     case "--transfers": transfers = try OptionValue.number(name, value, in: 0...10_000)

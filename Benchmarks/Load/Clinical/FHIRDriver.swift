@@ -128,7 +128,8 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
       if action.writes.isEmpty {
         let encounter: String? = action.list == nil ? waiting.latest.withLock { $0[nation] } : nil
         if encounter == nil { kind = .pollDesk }
-        let request = FHIRRequest(path: encounter ?? Self.queue(arrival.number, of: nation), caller: arrival.number)
+        let request = FHIRRequest(
+          path: encounter ?? Self.queue(arrival.number % options.queues, of: nation), caller: arrival.number)
         _ = try await servers.client.send(request, scheduled: arrival.moment)
       } else {
         // A closed call makes way for a new one, so the number of open calls stays steady.
@@ -148,7 +149,9 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     "Task?dispatch-queue=\(SyntheticData.service(number, of: nation))"
   }
 
-  private func newCall(in nation: Nation) -> OpenCall { OpenCall(in: nation, sendsMessage: cluster.isOwn) }
+  private func newCall(in nation: Nation) -> OpenCall {
+    OpenCall(in: nation, queues: options.queues, sendsMessage: cluster.isOwn)
+  }
 
   /// Performs a call's steps up to that one. Unless the call is closed, it then waits again, also after a failure.
   private func advance(_ call: OpenCall, to step: Int, scheduled: Moment? = nil) async throws(FHIRClient.Failure) {

@@ -12,6 +12,7 @@ struct OpenCall: Sendable {
 
   let nation: Nation
   private let number: Int = SyntheticData.nextNumber()
+  private let queue: Int
   private let sendsMessage: Bool
   private(set) var step: Int = 0
   /// The step's request, while its outcome is unknown. Sending the same one again has at most one effect.
@@ -19,7 +20,8 @@ struct OpenCall: Sendable {
   /// The first value of each name that an answer has given.
   private var results: [String: JSONValue] = [:]
 
-  init(in nation: Nation, sendsMessage: Bool) {
+  init(in nation: Nation, queues: Int, sendsMessage: Bool) {
+    queue = Int.random(in: 0..<queues)
     self.nation = nation
     self.sendsMessage = sendsMessage
   }
@@ -41,9 +43,9 @@ struct OpenCall: Sendable {
   var encounter: String? { results["encounter"]?["reference"]?.string }
 
   var request: FHIRRequest {
-    let service = JSONValue.string("\(SyntheticData.service(number, of: nation))")
+    let service = JSONValue.string("\(SyntheticData.service(queue, of: nation))")
     let (call, task) = (encounter ?? "", results["task"]?["reference"]?.string ?? "")
-    let unit = JSONValue.string("\(SyntheticData.service(number, of: nation))/A\(number)")
+    let unit = JSONValue.string("\(SyntheticData.service(queue, of: nation))/A\(number)")
     let outcome: JSONValue = ["system": .string(Vocabulary.pathwaysDisposition), "code": "Dx012"]
     let priority: JSONValue = nation == .scotland || nation == .wales ? "red" : "C2"
     func post(_ path: String, _ values: (name: String, member: String, value: JSONValue)...) -> FHIRRequest {

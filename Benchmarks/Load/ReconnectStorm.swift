@@ -1,0 +1,153 @@
+import Glibc
+import QuartetBase
+import QuartetBenchmarking
+import QuartetClient
+import QuartetModel
+import QuartetNetwork
+import QuartetSystem
+import QuartetWire
+
+/// `strain reconnect`: many instances of the library start together and write, as services do after a network outage.
+struct ReconnectStorm {
+  /// What one instance has experienced.
+  private struct Writes: Sendable {
+    var firstAnswer: Moment = .never
+    var longest: Interval = .zero
+    var failed: Int = 0
+  }
+
+  /// The kernel's counters for this machine. They include the nodes' probes and relays, and see what the library does
+  /// without asking it.
+  private struct TCPCounters {
+    let opened: Int
+    /// A loopback connection counts twice.
+    let established: Int
+
+    init() throws {
+      let lines: [Substring] = (System.text("/proc/net/snmp") ?? "").split(separator: "\n")
+      let rows: [[Substring]] = lines.filter { $0.hasPrefix("Tcp:") }.map { $0.split(separator: " ") }
+      func counter(_ name: Substring) throws -> Int {
+        guard rows.count == 2, let column = rows[0].firstIndex(of: name), let value = Int(rows[1][column]) else {
+          throw Problem("/proc/net/snmp has no TCP counter \(name)")
+        }
+        return value
+      }
+      opened = try counter("ActiveOpens")
+      established = try counter("CurrEstab")
+    }
+  }
+
+  private static let writesPerSecond: Int64 = 200
+  private static let timeLimit: Interval = .seconds(60)
+
+  private let options: RunOptions
+  private let cluster: QuartetCluster
+  private var count: Int { options.connections ?? 800 }
+
+  static func measure(_ options: RunOptions) async throws -> StrainReport {
+    let root: String = try Run.dataRoot(options).path
+    let cluster: QuartetCluster = try await QuartetCluster.start(nodes: options.nodes, usesTLS: true, under: root)
+    defer { cluster.stop() }
+    return try await ReconnectStorm(options: options, cluster: cluster).run()
+  }
+
+  private func run() async throws -> StrainReport {
+    try System.requireOpenFiles(count * (cluster.nodes.count + 3))
+    let earlier: QuartetClient = try await cluster.connect(1, options)[0]
+    defer { earlier.close() }
+    try await cluster.waitUntilSettled(earlier, keyspaces: QuartetCluster.keyspaces)
+    let termsBefore: UInt64 = try await sumOfTerms(earlier)
+    let earlierWriter = Task { await Self.write(earlier, every: .milliseconds(100), timeout: .seconds(10)) }
+    defer { earlierWriter.cancel() }
+
+    System.say("starting \(count) clients")
+    let before: TCPCounters = try TCPCounters()
+    let start: Moment = Clock.now()
+    let started: [(client: QuartetClient, writer: Task<Writes, Never>)] = try await startClients()
+    defer { for (client, _) in started { client.close() } }
+    let incomplete: Int = try await awaitConnections(of: started.map(\.client), since: before, start)
+    let end: Moment = Clock.now()
+    let opened: Int = try TCPCounters().opened - before.opened
+
+    for (_, writer) in started { writer.cancel() }
+    earlierWriter.cancel()
+    var writes: [Writes] = []
+    for (client, writer) in started {
+      writes.append(await writer.value)
+      client.close()
+    }
+    let undisturbed: Writes = await earlierWriter.value
+    let elections: UInt64 = max(try await sumOfTerms(earlier), termsBefore) - termsBefore
+    let waits: [Double] = writes.map { (min($0.firstAnswer, end) - start).seconds }.sorted()
+
+    var report = StrainReport(options: options, strain: .reconnect)
+    report.limits = [
+      .init("changes of leader", "terms", measured: Double(elections), limit: 0),
+      .init("opened", "connections", measured: Double(opened), limit: Double(count * cluster.nodes.count) * 1.3),
+      .init("not connected to every node within a minute", "clients", measured: Double(incomplete), limit: 0),
+      .init("never answered", "clients", measured: Double(writes.count { $0.firstAnswer == .never }), limit: 0),
+      .init("failed at the client that was connected before", "writes", measured: Double(undisturbed.failed), limit: 0),
+    ]
+    report.figures = [
+      ("until half have their first answer, s", waits[waits.count / 2]),
+      ("until the last has its first answer, s", waits[waits.count - 1]),
+      ("until all have reached every node or time is up, s", (end - start).seconds),
+      ("failed writes of the new clients", Double(writes.reduce(0) { $0 + $1.failed })),
+      ("longest write of the client that was connected before, s", undisturbed.longest.seconds),
+    ]
+    return report
+  }
+
+  /// Each client writes at once, and then at its share of the rate.
+  private func startClients() async throws -> [(client: QuartetClient, writer: Task<Writes, Never>)] {
+    // Loading the files for each client would take long enough to spread their starts out.
+    let credentials: TLSCredentials? = try cluster.tls.map { try TLSCredentials($0) }
+    let period: Interval = .seconds(Int64(count)) / Self.writesPerSecond
+    return try await onItsOwnThread { [count, addresses = cluster.addresses, timeout = options.operationTimeout] in
+      if let n = getenv("STORM_NICE") { _ = nice(atoi(n)) }
+      return try (0..<count).map { number in
+        let client = try QuartetClient(
+          nodes: addresses, options: .init(name: "storm-\(number)"), credentials: credentials)
+        return (client, Task { await Self.write(client, every: period, timeout: timeout) })
+      }
+    }
+  }
+
+  /// Returns how many clients have not reached every node in time.
+  private func awaitConnections(of clients: [QuartetClient], since before: TCPCounters, _ start: Moment) async throws
+    -> Int
+  {
+    let deadline: Moment = start + Self.timeLimit
+    // A request to a node makes the library connect, so only the last hundredth is hurried by the check below.
+    let expected: Int = before.established + 2 * clients.count * cluster.nodes.count * 99 / 100
+    try await Polling.wait(until: deadline, every: .milliseconds(250)) { try TCPCounters().established >= expected }
+    var incomplete: Int = 0
+    for client in clients {
+      let silent: Set<String> = await client.unreachable(among: cluster.addresses, within: deadline - Clock.now())
+      if !silent.isEmpty { incomplete += 1 }
+    }
+    return incomplete
+  }
+
+  private func sumOfTerms(_ client: QuartetClient) async throws -> UInt64 {
+    try await client.cluster().keyspaces.reduce(0) { $0 + $1.term }
+  }
+
+  /// Writes until the task is cancelled.
+  private static func write(_ client: QuartetClient, every period: Interval, timeout: Interval) async -> Writes {
+    let key = Key("bench/storm/\(Identifier.random())")
+    var writes = Writes()
+    while !Task.isCancelled {
+      let begun: Moment = Clock.now()
+      do throws(QuartetError) {
+        try await client.keyspace("england").put(key, Value(key.bytes), options: WriteOptions(timeout: timeout))
+        writes.firstAnswer = min(writes.firstAnswer, Clock.now())
+      } catch {
+        if error.code != .cancelled { writes.failed += 1 }
+      }
+      writes.longest = max(writes.longest, Clock.now() - begun)
+      try? await Run.sleep(until: begun + period * Int64.random(in: 50...150) / 100)
+    }
+    return writes
+  }
+}
