@@ -64,7 +64,6 @@ package final class FHIRServer: Sendable {
   private let writes = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let scheduler = ReadScheduler()
   private let queues: QueueCache
-  private let polls: PollBatcher
   /// In seconds since 1970. It is nil unless the cluster has an archive.
   private let lastArchiveRun = Mutex<Int64?>(nil)
   private let answersByStatus = Mutex<[Int: Int]>([:])
@@ -86,7 +85,6 @@ package final class FHIRServer: Sendable {
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     restores = RestoreWatch(client)
     queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
-    polls = PollBatcher(queues)
     self.lackOfRoom = lackOfRoom
     oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name, report: log)
     troubles = StoreTroubles(cluster: cluster)
@@ -195,7 +193,7 @@ package final class FHIRServer: Sendable {
   }
 
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
-    if request.isPoll { return polls.add { self.schedule(read: request, at: .fhir, .urgentRead, responder) } }
+    if request.isPoll { return schedule(read: request, at: .fhir, .urgentRead, responder) }
     let route = ServeRoute(request)
     if route == .liveness { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
     if route == .readiness { return answerReadiness(request, responder) }

@@ -131,7 +131,11 @@ final class Callers: Sendable {
     if let identity = request.identity {
       if let reason = identity.revocation(among: known.revocations) { throw refusal(reason) }
       guard now < identity.expires.milliseconds else {
-        throw refusal("the certificate has expired, at \(UTCText.time(identity.expires)): connect with a renewed one")
+        let expiry = UTCText.time(identity.expires)
+        var problem = refusal("the certificate has expired, at \(expiry): connect with a renewed one")
+        // A caller can show its renewed certificate only on a new connection.
+        problem.headers.set("connection", "close")
+        throw problem
       }
     }
     guard let header = request.headers["authorization"] else {

@@ -7,7 +7,8 @@ import Synchronization
 
 /// Keeps the answers to queue searches, and confirms them with one linearizable read for all polls of a nation.
 ///
-/// A poll waits for a check that begins after it has arrived, so it sees every write that was acknowledged before.
+/// A poll waits for a check that begins after it has arrived, so it sees every write that was acknowledged before. It
+/// starts one at once unless one is running, and all polls that arrive during a check share the next.
 final class QueueCache: Sendable {
   /// A queue that was unchanged at this revision.
   struct Hit: Sendable {
@@ -35,7 +36,6 @@ final class QueueCache: Sendable {
 
   private let keyspace: @Sendable (Nation) -> any ChangeSource
   private let states: Mutex<[State]> = Mutex(Nation.allCases.map { _ in State() })
-  private let batches: Atomic<Int> = Atomic(0)
   private let hits: Atomic<Int> = Atomic(0)
 
   init(keyspace: @escaping @Sendable (Nation) -> any ChangeSource) { self.keyspace = keyspace }
@@ -51,30 +51,16 @@ final class QueueCache: Sendable {
 
   /// Calls `resume` once, with nil if the queue must be read.
   func confirm(_ name: CachedQueue.Name, then resume: @escaping @Sendable (Hit?) -> Void) {
-    let isWaiting: Bool = Nation.allCases.contains { nation in
+    let nation: Nation? = Nation.allCases.first { nation in
       withState(of: nation) { state in
         guard !state.hasFailed, let queue = state.table.queues[name] else { return false }
         state.waiting.append(Poll(name: name, queue: queue, resume: resume))
         return true
       }
     }
-    guard isWaiting else { return resume(nil) }
-    if batches.load(ordering: .sequentiallyConsistent) == 0 { startChecks() }
-  }
-
-  /// Starts no check before `confirmAll` has returned.
-  func sharingChecks(_ confirmAll: () -> Void) {
-    batches.add(1, ordering: .sequentiallyConsistent)
-    confirmAll()
-    batches.subtract(1, ordering: .sequentiallyConsistent)
-    startChecks()
-  }
-
-  private func startChecks() {
-    for nation in Nation.allCases {
-      guard withState(of: nation, { !$0.waiting.isEmpty && !exchange(&$0.isChecking, with: true) }) else { continue }
-      Task(priority: Urgency.urgentRead.priority) { while await check(nation) {} }
-    }
+    guard let nation else { return resume(nil) }
+    guard withState(of: nation, { !$0.waiting.isEmpty && !exchange(&$0.isChecking, with: true) }) else { return }
+    Task(priority: Urgency.urgentRead.priority) { while await check(nation) {} }
   }
 
   /// Returns whether further polls are waiting.
