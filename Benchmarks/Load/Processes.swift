@@ -313,14 +313,14 @@ final class Children: Sendable {
   /// Starts a program in a process group of its own.
   /// - Parameter log: the file that takes its output, or, with `pipes`, its errors alone.
   func start(
-    _ words: [String], log: String, pipes: Bool = false, stopSignal: Int32 = SIGTERM
+    _ words: [String], log: String, pipes: Bool = false, stopSignal: Int32 = SIGTERM, inOwnSession: Bool = false
   ) throws -> (pid: Int32, pipes: Pipes?) {
     let (program, rest) = (words[0], Array(words.dropFirst()))
     // Under the lock, or a child that starts just after a signal would outlive this program.
     return try stopSignals.withLock { stopSignals in
       guard !isEnding else { throw Problem("interrupted") }
       let piped = pipes ? try ChildProcess.spawnWithPipes(program, rest, errors: .file(log)) : nil
-      let pid = try piped?.pid ?? ChildProcess.spawn(program, rest, log: log, isDetached: false)
+      let pid = try piped?.pid ?? ChildProcess.spawn(program, rest, log: log, isDetached: inOwnSession)
       stopSignals[pid] = stopSignal
       return (pid, piped.map { Pipes(input: $0.input, output: $0.output) })
     }

@@ -28,8 +28,11 @@ struct QuartetCluster {
   static let keyspaces = ["england", "scotland", "wales", "northern-ireland"]
 
   /// Starts a cluster with nothing in it, its data under `root`.
+  /// - Parameter inOwnSession: Linux then shares the processors equally between the cluster and this process, however many
+  ///   threads each has ("autogroup" in sched(7)).
   static func start(
-    nodes count: Int, usesTLS: Bool = false, writesBackups: Bool = false, clockBehind: Interval = .zero, under root: String
+    nodes count: Int, usesTLS: Bool = false, writesBackups: Bool = false, clockBehind: Interval = .zero,
+    inOwnSession: Bool = false, under root: String
   ) async throws -> QuartetCluster {
     let directory = "\(root)/quartet-\(getpid())-\(Clock.now().nanoseconds % 1_000_000_000)"
     try LocalFiles.makeDirectory(directory)
@@ -45,7 +48,7 @@ struct QuartetCluster {
       words += ["--nodes", "\(count)"]
     }
     words += ["--base-port", "\(try Ports.free(count * 10))"]
-    return try await launch(words, nodes: count, clockBehind: clockBehind, in: directory)
+    return try await launch(words, nodes: count, clockBehind: clockBehind, inOwnSession: inOwnSession, in: directory)
   }
 
   static func program(_ name: String) throws -> String {
@@ -63,11 +66,11 @@ struct QuartetCluster {
   }
 
   private static func launch(
-    _ arguments: [String], nodes count: Int, clockBehind: Interval, in directory: String
+    _ arguments: [String], nodes count: Int, clockBehind: Interval, inOwnSession: Bool = false, in directory: String
   ) async throws -> QuartetCluster {
     let clock: String = "QUARTET_CLOCK_AHEAD=\(-clockBehind.milliseconds / 1_000)"
     let command: [String] = try clockBehind == .zero ? [program("quartet")] : ["env", clock, program("quartet-drill")]
-    let (dev, _) = try Children.all.start(command + arguments, log: "\(directory)/dev.log")
+    let (dev, _) = try Children.all.start(command + arguments, log: "\(directory)/dev.log", inOwnSession: inOwnSession)
     do {
       var cluster = try await reading("\(directory)/cluster.json", nodes: count, dev: dev, directory)
       cluster.dev = dev

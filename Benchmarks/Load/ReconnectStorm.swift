@@ -1,4 +1,3 @@
-import Glibc
 import QuartetBase
 import QuartetBenchmarking
 import QuartetClient
@@ -46,7 +45,8 @@ struct ReconnectStorm {
 
   static func measure(_ options: RunOptions) async throws -> StrainReport {
     let root: String = try Run.dataRoot(options).path
-    let cluster: QuartetCluster = try await QuartetCluster.start(nodes: options.nodes, usesTLS: true, under: root)
+    let cluster: QuartetCluster = try await QuartetCluster.start(
+      nodes: options.nodes, usesTLS: true, inOwnSession: true, under: root)
     defer { cluster.stop() }
     return try await ReconnectStorm(options: options, cluster: cluster).run()
   }
@@ -55,6 +55,8 @@ struct ReconnectStorm {
     try System.requireOpenFiles(count * (cluster.nodes.count + 3))
     let earlier: QuartetClient = try await cluster.connect(1, options)[0]
     defer { earlier.close() }
+    // Loading the files takes long enough to spread the starts out, so it comes first.
+    let credentials: [TLSCredentials?] = try (0..<count).map { _ in try cluster.tls.map { try TLSCredentials($0) } }
     try await cluster.waitUntilSettled(earlier, keyspaces: QuartetCluster.keyspaces)
     let termsBefore: UInt64 = try await sumOfTerms(earlier)
     let earlierWriter = Task { await Self.write(earlier, every: .milliseconds(100), timeout: .seconds(10)) }
@@ -63,7 +65,7 @@ struct ReconnectStorm {
     System.say("starting \(count) clients")
     let before: TCPCounters = try TCPCounters()
     let start: Moment = Clock.now()
-    let started: [(client: QuartetClient, writer: Task<Writes, Never>)] = try await startClients()
+    let started: [(client: QuartetClient, writer: Task<Writes, Never>)] = try await startClients(with: credentials)
     defer { for (client, _) in started { client.close() } }
     let incomplete: Int = try await awaitConnections(of: started.map(\.client), since: before, start)
     let end: Moment = Clock.now()
@@ -84,7 +86,7 @@ struct ReconnectStorm {
     report.limits = [
       .init("changes of leader", "terms", measured: Double(elections), limit: 0),
       .init("opened", "connections", measured: Double(opened), limit: Double(count * cluster.nodes.count) * 1.3),
-      .init("not connected to every node within a minute", "clients", measured: Double(incomplete), limit: 0),
+      .init("not shown to reach every node within a minute", "clients", measured: Double(incomplete), limit: 0),
       .init("never answered", "clients", measured: Double(writes.count { $0.firstAnswer == .never }), limit: 0),
       .init("failed at the client that was connected before", "writes", measured: Double(undisturbed.failed), limit: 0),
     ]
@@ -99,21 +101,20 @@ struct ReconnectStorm {
   }
 
   /// Each client writes at once, and then at its share of the rate.
-  private func startClients() async throws -> [(client: QuartetClient, writer: Task<Writes, Never>)] {
-    // Loading the files for each client would take long enough to spread their starts out.
-    let credentials: TLSCredentials? = try cluster.tls.map { try TLSCredentials($0) }
+  private func startClients(with credentials: [TLSCredentials?]) async throws -> [(
+    client: QuartetClient, writer: Task<Writes, Never>
+  )] {
     let period: Interval = .seconds(Int64(count)) / Self.writesPerSecond
     return try await onItsOwnThread { [count, addresses = cluster.addresses, timeout = options.operationTimeout] in
-      if let n = getenv("STORM_NICE") { _ = nice(atoi(n)) }
-      return try (0..<count).map { number in
-        let client = try QuartetClient(
-          nodes: addresses, options: .init(name: "storm-\(number)"), credentials: credentials)
+      try (0..<count).map { number in
+        let own: TLSCredentials? = credentials[number]
+        let client = try QuartetClient(nodes: addresses, options: .init(name: "storm-\(number)"), credentials: own)
         return (client, Task { await Self.write(client, every: period, timeout: timeout) })
       }
     }
   }
 
-  /// Returns how many clients have not reached every node in time.
+  /// Returns how many clients are not known to have reached every node in time.
   private func awaitConnections(of clients: [QuartetClient], since before: TCPCounters, _ start: Moment) async throws
     -> Int
   {
@@ -121,12 +122,13 @@ struct ReconnectStorm {
     // A request to a node makes the library connect, so only the last hundredth is hurried by the check below.
     let expected: Int = before.established + 2 * clients.count * cluster.nodes.count * 99 / 100
     try await Polling.wait(until: deadline, every: .milliseconds(250)) { try TCPCounters().established >= expected }
-    var incomplete: Int = 0
-    for client in clients {
-      let silent: Set<String> = await client.unreachable(among: cluster.addresses, within: deadline - Clock.now())
-      if !silent.isEmpty { incomplete += 1 }
+    guard Clock.now() < deadline else { return clients.count }
+    return await withTaskGroup(of: Bool.self) { [addresses = cluster.addresses] group in
+      for client in clients {
+        group.addTask { await client.unreachable(among: addresses, within: deadline - Clock.now()).isEmpty }
+      }
+      return await group.reduce(0) { $0 + ($1 ? 0 : 1) }
     }
-    return incomplete
   }
 
   private func sumOfTerms(_ client: QuartetClient) async throws -> UInt64 {

@@ -18,8 +18,10 @@ public struct ClientConfiguration: Hashable, Sendable {
   public var queueMax: Int
   /// Reads and other questions that may wait for a connection; one more is refused as `overloaded`.
   public var parkedMax: Int
-  /// How long a connection and its greeting may take.
+  /// How long a TCP connection may take, or a relayed connection with its greeting.
   public var connectTimeout: Interval
+  /// How long the handshake and greeting may then go without progress.
+  package var handshakeTimeout: Interval
   /// A leader that answers no write for so long is doubted: others are asked who leads.
   public var doubtAfter: Interval
   /// How often others are asked while a leader is doubted or unknown.
@@ -46,6 +48,7 @@ public struct ClientConfiguration: Hashable, Sendable {
     self.queueMax = queueMax
     self.parkedMax = parkedMax
     self.connectTimeout = connectTimeout
+    handshakeTimeout = connectTimeout
     self.doubtAfter = doubtAfter
     self.pollInterval = pollInterval
     self.hedgeAfter = hedgeAfter

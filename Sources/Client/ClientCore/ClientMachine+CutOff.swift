@@ -19,19 +19,21 @@ extension ClientMachine {
   }
 
   mutating func watchReach(at now: Moment) {
-    guard !isReachWatched else { return }
+    guard !isReachWatched, !calls.isEmpty, nodes.contains(where: { $0.state == .ready }) else { return }
     isReachWatched = true
-    agenda.add(.reach, at: now + Self.reachInterval)
+    agenda.add(.reach, at: now + Self.reachInterval * (isAnyNodeBusy(at: now) ? 5 : 1))
   }
 
   mutating func checkReach(at now: Moment, into effects: inout [ClientEffect]) {
     isReachWatched = false
-    if !calls.isEmpty { watchReach(at: now) }
+    watchReach(at: now)
+    let busy = routes.indices.map { isLeaderBusy($0, at: now) }
     var isAnyLate = false
     var overdue: [CallID] = []
     for (id, call) in calls where id.rawValue < Self.ownCalls && call.timeout <= Self.cutOffTimeoutMax {
       let waited = call.timeout - (call.deadline - now)
       guard waited >= Self.askAllAfter, call.needsMajority else { continue }
+      if let slot = call.slot, busy[slot] { continue }
       isAnyLate = true
       if waited >= Self.cutOffAfter { overdue.append(id) }
     }

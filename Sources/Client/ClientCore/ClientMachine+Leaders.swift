@@ -157,22 +157,37 @@ extension ClientMachine {
 
   mutating func poll(at now: Moment, into effects: inout [ClientEffect]) {
     guard let (since, count) = polling else { return }
-    let holders = nodes.filter { $0.holdsTooLong && $0.state == .ready }.map(\.name)
-    let doubted = routes.filter { $0.isDoubted(at: now, after: configuration.doubtAfter) || $0.leader.map(holders.contains) == true }
-      .compactMap(\.leader)
-    guard !doubted.isEmpty || routes.contains(where: { !$0.stalled.isEmpty }) else {
+    let waiting = routes.indices.filter { isWaitingForLeader($0, at: now) }
+    let doubted = waiting.filter { isLeaderDoubted($0, at: now) }.compactMap { routes[$0].leader }
+    // The first node that answers its greeting starts the polls again.
+    guard !waiting.isEmpty, nodes.contains(where: { $0.state == .ready }) else {
       polling = nil
       return
     }
     // Quickly at first: a hand-over is done in some milliseconds.
-    let pause = configuration.pollInterval / Int64(1 << max(0, Self.quickPolls - count))
+    var pause = configuration.pollInterval / Int64(1 << max(0, Self.quickPolls - count))
     polling = (since, count + 1)
+    // Hundreds of clients may be waiting for a busy leader.
+    if waiting.allSatisfy({ isLeaderBusy($0, at: now) }) {
+      pause = configuration.pollInterval * (doubted.isEmpty ? 10 : 3)
+      polling = (since, Self.quickPolls)
+    }
     agenda.add(.poll(since: since), at: now + pause)
     let asked = nodes.indices.filter { nodes[$0].isUsable && !nodes[$0].isAskedForMap }
     // A silent leader is asked only where there is nobody else.
     let others = asked.filter { !doubted.contains(nodes[$0].name) }
     guard let node = pick(others.isEmpty ? asked : others) else { return }
     askForMap(node, at: now, into: &effects)
+  }
+
+  func isWaitingForLeader(_ slot: Int, at now: Moment) -> Bool {
+    !routes[slot].stalled.isEmpty || isLeaderDoubted(slot, at: now)
+  }
+
+  private func isLeaderDoubted(_ slot: Int, at now: Moment) -> Bool {
+    guard let leader = routes[slot].leader else { return false }
+    return routes[slot].isDoubted(at: now, after: configuration.doubtAfter)
+      || nodes.contains { $0.holdsTooLong && $0.state == .ready && $0.name == leader }
   }
 
   private mutating func pick(_ candidates: [Int]) -> Int? {
@@ -209,25 +224,5 @@ extension ClientMachine {
     if silence >= configuration.hedgeAfter { nodes[node].isSuspect = true }
     hedge(waiting, on: node, at: now, into: &effects)
     pollIfNeeded(at: now, into: &effects)
-  }
-
-  /// Asks another node what the one asked last has not answered for long: two may hang at once, so the copy may need a
-  /// copy.
-  private mutating func hedge(
-    _ waiting: [UInt64], on node: Int, at now: Moment, into effects: inout [ClientEffect]
-  ) {
-    for number in waiting {
-      guard let request = outstanding[number], now - request.sentAt >= configuration.hedgeAfter else { return }
-      guard case .call(let id) = request.purpose, let call = calls[id], call.newest == number,
-        case .read(_, let read, nil) = call.body
-      else { continue }
-      // Where everything is slow, second copies would only make it slower: without silence few are sent.
-      guard nodes[node].isSuspect || hedges < Self.hedgesMax else { continue }
-      calls[id]!.noteTried(node)
-      guard let other = candidate(for: calls[id]!, read, at: now) else { continue }
-      calls[id]!.hedges += 1
-      hedges += 1
-      transmit(id, to: other, at: now, into: &effects)
-    }
   }
 }

@@ -7,6 +7,8 @@ extension ClientMachine {
   private static let backOffMax = Interval.seconds(1)
   /// Every so many failures in a row another node is asked where this one is: some ten seconds at full back-off.
   private static let failuresPerMap = 12
+  /// How long a map's word holds that a node is busy. It is longer than the pause between polls.
+  private static let busyFor = Interval.seconds(2)
 
   mutating func connect(_ node: Int, at now: Moment, into effects: inout [ClientEffect]) {
     precondition(nodes[node].state == .down, "node \(node) is connected")
@@ -15,7 +17,12 @@ extension ClientMachine {
     nodes[node].state = .connecting
     nodes[node].link = link
     nodes[node].lastHeard = now
+    nodes[node].dialled = now
     links[link] = node
+    if let place = dials.deferred.firstIndex(of: node) {
+      dials.deferred.remove(at: place)
+      postponeBackgroundDial(at: now)
+    }
     if let relay = nodes[node].relay {
       effects.append(.connectThrough(link, relay: relay.address, node: nodes[node].name))
     } else {
@@ -26,6 +33,7 @@ extension ClientMachine {
 
   mutating func connected(_ link: LinkID, at now: Moment, into effects: inout [ClientEffect]) {
     guard let node = links[link], nodes[node].state == .connecting else { return }
+    noteProgress(link, madeAt: now, at: now, into: &effects)
     nodes[node].state = .greeting
     let hello = ClientHello(versions: Versions.protocolRange, name: configuration.name)
     request(.hello(hello), .hello, of: node, at: now, into: &effects)
@@ -34,8 +42,13 @@ extension ClientMachine {
   /// Neither connected nor greeted in time.
   mutating func giveUp(_ link: LinkID, at now: Moment, into effects: inout [ClientEffect]) {
     guard let node = links[link], nodes[node].state == .connecting || nodes[node].state == .greeting else { return }
+    let timeout = nodes[node].isReached ? configuration.handshakeTimeout : configuration.connectTimeout
+    var end = nodes[node].lastHeard + timeout
+    // A redial would lose its place in the queue of a busy node.
+    if nodes[node].isReached, nodes[node].hasAnsweredHandshake || now < nodes[node].busyUntil { end = end + timeout }
+    guard end <= now else { return agenda.add(.giveUp(link), at: end) }
     noteUnreachable(link)
-    drop(node, "no answer within \(configuration.connectTimeout)", at: now, into: &effects)
+    drop(node, "no answer within \(timeout)", at: now, into: &effects)
   }
 
   /// Ends a connection from this side.
@@ -50,6 +63,9 @@ extension ClientMachine {
     let wasPath = path(to: nodes[node].name) == node
     nodes[node].relay?.isInUse = false
     if nodes[node].state != .ready { nodes[node].turnToOtherAddress() }
+    nodes[node].hasFailedHandshake = nodes[node].isReached && nodes[node].state != .ready
+    nodes[node].isReached = false
+    nodes[node].hasAnsweredHandshake = false
     nodes[node].state = .down
     nodes[node].problem = reason
     nodes[node].wasRefused = false
@@ -83,6 +99,7 @@ extension ClientMachine {
   ) {
     guard let call = calls[id] else { return }
     calls[id]!.live -= 1
+    calls[id]!.holders &= ~(1 << node)
     calls[id]!.noteTried(node)
     calls[id]!.lastRefusal = CallFailure(
       code: .connectionLost, outcome: call.outcome, message: "the connection was lost: \(reason)",
@@ -127,11 +144,11 @@ extension ClientMachine {
     case .hello: greeted(node, reply, at: now, into: &effects)
     case .map:
       nodes[node].isAskedForMap = false
-      if case .cluster(let map) = reply.body { learn(map, from: node, at: now, into: &effects) }
+      if case .cluster(let map) = reply.body { learn(map, busy: reply.busyNodes, from: node, at: now, into: &effects) }
       // Some may wait for a node of which this map told.
       releaseParked(at: now, into: &effects)
     case .call(let id):
-      if case .cluster(let map) = reply.body { learn(map, from: node, at: now, into: &effects) }
+      if case .cluster(let map) = reply.body { learn(map, busy: reply.busyNodes, from: node, at: now, into: &effects) }
       answered(id, request, reply, at: now, into: &effects)
     }
   }
@@ -193,9 +210,14 @@ extension ClientMachine {
     nodes[node].state = .ready
     nodes[node].version = version
     nodes[node].failures = 0
+    nodes[node].hasFailedHandshake = false
+    dials.searchEnds = .zero
+    dials.slowestConnection = max(dials.slowestConnection, now - nodes[node].dialled)
+    postponeBackgroundDial(at: now)
     nodes[node].avoidUntil = .zero
     nodes[node].avoidance = .zero
     nodes[node].nation = reply.header.nation
+    watchReach(at: now)
     name(node, reply.header.node, at: now, into: &effects)
     guard !nodes[node].isRetired else { return releaseParked(at: now, into: &effects) }
     if !nodes[node].isForeign { askForMap(node, at: now, into: &effects) }
@@ -248,7 +270,7 @@ extension ClientMachine {
   }
 
   private mutating func learn(
-    _ map: ClusterMap, from teller: Int, at now: Moment, into effects: inout [ClientEffect]
+    _ map: ClusterMap, busy: [String], from teller: Int, at now: Moment, into effects: inout [ClientEffect]
   ) {
     guard !nodes[teller].isForeign else { return }
     let knowsLeader = map.keyspaces.contains { !$0.leader.isEmpty }
@@ -269,8 +291,12 @@ extension ClientMachine {
         }
       } else {
         nodes.append(KnownNode(address: listed.client, name: listed.name, nation: listed.nation))
-        connect(nodes.count - 1, at: now, into: &effects)
+        deferDial(nodes.count - 1)
+        postponeBackgroundDial(at: now)
       }
+      guard let known = node(named: listed.name) else { continue }
+      nodes[known].supplier = listed.supplier
+      nodes[known].busyUntil = busy.contains(listed.name) ? now + Self.busyFor : .zero
     }
     nodes[teller].leaderless = []
     for keyspace in map.keyspaces {

@@ -9,17 +9,30 @@ extension ClientMachine {
   mutating func sendRead(
     _ id: CallID, _ request: ReadRequest, at now: Moment, into effects: inout [ClientEffect]
   ) {
+    dialOwnNation(at: now, into: &effects)
     if let node = candidate(for: calls[id]!, request, at: now) {
       return transmit(id, to: node, at: now, into: &effects)
     }
     guard nodes.contains(where: \.isUsable) else { return park(id, at: now, into: &effects) }
+    searchForAnotherNode(at: now)
     backOff(id, at: now)
   }
 
+  /// Reads prefer the client's nation, so it needs one connection there.
+  private mutating func dialOwnNation(at now: Moment, into effects: inout [ClientEffect]) {
+    let nation = configuration.nation
+    guard !nation.isEmpty, let node = dials.deferred.first(where: { nodes[$0].nation == nation }),
+      !nodes.contains(where: { $0.nation == nation && ($0.isUsable || $0.isConnectingFirstTime) })
+    else { return }
+    connect(node, at: now, into: &effects)
+  }
+
   /// The best node that has not failed the call: first those that are well, then the preferred one, then by nation,
-  /// then, for a linearizable read, the leader, which need not ask anybody.
+  /// then, for a linearizable read, the leader, which need not ask anybody. A supplier's nodes often fail together, so a
+  /// hedged read goes to another supplier first.
   func candidate(for call: PendingCall, _ request: ReadRequest, at now: Moment) -> Int? {
     let leader = call.slot.flatMap { routes[$0].leader }
+    let triedSuppliers = call.live == 0 ? [] : nodes.indices.filter(call.hasTried).map { nodes[$0].supplier }
     var best: (node: Int, cost: Int)?
     for offset in nodes.indices {
       let node = (offset + preference) % nodes.count
@@ -28,6 +41,8 @@ extension ClientMachine {
       if !configuration.preferredNode.isEmpty, nodes[node].name != configuration.preferredNode { cost += 3 }
       if !configuration.nation.isEmpty, nodes[node].nation != configuration.nation { cost += 2 }
       if request.consistency == .linearizable, nodes[node].name != leader { cost += 1 }
+      if triedSuppliers.contains(nodes[node].supplier) { cost += 16 }
+      if call.live > 0, nodes[node].isSuspect { cost += 32 }
       if best.map({ cost < $0.cost }) ?? true { best = (node, cost) }
     }
     return best?.node
@@ -54,6 +69,7 @@ extension ClientMachine {
         ?? nodes.indices.first { nodes[$0].isUsable }
     case .leader: preconditionFailure("leaders are found elsewhere")
     }
+    if let node { dialIfDeferred(node, at: now, into: &effects) }
     guard let node, nodes[node].state == .ready else { return park(id, at: now, into: &effects) }
     transmit(id, to: node, at: now, into: &effects)
   }
@@ -66,6 +82,7 @@ extension ClientMachine {
     if request.epoch > 0 || calls[id]?.isWrite == true { noteWriteAnswered(id, request, reply, at: now) }
     guard calls[id] != nil else { return }
     calls[id]!.live -= 1
+    calls[id]!.holders &= ~(1 << request.node)
     let reply = fencing(reply, to: id, request, at: now)
     switch calls[id]!.body {
     case .write: writeAnswered(id, request, reply, at: now, into: &effects)
@@ -176,7 +193,9 @@ extension ClientMachine {
       if isPinned { return finish(id, heard, at: now, into: &effects) }
       if candidate(for: calls[id]!, read, at: now) != nil { return dispatch(id, at: now, into: &effects) }
       // A new client's first node may be the one that is out of touch.
-      if nodes.contains(where: \.isConnectingFirstTime) { return backOff(id, at: now) }
+      for node in dials.deferred { connect(node, at: now, into: &effects) }
+      let isAwaited = nodes.contains { $0.isConnectingFirstTime && now - $0.dialled < configuration.connectTimeout }
+      if isAwaited { return backOff(id, at: now) }
       finish(id, heard, at: now, into: &effects)
     default:
       finish(id, heard, at: now, into: &effects)

@@ -9,6 +9,7 @@ extension ClientMachine {
   public mutating func refused(_ link: LinkID, reason: String, at now: Moment, into effects: inout [ClientEffect]) {
     guard !isClosed, let node = links[link] else { return }
     closed(link, reason, at: now, into: &effects)
+    reviewDials(at: now, into: &effects)
     guard nodes[node].relay == nil else { return }
     nodes[node].wasRefused = true
     let known = nodes.filter { !$0.isRetired }

@@ -27,7 +27,7 @@ extension ClientMachine {
       let direct = node(named: leader), direct != teller, let path = path(to: leader)
     else { return }
     let isAwaited = !routes[slot].stalled.isEmpty || routes[slot].waitingWrites > 0 || nodes[path].holdsTooLong
-    guard isAwaited, isUnresponsive(path, at: now) else { return }
+    guard isAwaited, isUnresponsive(path, at: now), !isLeaderBusy(slot, at: now) else { return }
     let entry = relayedEntry(of: direct)
     if nodes[entry].state == .ready { drop(entry, "the relay is silent", at: now, into: &effects) }
     guard nodes[entry].state == .down, now >= nodes[entry].avoidUntil else { return }
@@ -61,9 +61,12 @@ extension ClientMachine {
     }
   }
 
-  private func isUnresponsive(_ node: Int, at now: Moment) -> Bool {
+  func isUnresponsive(_ node: Int, at now: Moment) -> Bool {
     guard nodes[node].state == .ready else {
-      return nodes[node].failures > 0 || now - nodes[node].lastHeard >= configuration.doubtAfter
+      if dials.deferred.contains(node) { return false }
+      let silence = now - nodes[node].lastHeard
+      if nodes[node].isReached { return nodes[node].hasFailedHandshake || silence >= configuration.hedgeAfter }
+      return nodes[node].failures > 0 || silence >= configuration.doubtAfter
     }
     guard nodes[node].isSuspect else { return false }
     // A large write keeps a slow link silent, and a second copy would only slow it down. Each MB gets a second.

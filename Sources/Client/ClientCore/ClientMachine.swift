@@ -49,6 +49,7 @@ public struct ClientMachine: Sendable {
   var nodes: [KnownNode] = []
   /// Nodes by their present link.
   var links: [LinkID: Int] = [:]
+  var dials = DialPlan()
   var routes: [Route] = []
   var slots: [String: Int] = [:]
   var calls: [CallID: PendingCall] = [:]
@@ -95,7 +96,7 @@ public struct ClientMachine: Sendable {
   }
 
   /// When to be given `tick` at the latest.
-  public var deadline: Moment { isClosed ? .never : agenda.next }
+  public var deadline: Moment { isClosed ? .never : min(agenda.next, dials.nextReview) }
 
   /// Takes note of `event` and appends what is to be done to `effects`.
   public mutating func handle(_ event: ClientEvent, at now: Moment, into effects: inout [ClientEffect]) {
@@ -107,7 +108,7 @@ public struct ClientMachine: Sendable {
       return
     }
     switch event {
-    case .started: for node in nodes.indices { connect(node, at: now, into: &effects) }
+    case .started: for node in nodes.indices { deferDial(node) }
     case .call(let id, let call): begin(id, call, at: now, into: &effects)
     case .cancel(let id): end(id, .cancelled, "cancelled by the caller", at: now, into: &effects)
     case .connected(let link): connected(link, at: now, into: &effects)
@@ -116,6 +117,7 @@ public struct ClientMachine: Sendable {
     case .tick: while let timer = agenda.pop(now) { fire(timer, at: now, into: &effects) }
     case .closing: close(at: now, into: &effects)
     }
+    reviewDials(at: now, into: &effects)
   }
 
   private mutating func fire(_ timer: Timer, at now: Moment, into effects: inout [ClientEffect]) {
@@ -136,7 +138,8 @@ public struct ClientMachine: Sendable {
       calls[id]!.place = .out
       dispatch(id, at: now, into: &effects)
     case .connect(let node):
-      if nodes[node].state == .down, nodes[node].wantsConnection { connect(node, at: now, into: &effects) }
+      guard nodes[node].state == .down, nodes[node].wantsConnection, !dials.deferred.contains(node) else { return }
+      connect(node, at: now, into: &effects)
     case .giveUp(let link): giveUp(link, at: now, into: &effects)
     case .watch(let node): watch(node, at: now, into: &effects)
     case .reviewRelay(let link): reviewRelay(link, at: now, into: &effects)
@@ -204,6 +207,7 @@ public struct ClientMachine: Sendable {
     guard timeout > .zero else {
       return end(id, .deadlineExceeded, "a time-out of \(timeout) leaves no time", at: now, into: &effects)
     }
+    dials.shortestTimeout = min(dials.shortestTimeout, timeout)
     watchReach(at: now)
     dispatch(id, at: now, into: &effects)
   }
@@ -275,6 +279,7 @@ public struct ClientMachine: Sendable {
       return end(id, .unsupported, "the program of node \(nodes[node].name) is too old for this: upgrade it", at: now, into: &effects)
     }
     calls[id]!.live += 1
+    calls[id]!.holders |= 1 << node
     calls[id]!.open += 1
     var epoch: UInt64 = 0
     if call.isWrite, let slot = call.slot {
@@ -284,6 +289,7 @@ public struct ClientMachine: Sendable {
     }
     request(body, .call(id), of: node, epoch: epoch, at: now, into: &effects)
     calls[id]!.newest = lastNumber
+    calls[id]!.lastSent = now
   }
 
   mutating func request(

@@ -30,7 +30,18 @@ struct KnownNode: Sendable {
   /// Empty until it has answered or a map has named it.
   var name: String
   var nation: String
+  /// Empty until a map has named it.
+  var supplier = ""
   var state = State.down
+  /// When the present attempt began, and whether its TCP connection stands.
+  var dialled = Moment.zero
+  var isReached = false
+  /// The node has sent part of its TLS handshake, so its process is not frozen.
+  var hasAnsweredHandshake = false
+  /// The last attempt got a TCP connection, but no answer to its greeting.
+  var hasFailedHandshake = false
+  /// A map has said that it is working through a queue of handshakes, which holds until then.
+  var busyUntil = Moment.zero
   /// The protocol version of the present connection.
   var version: UInt16 = 1
   /// The present attempt, unless `down`.

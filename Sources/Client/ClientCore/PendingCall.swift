@@ -46,12 +46,15 @@ struct PendingCall: Sendable {
   var renamings = 0
   /// Nodes that failed it since the last back-off, by position; nodes from 64 on are not kept out.
   var tried: UInt64 = 0
+  /// For a read: the nodes that have an unanswered copy, in the same form.
+  var holders: UInt64 = 0
   /// Copies of a read that went to further nodes because those before were silent.
   var hedges = 0
   /// A stale answer to it was too old by the time it was here.
   var wasTooOld = false
   /// The number of the request that was sent last.
   var newest: UInt64 = 0
+  var lastSent = Moment.zero
   /// The last refusal, for the message at the deadline.
   var lastRefusal: CallFailure?
 

@@ -102,6 +102,10 @@ final class ClientLoop: ReactorHandler {
       hasStarted = true
       machine.handle(.started, at: now, into: &effects)
     }
+    for (connection, moment, isAnswered) in reactor.handshakeProgress {
+      guard let link = links[connection] else { continue }
+      machine.noteProgress(link, madeAt: moment, isAnswered: isAnswered, at: now, into: &effects)
+    }
     for event in events { machine.handle(event, at: now, into: &effects) }
     events.removeAll(keepingCapacity: true)
     for (link, reason) in refusals { machine.refused(link, reason: reason, at: now, into: &effects) }
@@ -167,8 +171,9 @@ final class ClientLoop: ReactorHandler {
       let address = try Address(parsing: text)
       // Files that are half renewed leave the old ones in force until the next attempt.
       if reloads { _ = try? credentials?.reload() }
-      var connection = reactor.connect(
-        to: address, options: Self.options.loopbackOnly(if: credentials == nil), tls: credentials.map { TLSOptions($0) })
+      var tls = credentials.map { TLSOptions($0) }
+      tls?.hasOwnTimeout = true
+      var connection = reactor.connect(to: address, options: Self.options.loopbackOnly(if: tls == nil), tls: tls)
       if let leader {
         connection = connect(to: leader, through: connection)
       } else {

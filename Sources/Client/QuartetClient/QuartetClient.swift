@@ -86,7 +86,10 @@ public final class QuartetClient: Sendable {
       preferredNode: options.preferredNode ?? "", timeout: options.timeout,
       sessionTimeToLive: options.sessionTimeToLive, queueMax: options.queueMax)
     // When many clients connect at once, handshakes wait at the node. Giving up early would only add more of them.
-    if credentials != nil { configuration.connectTimeout = .seconds(5) }
+    if credentials != nil {
+      configuration.connectTimeout = .seconds(5)
+      configuration.handshakeTimeout = .seconds(15)
+    }
     usesTLS = credentials != nil
     var generator = SystemRandomNumberGenerator()
     let machine = ClientMachine(configuration, seed: generator.next())

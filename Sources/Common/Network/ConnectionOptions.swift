@@ -13,7 +13,8 @@ public struct ConnectionOptions: Hashable, Sendable {
   public var keepsOpenAfterEnd: Bool
   /// How long the peer's machine may leave our bytes unacknowledged, an attempt to connect or the kernel's probes on an
   /// idle connection included, before the connection is closed as broken. nil: as long as the kernel likes, which after
-  /// a network that was cut for a minute is another minute of silence (its tries are ever further apart).
+  /// a network that was cut for a minute is another minute of silence (its tries are ever further apart). An idle connection
+  /// then has TCP keep-alive.
   public var unacknowledgedMax: Interval?
   /// Whether only loopback addresses are dialled or listened at. For a host name, what it resolves to counts.
   public var isLoopbackOnly = false

@@ -9,6 +9,10 @@ struct Listener {
   let options: ConnectionOptions
   let tls: TLSOptions?
   var handshakeCount = 0
+  /// When it last advanced a handshake while handshakes were queuing.
+  var lastBusy: Moment?
+  /// When it last lacked a descriptor or memory to accept a connection.
+  var lastExhausted: Moment?
   /// ``QuartetBase/Moment/never`` while it accepts; otherwise when it accepts again.
   var pausedUntil = Moment.never
 }
@@ -55,7 +59,7 @@ extension Reactor {
   ///     again until this machine has one of its addresses. Then it is called on the reactor's thread.
   /// - Returns: the listener and the address that it really has. A host name is returned as it is, and needs a port.
   public func listen(
-    on address: Address, backlog: Int32 = 1_024, options: ConnectionOptions, tls: TLSOptions? = nil,
+    on address: Address, backlog: Int32 = 4_096, options: ConnectionOptions, tls: TLSOptions? = nil,
     report: @escaping ListenReport = { _ in }
   ) throws(NetworkError) -> (ListenerID, Address) {
     if let tls { try prepareHandshakes(tls) }
@@ -120,10 +124,12 @@ extension Reactor {
         // That connection's own trouble (accept(2)); the next may be well.
         continue
       case EMFILE, ENFILE:
+        listeners[id]?.lastExhausted = now
         if refuseOne(at: descriptor) { continue }
         pause(id)
         return false
       default:
+        listeners[id]?.lastExhausted = now
         pause(id)
         return false
       }

@@ -114,6 +114,9 @@ extension Reactor {
   /// True until the connection is closed from either side.
   public func isOpen(_ id: ConnectionID) -> Bool { usable(id) != nil }
 
+  /// Whether TCP has connected, even if the TLS handshake is not complete.
+  package func hasTCPConnection(_ id: ConnectionID) -> Bool { usable(id).map { $0.state != .connecting } ?? false }
+
   /// Reads no more of the connection until ``resumeReading(_:)``, so that the peer has to wait: back-pressure.
   public func pauseReading(_ id: ConnectionID) {
     guard let connection = usable(id), !connection.isReadingPaused else { return }

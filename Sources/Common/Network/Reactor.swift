@@ -51,7 +51,12 @@ public final class Reactor {
   var handshakes: Handshakes?
   /// Connections in their handshake, the oldest first.
   var handshaking: [Connection] = []
+  var handshakesMax = Reactor.defaultHandshakesMax
+  /// How long a dialled handshake may wait for the other side, in all. An accepted one gets four times as long.
   var handshakeTimeout = Interval.seconds(5)
+  /// When the handshake thread last returned a step.
+  var lastHandshakeStep = Moment.zero
+  var nextHandshakeCheck = Moment.zero
 
   var writable: [Connection] = []
   var spliceBudget = 0

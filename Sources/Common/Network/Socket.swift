@@ -36,7 +36,17 @@ enum Socket {
 
   static func apply(_ options: ConnectionOptions, to target: Int32) {
     setUnsentMax(target)
-    if let longest = options.unacknowledgedMax { setUnacknowledgedMax(target, longest) }
+    if let longest = options.unacknowledgedMax { setUnacknowledgedMax(target, longest) } else { setKeepAlive(target) }
+  }
+
+  /// Ends an idle connection a minute after the other machine has vanished (tcp(7)). That machine's kernel answers the
+  /// probes, so a program that is idle or paused keeps its connection.
+  private static func setKeepAlive(_ target: Int32) {
+    let tcp = Int32(IPPROTO_TCP)
+    setOption(target, SOL_SOCKET, SO_KEEPALIVE, 1)
+    setOption(target, tcp, TCP_KEEPIDLE, 30)
+    setOption(target, tcp, TCP_KEEPINTVL, 5)
+    setOption(target, tcp, TCP_KEEPCNT, 6)
   }
 
   /// How much the kernel takes before it can be sent: more would tell us nothing of whether the peer reads, and would stand

@@ -19,6 +19,8 @@ final class ListenStates: Sendable {
 
   var warnings: [String] { problems.withLock { problems in Port.allCases.compactMap { problems[$0] } } }
 
+  func hasProblem(_ port: Port) -> Bool { problems.withLock { $0[port] != nil } }
+
   func report(_ port: Port, at address: Address) -> ListenReport {
     { [self] result in
       var warning: String?

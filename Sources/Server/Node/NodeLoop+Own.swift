@@ -176,7 +176,7 @@ extension NodeLoop {
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     var warnings = (context.tls?.warnings ?? []) + addressWarnings + replicas.healthWarnings
     let drain = "'quartet cluster drain \(context.configuration.node.id)' moves leadership away"
-    if relays.hasRelayedClients(at: reactor.now) {
+    if relays.hasRelayedClients(at: reactor.now), !replicas.hasNetworkFault {
       warnings.append("some clients reach it only through relays, which older clients cannot use. Check their network; \(drain)")
     }
     if context.gauge.isSlow { warnings.append("its disk is slow: fsyncs keep taking over \(DiskGauge.slowWrite). Check it; \(drain)") }

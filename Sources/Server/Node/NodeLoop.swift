@@ -32,6 +32,9 @@ final class NodeLoop: ReactorHandler {
   private var crowded: [ConnectionID] = []
   private var requestBytes = 0
   private var lastCut = Moment.zero
+  /// When a connection was last refused because of `max-connections`.
+  private(set) var lastTurnedAway: Moment?
+  var clientPortChecked = Moment.zero
   /// Since when clients together have left more unread than they may.
   private var unreadSince = Moment.never
 
@@ -104,6 +107,7 @@ final class NodeLoop: ReactorHandler {
     } else {
       guard clients.count + relays.extraDescriptors < context.configuration.service.maxConnections else {
         reactor.close(connection)
+        lastTurnedAway = reactor.now
         return noteCut()
       }
       clients.accepted(connection)
@@ -142,7 +146,7 @@ final class NodeLoop: ReactorHandler {
       if peers.owns(connection) {
         try receivedFromPeer(connection, &bytes)
       } else if probes.owns(connection) {
-        if let event = probes.received(connection, &bytes) { events.append(event) }
+        events += probes.received(connection, &bytes, reactor)
       } else {
         try receivedFromClient(connection, &bytes)
       }
@@ -244,6 +248,7 @@ final class NodeLoop: ReactorHandler {
 
   func turn(at now: Moment) -> Moment {
     replicas.wallTime = context.clock()
+    checkClientPorts(at: now)
     // A turn that comes later than a heartbeat was held up: what peers said meanwhile is heard before anything is judged.
     let isLate = now - lastTurn > context.configuration.raft.heartbeat
     lastTurn = now
@@ -427,6 +432,7 @@ final class NodeLoop: ReactorHandler {
     let version = clients.version(token.connection)
     var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : version < 4 ? reply.forProtocol3 : reply
     if version < 4 { reply.withholdEncryptedValues() }
+    if version >= 6, case .cluster = reply.body { reply.busyNodes = replicas.busyNodes }
     // Thousands of watchers may share a connection. Their answers must not fill it until it is closed for everybody.
     if case .changes(let page, _) = reply.body, !page.rows.isEmpty, reactor.bufferedOutput(of: connection) > 16 << 20 {
       reply.body = .failed(Failure(code: .overloaded, outcome: .notApplied, message: "too many answers are unread"))

@@ -4,12 +4,13 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetWire
 
-/// Carries out probes, on one connection to each peer's client port.
+/// Carries out probes. It keeps one connection open to each peer's client port, until a new one has echoed.
 struct ProbeConnections {
   private struct Target {
     let node: NodeID
     var pending: ClientProbe?
     var isEstablished: Bool = false
+    var hasEchoed: Bool = false
   }
 
   private static let options = ConnectionOptions(outputBytesMax: 64 << 10, inputBytesMax: 64 << 10)
@@ -20,14 +21,17 @@ struct ProbeConnections {
 
   func owns(_ connection: ConnectionID) -> Bool { targets[connection] != nil }
 
+  /// The unanswered probes whose TCP connection stands.
+  func accepted(_ reactor: Reactor) -> [ClientProbe] {
+    targets.compactMap { reactor.hasTCPConnection($0) ? $1.pending : nil }
+  }
+
   mutating func begin(_ probe: ClientProbe, _ reactor: Reactor, tls: TLSOptions?) throws(NetworkError) {
-    if let open = targets.first(where: { $0.value.node == probe.node })?.key {
-      guard probe.needsNewConnection else {
-        targets[open]?.pending = probe
-        return reactor.send(open, message)
-      }
-      targets[open] = nil
-      reactor.close(open)
+    // The earlier probe of this kind has timed out.
+    close(reactor) { $0.node == probe.node && $0.pending?.needsNewConnection == probe.needsNewConnection }
+    if !probe.needsNewConnection, let open = targets.first(where: { $1.node == probe.node && $1.hasEchoed })?.key {
+      targets[open]?.pending = probe
+      return reactor.send(open, message)
     }
     let address = try Address(parsing: probe.address)
     let connection = reactor.connect(to: address, options: Self.options.loopbackOnly(if: tls == nil), tls: tls)
@@ -37,14 +41,29 @@ struct ProbeConnections {
 
   mutating func connected(_ connection: ConnectionID) { targets[connection]?.isEstablished = true }
 
-  mutating func received(_ connection: ConnectionID, _ bytes: inout InputBuffer) -> ReplicaEvent? {
-    guard bytes.count >= message.count, let probe = targets[connection]?.pending else { return nil }
+  mutating func received(_ connection: ConnectionID, _ bytes: inout InputBuffer, _ reactor: Reactor) -> [ReplicaEvent] {
+    guard bytes.count >= message.count, let target = targets[connection], let probe = target.pending else { return [] }
+    // An echo that is under way on the replaced connection gets this one's result.
+    let replaced = target.hasEchoed ? [] : close(reactor) { $0.node == probe.node && $0.hasEchoed }
     targets[connection]?.pending = nil
-    return .probed(probe, failure: bytes.take(bytes.count) == message ? nil : "another program answers there")
+    targets[connection]?.hasEchoed = true
+    let failure = bytes.take(bytes.count) == message ? nil : "another program answers there"
+    return (replaced + [probe]).map { .probed($0, failure: failure) }
   }
 
-  /// A node that accepts the connection and then ends it passes. It has too many clients, or refuses this node's own
-  /// certificate. If it has crashed, the next probe fails.
+  /// Returns the probes that were under way on those connections.
+  @discardableResult
+  private mutating func close(_ reactor: Reactor, where isObsolete: (Target) -> Bool) -> [ClientProbe] {
+    let obsolete = targets.filter { isObsolete($1) }
+    for connection in obsolete.keys {
+      targets[connection] = nil
+      reactor.close(connection)
+    }
+    return obsolete.values.compactMap(\.pending)
+  }
+
+  /// A node that accepts the connection and then ends it passes. It has too many clients, which it reports itself, or
+  /// refuses this node's certificate. If it has crashed, the next probe fails.
   mutating func ended(_ connection: ConnectionID, reason: String) -> ReplicaEvent? {
     guard let target = targets.removeValue(forKey: connection), let probe = target.pending else { return nil }
     return .probed(probe, failure: target.isEstablished ? nil : reason)
@@ -53,8 +72,10 @@ struct ProbeConnections {
 
 extension NodeLoop {
   func begin(_ probe: ClientProbe) {
+    var tls = tlsOptions(toReach: probe.node)
+    tls?.hasOwnTimeout = true
     do {
-      try probes.begin(probe, reactor, tls: tlsOptions(toReach: probe.node))
+      try probes.begin(probe, reactor, tls: tls)
     } catch {
       events.append(.probed(probe, failure: "\(error)"))
     }
@@ -64,8 +85,6 @@ extension NodeLoop {
     let isNode = context.tls == nil || reactor.identity(of: connection)?.name.kind == .node
     let unanswered = bytes.count + reactor.bufferedOutput(of: connection)
     guard isNode, unanswered <= 2 * ClientProbe.byteCount else { return reactor.close(connection) }
-    // The peer's next probe then makes a handshake, and fails as a client's would.
-    guard context.tls?.gatewayState.dateProblem == nil else { return reactor.close(connection) }
     reactor.send(connection, bytes.take(bytes.count))
   }
 }

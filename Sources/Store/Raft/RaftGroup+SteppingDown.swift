@@ -6,6 +6,8 @@ public enum Fitness: Hashable, Comparable, Sendable {
   case failing
   /// An administrator keeps leadership away from the node.
   case drained
+  /// The node serves its clients, but has no room for more, or had none lately.
+  case atCapacity
   /// The node failed a short while ago. It may keep leadership, but is not preferred.
   case recovering
   case fit
@@ -25,7 +27,7 @@ struct StepDownPace: Sendable {
   }
 }
 
-/// A leader that a quorum still answers gives up leadership if it does not serve, or if it is drained.
+/// A leader that a quorum still answers gives up leadership if it does not serve, or if it is drained or full.
 extension RaftGroup {
   func fitness(of voter: ReplicaID) -> Fitness { fitness[voter] ?? .fit }
 
@@ -48,10 +50,10 @@ extension RaftGroup {
 
   mutating func transferWhenUnfit(into effects: inout Effects) {
     let own = fitness(of: replica)
-    guard own <= .drained, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
+    guard own <= .atCapacity, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
     func isFitter(_ peer: Progress) -> Bool {
       guard fitness(of: peer.replica) > own, diskAnswers(of: peer.replica) else { return false }
-      // A drained leader serves, so it can wait for a successor that will not transfer leadership back.
+      // Any other leader serves, so it can wait for a successor that will not transfer leadership back.
       return own == .failing || (peer.wellSince != nil && !leaving.contains(peer.replica))
     }
     let untried = bestTarget { isFitter($0) && !lead.triedSuccessors.contains($0.replica) }

@@ -47,6 +47,8 @@ public struct Replicas: Sendable {
   var disk = DiskReport(fsyncAge: .zero, isFull: false)
   var space = SpaceTable()
   var health = HealthState()
+  /// The shell keeps it up to date.
+  package var clientPort = ClientPortState()
   var isStopping = false
   /// A human's clock, told by the shell each turn; what entries are stamped with comes of it. In the log it orders and expires
   /// nothing.

@@ -182,6 +182,8 @@ public struct ClientReply: Hashable, Sendable {
   public var number: UInt64
   public var header: ReplyHeader
   public var body: Body
+  /// With a map, from protocol 6 on: the nodes that are working through a queue of TLS handshakes.
+  package var busyNodes: [String] = []
   public init(number: UInt64, header: ReplyHeader, body: Body) {
     self.number = number
     self.header = header

@@ -4,7 +4,7 @@ import QuartetModel
 /// | bytes | what |
 /// |---|---|
 /// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed, 10 changes, 11 cut |
-/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, or 3 to 5 for a status with facts |
+/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, 3 to 5 for a status with facts, or 6 for a map |
 /// | 8 | number of the request |
 /// | … | header: keyspace, revision (8), node, nation, cluster (16), term (8) |
 /// | … | ``fullVersion``: the cluster's time (optional, 8) |
@@ -13,6 +13,7 @@ import QuartetModel
 /// | … | version 3: the same, and then the facts |
 /// | … | version 4: the same, and then the callers (a list) |
 /// | … | version 5: the same, and then the certificates |
+/// | … | version 6: the map, and then the busy nodes (names) |
 extension ClientReply: WireForm {
   /// Without anything that protocol 2 adds.
   public static let version: UInt16 = 1
@@ -22,6 +23,7 @@ extension ClientReply: WireForm {
   fileprivate static let factsVersion: UInt16 = 3
   fileprivate static let callersVersion: UInt16 = 4
   fileprivate static let certificatesVersion: UInt16 = 5
+  private static let busyNodesVersion: UInt16 = 6
 
   /// The lowest version that holds all of this reply.
   private var versionNeeded: UInt16 {
@@ -30,6 +32,7 @@ extension ClientReply: WireForm {
       guard facts.callers != nil else { return Self.factsVersion }
       return facts.certificates == nil ? Self.callersVersion : Self.certificatesVersion
     }
+    if case .cluster = body, !busyNodes.isEmpty { return Self.busyNodesVersion }
     return header.time == nil ? Self.version : Self.fullVersion
   }
 
@@ -50,7 +53,9 @@ extension ClientReply: WireForm {
       writer.blob(result)
       writer.i64(logTime.nanoseconds)
     case .read(let result): result.write(to: &writer)
-    case .cluster(let map): map.write(to: &writer)
+    case .cluster(let map):
+      map.write(to: &writer)
+      if version == Self.busyNodesVersion { writer.names(busyNodes) }
     case .status(let status):
       status.write(to: &writer)
       if isFull {
@@ -78,13 +83,18 @@ extension ClientReply: WireForm {
     var reader = ByteReader(bytes)
     let tag = try reader.u8("reply kind")
     let version = try reader.u16("reply version")
-    guard (Self.version...Self.certificatesVersion).contains(version) else { throw .unknownVersion(version) }
+    guard (Self.version...Self.busyNodesVersion).contains(version) else { throw .unknownVersion(version) }
     number = try reader.u64("reply number")
     header = try ReplyHeader(from: &reader)
     if version >= Self.fullVersion, try reader.bool("whether the reply has a time") {
       header.time = WallTime(milliseconds: try reader.i64("reply's time"))
     }
     body = try Body(tag: tag, version: version, from: &reader)
+    if version == Self.busyNodesVersion {
+      for _ in 0..<(try reader.count("busy nodes", limit: Bounds.nodesMax, each: 4)) {
+        busyNodes.append(try reader.name("busy node"))
+      }
+    }
     guard version == versionNeeded else { throw .invalid(field: "reply version") }
     try reader.finish()
   }

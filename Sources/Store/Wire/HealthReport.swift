@@ -4,23 +4,33 @@ public import QuartetBase
 public struct HealthReport: Hashable, Sendable {
   /// The nodes that fail the sender's probes. The sender names itself if it reaches no other supplier.
   public var unreachable: [NodeID]
-  /// The sender does not apply committed entries, or has just resigned because it could not replicate.
-  public var isStalled: Bool
+  /// The sender knows that it should not lead: it does not apply committed entries, has just resigned because it could
+  /// not replicate, or has a fault that keeps new clients out.
+  public var isFailing: Bool
   /// The groups that the sender leads, and in which writes do not complete.
   public var blockedGroups: [GroupID]
+  /// The sender is working through a queue of TLS handshakes. It needs protocol 6.
+  public var isBusy: Bool
+  /// The sender serves its clients, but has no room for more. It needs protocol 6.
+  public var isFull: Bool
 
-  public init(unreachable: [NodeID] = [], isStalled: Bool = false, blockedGroups: [GroupID] = []) {
+  public init(
+    unreachable: [NodeID] = [], isFailing: Bool = false, blockedGroups: [GroupID] = [], isBusy: Bool = false,
+    isFull: Bool = false
+  ) {
     self.unreachable = unreachable
-    self.isStalled = isStalled
+    self.isFailing = isFailing
     self.blockedGroups = blockedGroups
+    self.isBusy = isBusy
+    self.isFull = isFull
   }
 }
 
-/// Unreachable nodes (names), stalled (1), blocked groups (a list, 4 each).
+/// Unreachable nodes (names), flags (1 byte: 1 failing, 2 busy, 4 full), blocked groups (a list, 4 each).
 extension HealthReport: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.names(unreachable.map(\.name))
-    writer.bool(isStalled)
+    writer.u8((isFailing ? 1 : 0) | (isBusy ? 2 : 0) | (isFull ? 4 : 0))
     writer.count(blockedGroups.count)
     for group in blockedGroups { writer.u32(group.rawValue) }
   }
@@ -30,7 +40,11 @@ extension HealthReport: WirePart {
     for _ in 0..<(try reader.count("unreachable nodes", limit: Bounds.nodesMax, each: 5)) {
       unreachable.append(try reader.node("unreachable node"))
     }
-    isStalled = try reader.bool("stall")
+    let flags = try reader.u8("health flags")
+    guard flags < 8 else { throw .invalid(field: "health flags") }
+    isFailing = flags & 1 != 0
+    isBusy = flags & 2 != 0
+    isFull = flags & 4 != 0
     for _ in 0..<(try reader.count("blocked groups", limit: Bounds.groupsMax, each: 4)) {
       blockedGroups.append(try reader.group("blocked group"))
     }

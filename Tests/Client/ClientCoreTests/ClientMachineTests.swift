@@ -381,7 +381,7 @@ struct ClientMachineTests {
     cluster.hang(2)
     // Its own nation's node first, then either of the others, as the seed has it.
     cluster.get(2, of: 9_000, .stale(maxAge: .seconds(60), notBefore: .zero))
-    cluster.run(for: .milliseconds(1_300))
+    cluster.run(for: .milliseconds(1_550))
     #expect(cluster.reply(2)?.header.node == "node-0")
   }
 

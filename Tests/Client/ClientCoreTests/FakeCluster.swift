@@ -24,6 +24,13 @@ final class FakeCluster {
     var isFirewalled = false
     /// The path from the client has a wrong MTU: a connection is dead after its first write.
     var dropsWrites = false
+    var supplier = "a"
+    /// It answers everything but reads.
+    var hasStuckReaders = false
+    /// How long a TLS handshake waits there. The client sees the TCP connection first.
+    var handshakeTime = Interval.zero
+    /// Whether maps name it as busy.
+    var isBusy = false
     /// The addresses that its maps name, if it has not heard of changes.
     var frozenListing: [String]?
     /// What came while it was hung.
@@ -88,6 +95,10 @@ final class FakeCluster {
   /// The servers that relay some of the links.
   var relays: [LinkID: Int] = [:]
   var version: UInt16 = 1
+  /// The servers of all connections that were accepted, and of all reads that arrived.
+  var accepted: [Int] = []
+  var reads: [(server: Int, at: Moment)] = []
+  private(set) var mapRequests = 0
   private var deadLinks: Set<LinkID> = []
 
   private var agenda: [(at: Moment, order: UInt64, what: Happening)] = []
@@ -161,6 +172,10 @@ final class FakeCluster {
   private func tell(_ event: ClientEvent) {
     guard !isPaused else { return unheard.append(event) }
     machine.handle(event, at: now, into: &effects)
+    carryOut()
+  }
+
+  private func carryOut() {
     let batch = effects
     effects = []
     for effect in batch {
@@ -312,7 +327,11 @@ final class FakeCluster {
         links[link] = nil
         return tell(.closed(link, reason: "refused"))
       }
-      tell(.connected(link))
+      accepted.append(server)
+      guard servers[server].handshakeTime > .zero else { return tell(.connected(link)) }
+      machine.noteProgress(link, madeAt: now, isAnswered: servers[server].isBusy, at: now, into: &effects)
+      carryOut()
+      after(servers[server].handshakeTime) { $0.tell(.connected(link)) }
     case .toClient(let link, let reply):
       guard links[link] != nil else { return }
       tell(.received(link, reply))
@@ -389,7 +408,9 @@ final class FakeCluster {
     let header = ReplyHeader(
       keyspace: "england", revision: revision ?? Revision(state.applied), node: servers[server].name,
       nation: servers[server].nation, cluster: unfounded == server ? .zero : identity, term: servers[server].term)
-    after(delay(), .toClient(link, ClientReply(number: number, header: header, body: body)))
+    var reply = ClientReply(number: number, header: header, body: body)
+    reply.busyNodes = servers.filter(\.isBusy).map(\.name)
+    after(delay(), .toClient(link, reply))
   }
 
   private var hasMajority: Bool {
@@ -398,7 +419,10 @@ final class FakeCluster {
   }
 
   private func serve(_ server: Int, _ link: LinkID, _ request: ClientRequest) {
+    if case .read = request.body { reads.append((server, now)) }
+    if case .cluster = request.body { mapRequests += 1 }
     switch request.body {
+    case .read where servers[server].hasStuckReaders: break
     case .hello: answer(server, link, request.number, .hello(version: version))
     case .cluster: answer(server, link, request.number, .cluster(map(server)))
     case .propose(let keyspace, let command):
@@ -449,7 +473,7 @@ final class FakeCluster {
       cluster: Self.identity,
       nodes: servers.indices.map {
         ClusterMap.Node(
-          name: servers[$0].name, nation: servers[$0].nation, supplier: "a",
+          name: servers[$0].name, nation: servers[$0].nation, supplier: servers[$0].supplier,
           client: servers[server].frozenListing?[$0] ?? servers[$0].listed, peer: "", http: "")
       },
       keyspaces: [

@@ -115,6 +115,8 @@ struct MadeUpCluster {
   func protocolVersion() throws {
     var status = try #require(MadeUpCluster().view { _, facts in facts.callers = [] }.nodes[0].status)
     #expect(UpgradeCommand.protocolVersion(of: status) == Versions.protocolRange.upperBound)
+    status.version = "0.5.0"
+    #expect(UpgradeCommand.protocolVersion(of: status) == 5)
     status.detail?.featureLevel = 3
     #expect(UpgradeCommand.protocolVersion(of: status) == 4)
   }

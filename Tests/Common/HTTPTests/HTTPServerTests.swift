@@ -388,8 +388,9 @@ private let close = "Connection: close\r\n"
         server.stop()
         stopped.put(true)
       }
-      // An idle connection is closed only once the server is stopping: then answer.
-      _ = try? RawConnection.exchange(address, "")
+      // An idle connection is closed only once the server is stopping: then answer. It sends a byte, because a closing
+      // listener may forget a half-open connection, and only data brings the reset.
+      _ = try? RawConnection.exchange(address, "G")
       responder.respond(.text(.ok, "done"))
       waiter?.join()
     }

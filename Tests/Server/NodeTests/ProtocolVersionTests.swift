@@ -74,7 +74,8 @@ struct ProtocolVersionTests {
 
   @Test(
     "Each client is answered in the highest version that it knows: a status has its detail from version 2 on, its facts from 3 on",
-    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (2...9, 5)] as [(ClosedRange<UInt16>, UInt16)])
+    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (1...5, 5), (2...9, 6)]
+      as [(ClosedRange<UInt16>, UInt16)])
   func status(_ offered: ClosedRange<UInt16>, _ agreed: UInt16) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
     defer {
@@ -111,6 +112,6 @@ struct ProtocolVersionTests {
       return
     }
     #expect(failure.code == .unsupported)
-    #expect(failure.message.contains("1 to 5"))
+    #expect(failure.message.contains("1 to 6"))
   }
 }

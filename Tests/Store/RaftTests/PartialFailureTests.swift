@@ -15,7 +15,7 @@ import Testing
     for id in world.up { world.nodes[id]!.group!.fitness = byReplica }
   }
 
-  @Test("An unfit leader transfers to the fittest voter", arguments: [Fitness.failing, .drained])
+  @Test("An unfit leader transfers to the fittest voter", arguments: [Fitness.failing, .drained, .atCapacity])
   func transfers(_ own: Fitness) {
     play("cluster 1 2 3", "elect 1")
     rate([1: own, 2: .recovering])
@@ -32,6 +32,17 @@ import Testing
     rate([1: .drained, 3: .drained])
     play("crash 2", "run 2000")
     #expect(world.leader != nil)
+  }
+
+  @Test(
+    "When all nodes are full, leadership stays until the leader fails or is drained",
+    arguments: [Fitness.failing, .drained])
+  func allFull(_ own: Fitness) {
+    play("cluster 1 2 3", "elect 1")
+    rate([1: .atCapacity, 2: .atCapacity, 3: .atCapacity])
+    play("run 5000", "expect 1 role=leader term=1")
+    rate([1: own, 2: .atCapacity, 3: .atCapacity])
+    play("run 5000", "expect 1 role=follower term=2")
   }
 
   @Test("A fault that follows the leader moves leadership ever more rarely")

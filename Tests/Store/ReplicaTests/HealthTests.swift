@@ -103,7 +103,7 @@ import Testing
     bench.tellsLog = false
     bench.receive(from: 2, term: 2, bench.append(bench.entries(through: 3), commit: 3))
     run(bench, tenths: 15)
-    #expect(lastReport(bench)?.isStalled == true && ownFitness(bench) == .failing)
+    #expect(lastReport(bench)?.isFailing == true && ownFitness(bench) == .failing)
     bench.tellLog()
     run(bench, tenths: 1)
     #expect(lastReport(bench) == HealthReport())
@@ -118,6 +118,82 @@ import Testing
     }
     #expect(bench.replicas.measuredWriteFailure(0, leader: Bench.nodes[0], at: bench.now) != nil)
     bench.feed(.client(ClientToken(connection: 1, number: 1), .cluster))
+    #expect(bench.replicas.measuredWriteFailure(0, leader: Bench.nodes[0], at: bench.now) == nil)
+  }
+
+  @Test(
+    "A late handshake is excused only while the node is busy and echoes on the open connection",
+    arguments: [true, false], [true, false])
+  func busy(isBusy: Bool, echoes: Bool) throws {
+    let bench = try probing()
+    run(bench, tenths: 5, answering: [1, 2])
+    for _ in 0..<100 {
+      bench.feed(.received(LinkID(2), .health(HealthReport(isBusy: isBusy))))
+      bench.wait(.milliseconds(100))
+      for probe in bench.probes where probe.node != Bench.nodes[1] || (echoes && !probe.needsNewConnection) {
+        bench.feed(.probed(probe, failure: nil))
+      }
+      bench.probes = []
+    }
+    #expect(lastReport(bench)?.unreachable == (isBusy && echoes ? nil : [Bench.nodes[1]]))
+    #expect(bench.replicas.busyNodes == (isBusy ? ["scotland-1"] : []))
+  }
+
+  @Test("After an outage, a busy node that accepts the connection passes for ten seconds without an echo")
+  func busyAfterOutage() throws {
+    let bench = try probing()
+    run(bench, tenths: 30, answering: [2])
+    var isReported: [Bool] = []
+    for _ in 0..<150 {
+      bench.feed(.received(LinkID(2), .health(HealthReport(isBusy: true))))
+      bench.wait(.milliseconds(100))
+      for probe in bench.probes { bench.replicas.noteAccepted(probe) }
+      isReported.append(lastReport(bench)?.unreachable.contains(Bench.nodes[1]) == true)
+    }
+    #expect(isReported[0] && !isReported[30..<100].contains(true) && isReported[100...].contains(true))
+  }
+
+  @Test("A peer of protocol 5 is not sent the busy flag, which it cannot decode")
+  func busyForOlderPeer() throws {
+    let bench = try Bench()
+    bench.greet(3, versions: 1...5)
+    bench.replicas.clientPort = ClientPortState(isBusy: true)
+    run(bench, tenths: 1)
+    #expect(bench.frames.filter { $0.frame == .health(HealthReport(isBusy: true)) }.map(\.node) == [Bench.nodes[1]])
+  }
+
+  @Test("A node that cannot take clients reports itself, and says why", arguments: ClientPortState.Obstacle.allCases)
+  func obstacle(_ obstacle: ClientPortState.Obstacle) throws {
+    let bench = try Bench()
+    bench.replicas.clientPort = ClientPortState(obstacle: obstacle)
+    run(bench, tenths: 1)
+    let isFull = obstacle == .connectionLimit
+    #expect(lastReport(bench) == HealthReport(isFailing: !isFull, isFull: isFull))
+    #expect(ownFitness(bench) == (isFull ? .atCapacity : .failing))
+    #expect(bench.replicas.healthWarnings == ["cannot take new clients: \(obstacle.text)"])
+  }
+
+  @Test("A full node takes no peer for better off that was full before, but a broken node does")
+  func loadFollowsLeader() throws {
+    let bench = try Bench()
+    bench.feed(.received(LinkID(2), .health(HealthReport(isFull: true))))
+    run(bench, tenths: 300)
+    bench.replicas.clientPort = ClientPortState(obstacle: .connectionLimit)
+    run(bench, tenths: 1)
+    #expect(bench.replicas.groups[0].raft.fitness == [ReplicaID(1): .atCapacity, ReplicaID(2): .atCapacity])
+    bench.replicas.clientPort = ClientPortState(obstacle: .invalidCertificate)
+    run(bench, tenths: 1)
+    #expect(bench.replicas.groups[0].raft.fitness == [ReplicaID(1): .failing, ReplicaID(2): .atCapacity])
+  }
+
+  @Test("Closed client ports between all nodes give one warning, and fail neither a node nor its writes")
+  func networkFault() throws {
+    let bench = try probing()
+    for _ in 0..<8 {
+      for peer in UInt64(2)...3 { bench.feed(.received(LinkID(peer), .health(HealthReport(unreachable: Bench.nodes)))) }
+      run(bench, tenths: 10)
+    }
+    #expect(bench.replicas.groups[0].raft.fitness.isEmpty && bench.replicas.healthWarnings.count == 1)
     #expect(bench.replicas.measuredWriteFailure(0, leader: Bench.nodes[0], at: bench.now) == nil)
   }
 

@@ -114,6 +114,7 @@ extension Golden {
         ClusterMap(
           cluster: id, nodes: nodes,
           keyspaces: [ClusterMap.Keyspace(name: "wales", group: GroupID(2), leader: "wales-1", term: 7)]))),
+    reply("cluster", .cluster(ClusterMap(cluster: id, nodes: nodes, keyspaces: [])), version: 6, busy: ["wales-1"]),
     reply("status", .status(status)),
     reply("status", .status(detailedStatus), version: 2),
     reply("status", .status(statusWithFacts), version: 3),
@@ -137,11 +138,13 @@ extension Golden {
   ]
 
   private static func reply(
-    _ name: String, _ body: ClientReply.Body, version: Int = 1, time: WallTime? = nil
+    _ name: String, _ body: ClientReply.Body, version: Int = 1, time: WallTime? = nil, busy: [String] = []
   ) -> Sample {
     let header = ReplyHeader(
       keyspace: "wales", revision: Revision(44), node: "wales-1", nation: "wales", cluster: id, term: 7, time: time)
-    return Sample(name, ClientReply(number: 0x0102_0304_0506_0708, header: header, body: body), version: version)
+    var reply = ClientReply(number: 0x0102_0304_0506_0708, header: header, body: body)
+    reply.busyNodes = busy
+    return Sample(name, reply, version: version)
   }
 
   private static var undone: Failure {

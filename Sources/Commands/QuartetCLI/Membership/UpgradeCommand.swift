@@ -37,7 +37,8 @@ enum UpgradeCommand {
     guard let detail = status.detail else { return 1 }
     guard let facts = detail.facts else { return 2 }
     guard facts.callers != nil else { return 3 }
-    return detail.featureLevel < 4 ? 4 : 5
+    guard detail.featureLevel >= 4 else { return 4 }
+    return status.version == "0.5.0" ? 5 : 6
   }
 
   private static func show(_ view: ClusterView, _ level: UInt16, isRaised: Bool, _ invocation: Invocation) {

@@ -1,3 +1,4 @@
+import QuartetBase
 import Synchronization
 
 /// The thread that computes a reactor's handshakes. Each takes milliseconds, so a few hundred clients that connect at
@@ -14,6 +15,10 @@ final class Handshakes {
     let connection: ConnectionID
     let link: TLSLink
     let received: [UInt8]
+    /// Clients of 0.5.0 give up after five seconds.
+    let starvesAt: Moment = Clock.now() + .milliseconds(5_500)
+
+    var isGone: Bool { link.isGone.load(ordering: .relaxed) }
   }
 
   private final class Waiting: Sendable {
@@ -25,7 +30,8 @@ final class Handshakes {
     /// Blocks until there is a step; nil when the reactor is gone.
     func next() -> Step? {
       repeat {
-        if let step = steps.withLock({ $0.next { $0.link.isGone.load(ordering: .relaxed) } }) { return step }
+        let step = steps.withLock { $0.next(dropping: { $0.isGone }, isStarving: { $0.starvesAt <= Clock.now() }) }
+        if let step { return step }
       } while signal.takeFirst() != nil
       return nil
     }
@@ -50,6 +56,7 @@ final class Handshakes {
   func compute(_ connection: ConnectionID, _ link: TLSLink, received: [UInt8]) {
     precondition(!link.isAway, "\(connection) has a step under way")
     link.isAway = true
+    link.handedOver = Clock.now()
     let step = Step(connection: connection, link: link, received: received)
     waiting.steps.withLock { $0.add(step, isUrgent: link.options.isUrgent, isBegun: link.hasSent) }
     waiting.signal.put(())

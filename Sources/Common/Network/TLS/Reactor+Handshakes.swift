@@ -1,11 +1,12 @@
 import Glibc
-import QuartetBase
+package import QuartetBase
 import Synchronization
 
 /// From a socket to a connection whose other side is known.
 extension Reactor {
-  /// Handshakes of one listener at a time. Further connections wait in the kernel's backlog.
-  static let handshakesMax = 256
+  /// Handshakes of one listener at a time. Further connections wait in the kernel's backlog, where probes queue
+  /// behind slow clients. Anybody can begin a handshake, so they get only a small part of the process's descriptors.
+  static var defaultHandshakesMax: Int { min(max(Int(getdtablesize()) / 16, 256), 1_024) }
   /// At that limit, a connection that has sent no whole first message for so long makes room.
   private static let silenceMax = Interval.seconds(1)
 
@@ -37,7 +38,7 @@ extension Reactor {
   }
 
   func makeRoomForHandshake(on listener: ListenerID) -> Bool {
-    guard listeners[listener]?.handshakeCount ?? 0 >= Self.handshakesMax else { return true }
+    guard listeners[listener]?.handshakeCount ?? 0 >= handshakesMax else { return true }
     let before = Clock.now() - Self.silenceMax
     for connection in handshaking {
       guard let link = connection.tls, link.handshakeBegun <= before else { break }
@@ -52,6 +53,7 @@ extension Reactor {
     withUnsafeTemporaryAllocation(byteCount: 16 << 10, alignment: 16) { memory in
       switch Socket.receive(connection.descriptor, into: memory) {
       case .moved(let amount):
+        if !link.hasReceived { signalQueuing(connection, link, firstByte: memory[0]) }
         link.hasReceived = true
         handshakes?.compute(connection.id, link, received: Array(memory[..<amount]))
         updateInterest(connection)
@@ -90,8 +92,18 @@ extension Reactor {
 
   private func stepped(_ connection: Connection, _ link: TLSLink, _ result: Result<Bool, TLSError>) {
     link.isAway = false
+    lastHandshakeStep = Clock.now()
+    link.timeAway = link.timeAway + (lastHandshakeStep - link.handedOver)
+    noteStep(of: link, completes: (try? result.get()) == true)
+    link.handedOver = lastHandshakeStep
     takeOutput(of: link)
-    if link.sealed.count > 0 { link.hasSent = true }
+    if link.sealed.count > 0, !link.hasSent {
+      link.hasSent = true
+      if link.hasSentFirstByte {
+        link.sealed.bytes.removeFirst()
+        bufferedOutput -= 1
+      }
+    }
     noteWritable(connection)
     switch result {
     case .success(false): break
@@ -124,11 +136,27 @@ extension Reactor {
     cutOff(connection, error)
   }
 
-  var handshakeDeadline: Moment { handshaking.first?.tls.map { $0.handshakeBegun + handshakeTimeout } ?? .never }
+  /// When each unfinished handshake last advanced. One that waits for this side's own thread counts as advancing now.
+  package var handshakeProgress: [(connection: ConnectionID, at: Moment, isAnswered: Bool)] {
+    handshaking.compactMap { connection in
+      connection.tls.map { (connection.id, $0.isAway ? now : min($0.handedOver, now), $0.hasReceived) }
+    }
+  }
+
+  /// No handshake expires before this.
+  var handshakeDeadline: Moment {
+    handshaking.first?.tls.map { max($0.handshakeBegun + handshakeTimeout, nextHandshakeCheck) } ?? .never
+  }
 
   func expireHandshakes() {
-    while handshakeDeadline <= now {
-      cutOff(handshaking[0], TLSError("the handshake was not complete within \(handshakeTimeout)"))
+    guard handshakeDeadline <= now else { return }
+    nextHandshakeCheck = now + Self.closingGrain
+    for connection in handshaking {
+      guard let link = connection.tls else { continue }
+      // When many clients connect at once, their machines are slow too, and one that is cut off only dials again.
+      let timeout = handshakeTimeout * (link.listener != nil ? 4 : link.options.hasOwnTimeout ? 12 : 1)
+      guard link.handshakeDeadline(timeout: timeout) <= now else { continue }
+      cutOff(connection, TLSError("the handshake was not complete within \(timeout)"))
     }
   }
 

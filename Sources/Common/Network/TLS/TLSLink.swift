@@ -17,8 +17,14 @@ final class TLSLink: @unchecked Sendable {
   /// The session is with the thread of handshakes.
   var isAway = false
   var handshakeBegun = Moment.never
+  /// When the session last went to the handshake thread, or came back from it.
+  var handedOver: Moment = .zero
+  /// The time that finished steps have spent with the handshake thread, in its queue or being computed.
+  var timeAway: Interval = .zero
   var hasReceived = false
   var hasSent = false
+  /// The first byte of this side's answer was sent before the answer was computed.
+  var hasSentFirstByte = false
   /// Set when the handshake is complete, if the other side has shown a certificate.
   var identity: TLSIdentity?
   /// The session must not be used any more.
@@ -29,5 +35,12 @@ final class TLSLink: @unchecked Sendable {
     self.options = options
     self.peer = peer
     self.listener = listener
+  }
+
+  /// When the handshake is given up. Up to half a minute in this side's own queue does not count, because the other side
+  /// would only dial again and lengthen that queue.
+  func handshakeDeadline(timeout: Interval) -> Moment {
+    let allowance: Interval = .seconds(30)
+    return handshakeBegun + timeout + (isAway ? allowance : min(timeAway, allowance))
   }
 }

@@ -5,6 +5,8 @@ public struct TLSOptions: Sendable {
   public var allowsAnonymous: Bool
   /// Whether these handshakes go before others that wait.
   public var isUrgent: Bool
+  /// Whether the dialler ends a slow handshake itself, so that the reactor only sets a distant limit.
+  package var hasOwnTimeout: Bool = false
   /// Why a valid name of this cluster is not wanted here; nil if it is. Called on the thread of handshakes. A dialled
   /// server must be a node in any case.
   public var objection: @Sendable (TLSName) -> String?

@@ -14,6 +14,9 @@ public struct ClientProbe: Hashable, Sendable {
 }
 
 /// When this node probes its peers, and which of them fail.
+///
+/// Echoes on the open connection continue while a new connection makes its handshake. A peer that is busy with the
+/// handshakes of clients is judged by those echoes alone.
 struct ProbeTable: Sendable {
   struct Failure: Sendable {
     let since: Moment
@@ -21,11 +24,18 @@ struct ProbeTable: Sendable {
     let reason: String
   }
 
+  private struct Pending: Sendable {
+    let probe: ClientProbe
+    let sent: Moment
+    let deadline: Moment
+    var isAccepted: Bool = false
+  }
+
   private struct Peer: Sendable {
-    var pending: (probe: ClientProbe, deadline: Moment)?
+    var echo: Pending?
+    var handshake: Pending?
     var hasConnection: Bool = false
     var failure: Failure?
-    var sent: Moment = .zero
     /// One bit for each of the last 64 echoes on an open connection, set if it was late or lost.
     var lateEchoes: UInt64 = 0
   }
@@ -36,6 +46,9 @@ struct ProbeTable: Sendable {
 
   /// TCP waits at least so long before it resends a lost packet.
   private static let lateEcho: Interval = .milliseconds(200)
+
+  /// How long a handshake is left in the queue of a busy node.
+  private static let queuingLimit: Interval = .seconds(10)
 
   private var peers: [NodeID: Peer] = [:]
   private var round: UInt64 = 0
@@ -51,36 +64,68 @@ struct ProbeTable: Sendable {
   /// A new peer link follows a restart or a partition, so earlier failures say nothing about the client port.
   mutating func linked(_ node: NodeID, answersProbes: Bool) { peers[node] = answersProbes ? Peer() : nil }
 
-  /// Returns a probe for each member that has none under way.
+  /// Returns the probes that are due, except where one of the same kind is under way.
   mutating func beginRound(addresses: [String: String], _ timing: Timing, at now: Moment) -> [ClientProbe] {
     round += 1
     nextRound = now + timing.electionMin
     var probes: [ClientProbe] = []
-    for node in nodes where peers[node]?.pending == nil {
-      guard let address = addresses[node.name] else {
+    for node in nodes {
+      guard var peer = peers[node], let address = addresses[node.name] else {
         peers[node] = Peer()
         continue
       }
-      let isNew = peers[node]?.hasConnection == false || round % Self.roundsPerConnection == 0
-      let probe = ClientProbe(node: node, address: address, number: round, needsNewConnection: isNew)
-      peers[node]?.pending = (probe, now + timing.electionMax * (isNew ? 2 : 1))
-      peers[node]?.sent = now
-      probes.append(probe)
+      func send(onNewConnection isNew: Bool) -> Pending {
+        let probe = ClientProbe(node: node, address: address, number: round, needsNewConnection: isNew)
+        probes.append(probe)
+        return Pending(probe: probe, sent: now, deadline: now + timing.electionMax * (isNew ? 2 : 1))
+      }
+      if peer.echo == nil, peer.hasConnection { peer.echo = send(onNewConnection: false) }
+      if peer.handshake == nil, !peer.hasConnection || round % Self.roundsPerConnection == 0 {
+        peer.handshake = send(onNewConnection: true)
+      }
+      peers[node] = peer
     }
     return probes
   }
 
-  mutating func expire(at now: Moment) {
-    for (probe, deadline) in peers.values.compactMap(\.pending) where now >= deadline {
-      finish(probe, failure: "no answer to a message of \(ClientProbe.byteCount >> 10) KiB", at: now)
+  mutating func accepted(_ probe: ClientProbe) {
+    if peers[probe.node]?.handshake?.probe == probe { peers[probe.node]?.handshake?.isAccepted = true }
+  }
+
+  /// Fails the probes that are late, except the handshakes that queue at `busy` nodes.
+  ///
+  /// After a network outage there is no open connection to echo on, just when all clients reconnect. An accepted TCP
+  /// connection then stands in for the echoes, up to the queuing limit.
+  mutating func expire(busy: [NodeID], at now: Moment) {
+    for case let pending? in peers.values.flatMap({ [$0.echo, $0.handshake] }) where now >= pending.deadline {
+      let probe = pending.probe
+      let isAtBusyNode = probe.needsNewConnection && busy.contains(probe.node)
+      let mayWait = now - pending.sent < Self.queuingLimit
+      if isAtBusyNode, peers[probe.node]?.hasConnection == true {
+        if !mayWait { peers[probe.node]?.handshake = nil }
+      } else if isAtBusyNode, pending.isAccepted, mayWait, pending.sent >= peers[probe.node]?.failure?.since ?? .zero {
+        peers[probe.node]?.failure = nil
+      } else {
+        finish(probe, failure: "no answer to a message of \(ClientProbe.byteCount >> 10) KiB", at: now)
+      }
     }
   }
 
   mutating func finish(_ probe: ClientProbe, failure reason: String?, at now: Moment) {
-    guard let peer = peers[probe.node], peer.pending?.probe == probe else { return }
-    let failure = reason.map { Failure(since: peer.failure?.since ?? now, address: probe.address, reason: $0) }
-    var lateEchoes = peer.lateEchoes
-    if !probe.needsNewConnection { lateEchoes = lateEchoes << 1 | (now - peer.sent >= Self.lateEcho ? 1 : 0) }
-    peers[probe.node] = Peer(hasConnection: failure == nil, failure: failure, lateEchoes: lateEchoes)
+    guard var peer = peers[probe.node] else { return }
+    if let echo = peer.echo, echo.probe == probe {
+      peer.echo = nil
+      peer.lateEchoes = peer.lateEchoes << 1 | (now - echo.sent >= Self.lateEcho ? 1 : 0)
+    } else if peer.handshake?.probe == probe {
+      peer.handshake = nil
+    } else {
+      return
+    }
+    let since = peer.failure?.since ?? now
+    peer.failure = reason.map { Failure(since: since, address: probe.address, reason: $0) }
+    peer.hasConnection = reason == nil
+    // Only a new connection ends a failure, because the open one may outlive a firewall rule.
+    if reason != nil { peer.echo = nil }
+    peers[probe.node] = peer
   }
 }

@@ -20,6 +20,17 @@ extension Replicas {
   /// A stalled leader has had time to step down by then.
   func areWritesStalled(_ slot: Int) -> Bool { groups[slot].writeStall.duration >= stallLimit * 2 }
 
+  /// Whether this node does not apply entries, or has just resigned because it could not replicate them.
+  var isStalled: Bool {
+    groups.indices.contains { groups[$0].applyStall.duration >= stallLimit || groups[$0].raft.hasJustResigned }
+  }
+
+  /// The nodes at which a client should wait for its handshake, because a redial or a relay would join the same queue.
+  package var busyNodes: [String] { health.verdicts.busyNodes.map(\.name) }
+
+  /// Tells that the TCP connection of a probe stands.
+  package mutating func noteAccepted(_ probe: ClientProbe) { health.probes.accepted(probe) }
+
   /// Probes alone do not prove it: a firewall may admit clients and no nodes, and clients may be relayed.
   func isOutOfClientsReach(at now: Moment) -> Bool {
     guard let since = health.verdicts.failingSince[configuration.node] else { return false }
@@ -34,7 +45,7 @@ extension Replicas {
       let isInService = availability(slot).allows(.read)
       groups[slot].measureStalls(after: elapsed, isInService: isInService)
     }
-    health.probes.expire(at: health.runningTime)
+    health.probes.expire(busy: health.verdicts.busyNodes, at: health.runningTime)
     if health.runningTime >= health.probes.nextRound {
       let addresses = Dictionary(knownNodes.map { ($0.name, $0.client) }) { first, _ in first }
       let probes = health.probes.beginRound(addresses: addresses, configuration.timing, at: health.runningTime)
@@ -48,9 +59,10 @@ extension Replicas {
     var report = HealthReport(unreachable: health.probes.nodes.filter { health.probes.failure(of: $0) != nil })
     // The fault that fails these probes may also hold up a second supplier's report, so this node stands in for it.
     if !report.unreachable.isEmpty, reachesNoOtherSupplier { report.unreachable.append(configuration.node) }
-    for slot in groups.indices {
-      if groups[slot].applyStall.duration >= stallLimit || groups[slot].raft.hasJustResigned { report.isStalled = true }
-      guard groups[slot].raft.role == .leader else { continue }
+    report.isFull = clientPort.obstacle == .connectionLimit
+    report.isFailing = isStalled || (clientPort.obstacle != nil && !report.isFull)
+    report.isBusy = clientPort.isBusy
+    for slot in groups.indices where groups[slot].raft.role == .leader {
       if areWritesStalled(slot) || isOutOfClientsReach(at: now) || lackOfRoom(slot, at: now) != nil {
         report.blockedGroups.append(groups[slot].group)
       }
@@ -60,7 +72,8 @@ extension Replicas {
 
   private var reachesNoOtherSupplier: Bool {
     let others = knownNodes.filter { $0.supplier.lowercased() != configuration.supplier.lowercased() }
-    return !others.isEmpty && others.allSatisfy { NodeID($0.name).flatMap(health.probes.failure) != nil }
+    let nodes = others.compactMap { NodeID($0.name) }
+    return !nodes.isEmpty && nodes.allSatisfy { health.probes.failure(of: $0) != nil || links.hello(of: $0) == nil }
   }
 
   private mutating func publish(_ report: HealthReport, at now: Moment, into effects: inout [ReplicaEffect]) {
@@ -69,7 +82,9 @@ extension Replicas {
     guard report != health.lastSent.report || isRepeatDue else { return }
     health.lastSent = (report, now)
     for node in links.nodes where links.version(of: node) >= 5 && !cuts.silences(node) {
-      effects.append(.send(node, .health(report)))
+      var readable = report
+      if links.version(of: node) < 6 { (readable.isBusy, readable.isFull) = (false, false) }
+      effects.append(.send(node, .health(readable)))
     }
   }
 
@@ -79,7 +94,9 @@ extension Replicas {
   }
 
   private mutating func judgeHealth(at now: Moment) {
-    health.verdicts.judge(probation: configuration.preferences.patience, at: now)
+    let linked = Set(links.nodes + [configuration.node])
+    let nodeCount = max(knownNodes.count, linked.count)
+    health.verdicts.judge(linked: linked, nodeCount: nodeCount, probation: configuration.preferences.patience, at: now)
     for slot in groups.indices {
       var unfit: [ReplicaID: Fitness] = [:]
       for member in groups[slot].raft.configuration.members {
@@ -93,6 +110,10 @@ extension Replicas {
   func fitness(of member: Member) -> Fitness {
     if health.verdicts.failingSince[member.node] != nil { return .failing }
     if control.rows.isDrained(member.node) { return .drained }
+    let isOwn = member.node == configuration.node
+    if isOwn ? clientPort.obstacle == .connectionLimit : health.verdicts.lastFull[member.node] != nil {
+      return .atCapacity
+    }
     // The other nodes of a failing leader's supplier often have the same fault, and are reported a moment later.
     let mayShareFault =
       health.verdicts.failingSince[configuration.node] != nil && member.supplier == configuration.supplier

@@ -37,10 +37,35 @@ extension Replicas {
     var warnings: [String] = []
     if groups.contains(where: \.raft.hasJustResigned) {
       warnings.append("resigned as leader, because its entries did not arrive. \(advice(for: configuration.node))")
-    } else if health.verdicts.report(of: configuration.node).isStalled {
+    } else if isStalled {
       warnings.append(
         "does not apply committed writes: its disk or a thread hangs. \(advice(for: configuration.node))")
     }
+    if let obstacle = clientPort.obstacle { warnings.append("cannot take new clients: \(obstacle.text)") }
+    warnings += probeWarnings
+    for slot in groups.indices {
+      guard let holder = groups[slot].raft.awaitedLeader.flatMap({ node(slot, $0) }) else { continue }
+      warnings.append(
+        "waiting for \(holder) to lead \(groups[slot].keyspace), because it has the longest log. If that lasts, check "
+          + "its disk")
+    }
+    return warnings
+  }
+
+  /// Whether probes have condemned a majority of the nodes for long enough to warn.
+  package var hasNetworkFault: Bool {
+    health.verdicts.networkFault.map { $0.last - $0.since >= stallLimit / 2 } ?? false
+  }
+
+  private var probeWarnings: [String] {
+    // All nodes use the same words, so that status shows them once.
+    guard !hasNetworkFault else {
+      return [
+        "most nodes fail their peers' probes, which points to the network, so these probes move no leader. Let every "
+          + "node reach the client port of every other, and check the MTU: \(Self.runbook)"
+      ]
+    }
+    var warnings: [String] = []
     for node in health.probes.nodes {
       // Status already says of a peer without a link that it is down or partitioned.
       guard let failure = health.probes.failure(of: node), health.runningTime - failure.since >= stallLimit,
@@ -58,12 +83,6 @@ extension Replicas {
       let names = unreliable.map(\.name).joined(separator: ", ")
       warnings.append("probes of \(names) are often late, so a link loses packets or is congested: \(Self.runbook)")
     }
-    for slot in groups.indices {
-      guard let holder = groups[slot].raft.awaitedLeader.flatMap({ node(slot, $0) }) else { continue }
-      warnings.append(
-        "waiting for \(holder) to lead \(groups[slot].keyspace), because it has the longest log. If that lasts, check "
-          + "its disk")
-    }
     return warnings
   }
 
@@ -77,6 +96,7 @@ extension Fitness {
   func text(of node: String) -> String {
     switch self {
     case .failing: "\(node) fails its health probes"
+    case .atCapacity: "\(node) has reached its connection limit lately"
     case .drained: "\(node) is drained"
     case .recovering: "\(node) failed its health probes a moment ago"
     case .fit: "\(node) passes its health probes"

@@ -1,0 +1,157 @@
+package import QuartetBase
+
+/// The nodes that the client knows but has not dialled yet, and when it dials the next.
+struct DialPlan: Sendable {
+  /// In random order, so that clients do not all begin with the same node.
+  var deferred: [Int] = []
+  var nextReview: Moment = .never
+  var nextBackgroundDial: Moment = .zero
+  /// Until then, a read wants a node other than the connected ones.
+  var searchEnds: Moment = .zero
+  /// The longest that a connection has taken since nodes were deferred. It shows how loaded the cluster is.
+  var slowestConnection: Interval = .zero
+  /// The shortest timeout of any call so far. Such a call must get past several frozen nodes in time.
+  var shortestTimeout: Interval = Interval(nanoseconds: .max)
+}
+
+/// Decides when to dial each node.
+///
+/// A TLS handshake costs as much as dozens of writes, and after a network outage all clients connect at once. So a client
+/// dials one node to learn the map, and then those that its calls need. The others follow in the background, or one
+/// after another as soon as the connected ones cannot help.
+extension ClientMachine {
+  /// How long a TCP connection may take before another node is dialled beside it.
+  private static let tcpPatience: Interval = .milliseconds(100)
+  /// The same for a handshake without any answer, by the number of unfinished handshakes. One may be with a frozen node,
+  /// but several suggest that all nodes are overloaded.
+  private static let silencePatience: [Interval] = [300, 900, 2_700, 8_100].map(Interval.milliseconds)
+  private static let backgroundPauses: ClosedRange<Interval> = Interval.milliseconds(500)...Interval.seconds(8)
+
+  mutating func deferDial(_ node: Int) {
+    if dials.deferred.isEmpty { dials.slowestConnection = .zero }
+    dials.deferred.insert(node, at: generator.below(dials.deferred.count + 1))
+  }
+
+  mutating func dialIfDeferred(_ node: Int, at now: Moment, into effects: inout [ClientEffect]) {
+    if dials.deferred.contains(node) { connect(node, at: now, into: &effects) }
+  }
+
+  mutating func searchForAnotherNode(at now: Moment) { dials.searchEnds = now + configuration.hedgeAfter }
+
+  /// Runs after every event.
+  mutating func reviewDials(at now: Moment, into effects: inout [ClientEffect]) {
+    dials.nextReview = .never
+    guard !dials.deferred.isEmpty, !isClosed else { return }
+    dials.deferred = dials.deferred.filter { nodes[$0].wantsConnection }
+    for node in dials.deferred where isNeeded(node, at: now) { connect(node, at: now, into: &effects) }
+    // An unnamed address may turn out to be one of the listed nodes, which then needs no connection of its own.
+    while let node = dials.deferred.first(where: { nodes[$0].name.isEmpty }) ?? dials.deferred.first {
+      let due = nextDial(at: now)
+      guard due <= now else { return dials.nextReview = due }
+      connect(node, at: now, into: &effects)
+    }
+  }
+
+  private func isNeeded(_ node: Int, at now: Moment) -> Bool {
+    let name = nodes[node].name
+    // An address that the map does not list may be this client's only way to some node, as behind NAT.
+    guard !name.isEmpty else {
+      return !listedNodes.isEmpty && (!parked.isEmpty || routes.contains { isLeaderOutOfReach($0, at: now) })
+    }
+    return name == configuration.preferredNode || routes.contains { $0.leader == name && !$0.stalled.isEmpty }
+  }
+
+  private func isLeaderOutOfReach(_ route: Route, at now: Moment) -> Bool {
+    guard let leader = route.leader.flatMap(node(named:)).map({ nodes[$0] }), !leader.isReached else { return false }
+    return leader.failures > 0 || (leader.state == .connecting && now - leader.dialled >= Self.tcpPatience)
+  }
+
+  private func nextDial(at now: Moment) -> Moment {
+    // The retries of a failing node must not hold the others up.
+    let attempts = nodes.filter { $0.relay == nil && $0.isConnectingFirstTime }
+    let handshakes = attempts.count(where: \.isReached)
+    let earliest = attempts.map { $0.lastHeard + patience(with: $0, handshakes: handshakes) }.max() ?? now
+    if needsAnotherNode(at: now) { return earliest }
+    return routes.allSatisfy(\.stalled.isEmpty) ? max(earliest, dials.nextBackgroundDial) : .never
+  }
+
+  /// How long an attempt may go without progress before another node is dialled beside it.
+  private func patience(with attempt: KnownNode, handshakes: Int) -> Interval {
+    guard attempt.isReached else { return Self.tcpPatience }
+    let timeout = max(dials.shortestTimeout, configuration.hedgeAfter)
+    if attempt.hasAnsweredHandshake { return min(configuration.handshakeTimeout, timeout / 3) }
+    return min(Self.silencePatience.prefix(handshakes).last ?? .zero, timeout / 5)
+  }
+
+  private var hasWorkingNode: Bool { nodes.contains { $0.isUsable && !$0.isSuspect } }
+
+  private func needsAnotherNode(at now: Moment) -> Bool {
+    guard hasWorkingNode, now >= dials.searchEnds else { return true }
+    // A node without a leader may be blank, partitioned or of an earlier cluster.
+    if cluster.isZero { return !nodes.contains { $0.isAskedForMap && !$0.isSuspect } }
+    return routes.indices.contains { slot in
+      guard isWaitingForLeader(slot, at: now), !isLeaderBusy(slot, at: now) else { return false }
+      guard let leader = routes[slot].leader.flatMap(path), nodes[leader].state != .ready else { return true }
+      return isUnresponsive(leader, at: now)
+    }
+  }
+
+  /// Draws the pause before the next background dial. It grows with the load, so that a crowd of clients spreads out.
+  mutating func postponeBackgroundDial(at now: Moment) {
+    guard !dials.deferred.isEmpty else { return }
+    let bounds = Self.backgroundPauses
+    let byOwnExperience = min(max(dials.slowestConnection * 25, bounds.lowerBound), bounds.upperBound)
+    let longest = isAnyNodeBusy(at: now) ? bounds.upperBound : byOwnExperience
+    dials.nextBackgroundDial = now + generator.interval(longest / 4, longest)
+  }
+
+  func isAnyNodeBusy(at now: Moment) -> Bool { nodes.contains { now < $0.busyUntil } }
+
+  /// Whether the leader has accepted this client's connection, and a queue of handshakes explains why it is slow.
+  /// Anything but waiting would then add to its load.
+  func isLeaderBusy(_ slot: Int, at now: Moment) -> Bool {
+    guard routes[slot].leaderlessAt == nil, let leader = routes[slot].leader.flatMap(node(named:)) else { return false }
+    let node = nodes[leader]
+    if node.state == .ready {
+      // Busy followers slow commits down too. But handshakes have their own thread, and explain no long silence.
+      return isAnyNodeBusy(at: now) && (!node.isSuspect || node.silence < configuration.hedgeAfter * 2)
+    }
+    guard now < node.busyUntil else { return false }
+    return node.hasFailedHandshake ? node.failures < 2 : node.isReached
+  }
+
+  /// Tells the machine that the link's TCP connection stands, and when its handshake last advanced.
+  /// - Parameter isAnswered: whether any byte has come from the node.
+  package mutating func noteProgress(
+    _ link: LinkID, madeAt moment: Moment, isAnswered: Bool = false, at now: Moment, into effects: inout [ClientEffect]
+  ) {
+    guard let node = links[link], nodes[node].state == .connecting, nodes[node].relay == nil else { return }
+    nodes[node].lastHeard = max(nodes[node].lastHeard, moment)
+    if isAnswered { nodes[node].hasAnsweredHandshake = true }
+    guard !nodes[node].isReached else { return }
+    nodes[node].isReached = true
+    guard !nodes[node].hasFailedHandshake else { return }
+    nodes[node].problem = "it has accepted the connection, but not finished the handshake"
+    if nodes[node].failures > 0, !hasWorkingNode { resumeAfterOutage(with: node, at: now, into: &effects) }
+  }
+
+  /// During an outage the client keeps dialling every node, and all those attempts would succeed together. So the first
+  /// that gets through ends the others, and the client goes on as if it were new.
+  private mutating func resumeAfterOutage(with first: Int, at now: Moment, into effects: inout [ClientEffect]) {
+    nodes[first].failures = 0
+    for node in nodes.indices where nodes[node].isRetryingTCP && !nodes[node].isAskedByAddress {
+      if nodes[node].state == .connecting {
+        links[nodes[node].link] = nil
+        effects.append(.disconnect(nodes[node].link))
+      }
+      nodes[node].state = .down
+      nodes[node].failures = 0
+      deferDial(node)
+    }
+    reviewDials(at: now, into: &effects)
+  }
+}
+
+extension KnownNode {
+  fileprivate var isRetryingTCP: Bool { failures > 0 && !isReached && !hasFailedHandshake && !isRetired }
+}

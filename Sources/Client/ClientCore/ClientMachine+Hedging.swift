@@ -1,0 +1,39 @@
+import QuartetBase
+import QuartetWire
+
+/// Sends an unanswered read to further nodes.
+///
+/// A node whose readers hang still answers everything else, so its connection stays open and the read waits there for
+/// ever. Hedging therefore goes on until the read ends, whatever became of the earlier copies.
+extension ClientMachine {
+  /// - Parameter waiting: the unanswered requests of `node`, in the order in which they were sent.
+  mutating func hedge(_ waiting: [UInt64], on node: Int, at now: Moment, into effects: inout [ClientEffect]) {
+    for number in waiting {
+      guard let request = outstanding[number], now - request.sentAt >= configuration.hedgeAfter else { return }
+      guard case .call(let id) = request.purpose, let call = calls[id], case .read(_, let read, nil) = call.body
+      else { continue }
+      calls[id]?.noteTried(node)
+      guard now - call.lastSent >= pause(afterHedges: call.hedges) else { continue }
+      // Where everything is slow, more copies would make it slower. So unless the node is silent, few reads are hedged.
+      guard nodes[node].isSuspect || call.hedges > 0 || hedges < Self.hedgesMax else { continue }
+      guard let other = nextNode(for: id, read, at: now) else { continue }
+      calls[id]?.hedges += 1
+      hedges += 1
+      transmit(id, to: other, at: now, into: &effects)
+    }
+  }
+
+  /// Grows by half of `hedgeAfter` each time, up to four times that.
+  private func pause(afterHedges count: Int) -> Interval { configuration.hedgeAfter * Int64(2 + min(count, 6)) / 2 }
+
+  private mutating func nextNode(for id: CallID, _ read: ReadRequest, at now: Moment) -> Int? {
+    guard var call = calls[id] else { return nil }
+    call.tried |= call.holders
+    if let untried = candidate(for: call, read, at: now) { return untried }
+    searchForAnotherNode(at: now)
+    // The nodes that refused the read or lost their connection may have recovered.
+    call.tried = call.holders
+    calls[id]?.tried = call.holders
+    return candidate(for: call, read, at: now)
+  }
+}

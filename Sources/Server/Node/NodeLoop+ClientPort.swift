@@ -1,0 +1,28 @@
+import QuartetBase
+import QuartetGateway
+import QuartetNetwork
+import QuartetReplica
+import QuartetTopology
+
+/// Tells the replicas whether this node can take new clients, and how far its probes have come.
+extension NodeLoop {
+  /// How long a refused connection counts. Peers' probes connect more often, so a full node keeps reporting itself.
+  private var refusalLifetime: Interval { context.configuration.raft.electionMin * 16 }
+
+  func checkClientPorts(at now: Moment) {
+    guard now - clientPortChecked >= .milliseconds(50) else { return }
+    clientPortChecked = now
+    replicas.clientPort = ClientPortState(obstacle: obstacle(at: now), isBusy: reactor.isBusy(clientListener))
+    for probe in probes.accepted(reactor) { replicas.noteAccepted(probe) }
+  }
+
+  private func obstacle(at now: Moment) -> ClientPortState.Obstacle? {
+    if context.tls?.gatewayState.dateProblem != nil { return .invalidCertificate }
+    if context.listenStates.hasProblem(.client) { return .notListening }
+    if reactor.areHandshakesStuck { return .stuckHandshakes }
+    for case let refusal? in [lastTurnedAway, reactor.lastExhaustion(of: clientListener)] {
+      if now - refusal < refusalLifetime { return .connectionLimit }
+    }
+    return nil
+  }
+}
