@@ -26,6 +26,7 @@ extension ClientMachine {
   /// but several suggest that all nodes are overloaded.
   private static let silencePatience: [Interval] = [300, 900, 2_700, 8_100].map(Interval.milliseconds)
   private static let backgroundPauses: ClosedRange<Interval> = Interval.milliseconds(500)...Interval.seconds(8)
+  private static let yieldLimit: Interval = .seconds(30)
 
   mutating func deferDial(_ node: Int) {
     if dials.deferred.isEmpty { dials.slowestConnection = .zero }
@@ -48,7 +49,22 @@ extension ClientMachine {
     while let node = dials.deferred.first(where: { nodes[$0].name.isEmpty }) ?? dials.deferred.first {
       let due = nextDial(at: now)
       guard due <= now else { return dials.nextReview = due }
-      connect(node, at: now, into: &effects)
+      if let leader = leaderToYieldTo(at: now) {
+        askForMap(leader, at: now, into: &effects)
+        dials.nextBackgroundDial = now + generator.interval(.seconds(2), .seconds(4))
+      } else {
+        connect(node, at: now, into: &effects)
+      }
+    }
+  }
+
+  /// A leader of this client's writes that was busy when last asked. Other clients are then still waiting for their first
+  /// answer, and background dials would queue in front of them.
+  private func leaderToYieldTo(at now: Moment) -> Int? {
+    guard !needsAnotherNode(at: now) else { return nil }
+    let leaders = routes.filter { $0.session != nil }.compactMap { $0.leader.flatMap(node(named:)) }
+    return leaders.first {
+      nodes[$0].isUsable && nodes[$0].busyUntil > .zero && now - nodes[$0].dialled < Self.yieldLimit
     }
   }
 

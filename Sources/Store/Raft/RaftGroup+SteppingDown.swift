@@ -4,10 +4,10 @@ import QuartetBase
 public enum Fitness: Hashable, Comparable, Sendable {
   /// The node does not serve clients.
   case failing
-  /// An administrator keeps leadership away from the node.
-  case drained
   /// The node serves its clients, but has no room for more, or had none lately.
   case atCapacity
+  /// An administrator keeps leadership away from the node.
+  case drained
   /// The node failed a short while ago. It may keep leadership, but is not preferred.
   case recovering
   case fit
@@ -50,7 +50,7 @@ extension RaftGroup {
 
   mutating func transferWhenUnfit(into effects: inout Effects) {
     let own = fitness(of: replica)
-    guard own <= .atCapacity, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
+    guard own <= .drained, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
     func isFitter(_ peer: Progress) -> Bool {
       guard fitness(of: peer.replica) > own, diskAnswers(of: peer.replica) else { return false }
       // Any other leader serves, so it can wait for a successor that will not transfer leadership back.

@@ -95,7 +95,9 @@ struct DiallingTests {
     cluster.put(1)
     cluster.run(for: .milliseconds(2_200))
     #expect(cluster.reply(1) != nil && cluster.accepted.count <= 2 && cluster.relays.isEmpty)
-    cluster.run(for: .seconds(40))
+    cluster.run(for: .seconds(25))
+    #expect(cluster.accepted.count <= 2, "background dials wait while the leader is busy")
+    cluster.run(for: .seconds(35))
     #expect(cluster.accepted.sorted() == [0, 1, 2, 3, 4])
   }
 

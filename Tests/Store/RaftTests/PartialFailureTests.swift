@@ -34,14 +34,14 @@ import Testing
     #expect(world.leader != nil)
   }
 
-  @Test(
-    "When all nodes are full, leadership stays until the leader fails or is drained",
-    arguments: [Fitness.failing, .drained])
-  func allFull(_ own: Fitness) {
+  @Test("A full node takes over only from a failing leader")
+  func allFull() {
     play("cluster 1 2 3", "elect 1")
-    rate([1: .atCapacity, 2: .atCapacity, 3: .atCapacity])
-    play("run 5000", "expect 1 role=leader term=1")
-    rate([1: own, 2: .atCapacity, 3: .atCapacity])
+    for own in [Fitness.atCapacity, .drained] {
+      rate([1: own, 2: .atCapacity, 3: .atCapacity])
+      play("run 5000", "expect 1 role=leader term=1")
+    }
+    rate([1: .failing, 2: .atCapacity, 3: .atCapacity])
     play("run 5000", "expect 1 role=follower term=2")
   }
 

@@ -173,17 +173,19 @@ import Testing
     #expect(bench.replicas.healthWarnings == ["cannot take new clients: \(obstacle.text)"])
   }
 
-  @Test("A full node takes no peer for better off that was full before, but a broken node does")
+  @Test("A full peer is named, and counts as full for twice as long each time that it fills")
   func loadFollowsLeader() throws {
     let bench = try Bench()
-    bench.feed(.received(LinkID(2), .health(HealthReport(isFull: true))))
-    run(bench, tenths: 300)
-    bench.replicas.clientPort = ClientPortState(obstacle: .connectionLimit)
-    run(bench, tenths: 1)
-    #expect(bench.replicas.groups[0].raft.fitness == [ReplicaID(1): .atCapacity, ReplicaID(2): .atCapacity])
-    bench.replicas.clientPort = ClientPortState(obstacle: .invalidCertificate)
-    run(bench, tenths: 1)
-    #expect(bench.replicas.groups[0].raft.fitness == [ReplicaID(1): .failing, ReplicaID(2): .atCapacity])
+    for seconds in [5, 10, 20] {
+      bench.feed(.received(LinkID(2), .health(HealthReport(isFull: true))))
+      run(bench, tenths: 1)
+      #expect(bench.replicas.healthWarnings.map { $0.hasPrefix("scotland-1 cannot take new clients") } == [true])
+      bench.feed(.received(LinkID(2), .health(HealthReport())))
+      run(bench, tenths: seconds * 10 - 2)
+      #expect(bench.replicas.groups[0].raft.fitness == [ReplicaID(2): .atCapacity])
+      run(bench, tenths: 4)
+      #expect(bench.replicas.groups[0].raft.fitness.isEmpty)
+    }
   }
 
   @Test("Closed client ports between all nodes give one warning, and fail neither a node nor its writes")

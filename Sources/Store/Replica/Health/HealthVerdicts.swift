@@ -10,15 +10,12 @@ struct HealthVerdicts: Sendable {
   /// Reports of faults are repeated this often.
   static let repetition: Interval = .milliseconds(500)
   private static let reportLifetime: Interval = .seconds(2)
-  /// Clients follow the leader, so a node that was full as leader looks healthy once it has handed over. For this long it
-  /// is expected to fill up again.
-  private static let fullLifetime: Interval = .seconds(600)
 
   private var reports: [NodeID: (report: HealthReport, supplier: String, at: Moment)] = [:]
   /// The nodes that are failing now, and since when.
   private(set) var failingSince: [NodeID: Moment] = [:]
   private(set) var lastFailed: [NodeID: Moment] = [:]
-  private(set) var lastFull: [NodeID: Moment] = [:]
+  var full: FullNodes = FullNodes()
   /// When a majority was first and last condemned. It outlasts the fault by a report's lifetime, because reports are
   /// withdrawn one by one, and the last few would otherwise condemn a minority.
   private(set) var networkFault: (since: Moment, last: Moment)?
@@ -26,9 +23,6 @@ struct HealthVerdicts: Sendable {
   var busyNodes: [NodeID] { reports.filter(\.value.report.isBusy).keys.sorted() }
 
   func report(of node: NodeID) -> HealthReport { reports[node]?.report ?? HealthReport() }
-
-  /// A restart may have raised its limit.
-  mutating func restarted(_ node: NodeID) { lastFull[node] = nil }
 
   mutating func record(_ report: HealthReport, from node: NodeID, of supplier: String, at now: Moment) {
     reports[node] = report == HealthReport() ? nil : (report, supplier.lowercased(), now)
@@ -41,8 +35,7 @@ struct HealthVerdicts: Sendable {
   mutating func judge(linked: Set<NodeID>, nodeCount: Int, probation: Interval, at now: Moment) {
     reports = reports.filter { now - $0.value.at < Self.reportLifetime }
     let selfReported = Set(reports.filter(\.value.report.isFailing).keys)
-    lastFull = lastFull.filter { now - $0.value < Self.fullLifetime }
-    for node in reports.filter(\.value.report.isFull).keys { lastFull[node] = now }
+    full.update(full: reports.filter(\.value.report.isFull).keys, at: now)
 
     let suspects = unreachable(ignoring: [])
     // A node that neither reaches others nor is reached has the fault itself. If its word counted, one more faulty

@@ -109,11 +109,11 @@ extension Replicas {
 
   func fitness(of member: Member) -> Fitness {
     if health.verdicts.failingSince[member.node] != nil { return .failing }
-    if control.rows.isDrained(member.node) { return .drained }
     let isOwn = member.node == configuration.node
-    if isOwn ? clientPort.obstacle == .connectionLimit : health.verdicts.lastFull[member.node] != nil {
+    if isOwn ? clientPort.obstacle == .connectionLimit : health.verdicts.full.contains(member.node) {
       return .atCapacity
     }
+    if control.rows.isDrained(member.node) { return .drained }
     // The other nodes of a failing leader's supplier often have the same fault, and are reported a moment later.
     let mayShareFault =
       health.verdicts.failingSince[configuration.node] != nil && member.supplier == configuration.supplier

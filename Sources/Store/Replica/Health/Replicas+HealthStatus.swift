@@ -42,6 +42,10 @@ extension Replicas {
         "does not apply committed writes: its disk or a thread hangs. \(advice(for: configuration.node))")
     }
     if let obstacle = clientPort.obstacle { warnings.append("cannot take new clients: \(obstacle.text)") }
+    // A full node refuses the status command too, so its peers speak for it.
+    for node in health.probes.nodes where health.verdicts.report(of: node).isFull {
+      warnings.append("\(node) cannot take new clients: \(ClientPortState.Obstacle.connectionLimit.text)")
+    }
     warnings += probeWarnings
     for slot in groups.indices {
       guard let holder = groups[slot].raft.awaitedLeader.flatMap({ node(slot, $0) }) else { continue }
@@ -61,8 +65,8 @@ extension Replicas {
     // All nodes use the same words, so that status shows them once.
     guard !hasNetworkFault else {
       return [
-        "most nodes fail their peers' probes, which points to the network, so these probes move no leader. Let every "
-          + "node reach the client port of every other, and check the MTU: \(Self.runbook)"
+        "most nodes fail their peers' probes, which points to the network, so these probes move no leader. Services "
+          + "may be cut off too. Check the MTU, and the firewalls of all client ports: \(Self.runbook)"
       ]
     }
     var warnings: [String] = []

@@ -256,7 +256,7 @@ extension Replicas {
       guard let member = groups[slot].raft.configuration.members.first(where: { $0.store == store }) else { continue }
       groups[slot].held.removeAll { $0.message.to == member.replica }
       outbox.removeAll { $0.node == member.node }
-      health.verdicts.restarted(member.node)
+      health.verdicts.full.restarted(member.node)
       step(slot, .restarted(member.replica), at: now, into: &effects)
     }
   }

@@ -1,0 +1,27 @@
+import QuartetBase
+
+/// Remembers which nodes have reached their connection limit.
+///
+/// Clients follow the leader, so a node that was full as leader looks healthy as soon as it has handed over. It
+/// therefore counts as full for a while longer. That time doubles whenever it fills again, so load cannot chase
+/// leadership around, while a node that was full only once is soon available.
+struct FullNodes: Sendable {
+  private static let holds: ClosedRange<Interval> = Interval.seconds(5)...Interval.seconds(640)
+
+  private var nodes: [NodeID: (last: Moment, hold: Interval)] = [:]
+  private var now: Moment = .zero
+
+  func contains(_ node: NodeID) -> Bool { nodes[node].map { now - $0.last < $0.hold } ?? false }
+
+  mutating func update(full: some Sequence<NodeID>, at now: Moment) {
+    self.now = now
+    nodes = nodes.filter { now - $0.value.last < Self.holds.upperBound * 2 }
+    for node in full {
+      let hold = nodes[node].map { contains(node) ? $0.hold : min($0.hold * 2, Self.holds.upperBound) }
+      nodes[node] = (now, hold ?? Self.holds.lowerBound)
+    }
+  }
+
+  /// A restart may have raised the node's limit.
+  mutating func restarted(_ node: NodeID) { nodes[node] = nil }
+}
