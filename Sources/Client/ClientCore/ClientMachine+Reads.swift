@@ -43,6 +43,8 @@ extension ClientMachine {
       if request.consistency == .linearizable, nodes[node].name != leader { cost += 1 }
       if triedSuppliers.contains(nodes[node].supplier) { cost += 16 }
       if call.live > 0, nodes[node].isSuspect { cost += 32 }
+      // A new client may not be connected to the leader yet. Of otherwise equal nodes, one that knew no leader comes last.
+      cost = 2 * cost + (call.slot.map(nodes[node].leaderless.contains) == true ? 1 : 0)
       if best.map({ cost < $0.cost }) ?? true { best = (node, cost) }
     }
     return best?.node

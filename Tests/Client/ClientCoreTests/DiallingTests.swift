@@ -134,6 +134,17 @@ struct DiallingTests {
     #expect(cluster.reply(1) != nil)
   }
 
+  @Test("A new reader leaves a first node that knows no leader", arguments: 0..<20)
+  func partitionedFirstNode(seed: Int) {
+    let cluster = cluster(seed: seed, addresses: 4..<5)
+    cluster.servers[4].isCutOff = true
+    cluster.servers[4].leader = nil
+    cluster.run(for: .milliseconds(130))
+    cluster.get(1, of: 1)
+    cluster.run(for: .milliseconds(30))
+    #expect(cluster.reply(1) != nil)
+  }
+
   @Test("A reader connects to its own nation next")
   func ownNation() {
     let cluster = cluster(seed: 1, addresses: 0..<1, nation: "wales")
