@@ -6,7 +6,7 @@ public struct HealthReport: Hashable, Sendable {
   public var unreachable: [NodeID]
   /// The sender knows that it should not lead: it does not apply committed entries, has just resigned because it could
   /// not replicate, or has a fault that keeps new clients out.
-  public var isFailing: Bool
+  public var isStalled: Bool
   /// The groups that the sender leads, and in which writes do not complete.
   public var blockedGroups: [GroupID]
   /// The sender is working through a queue of TLS handshakes. It needs protocol 6.
@@ -15,11 +15,11 @@ public struct HealthReport: Hashable, Sendable {
   public var isFull: Bool
 
   public init(
-    unreachable: [NodeID] = [], isFailing: Bool = false, blockedGroups: [GroupID] = [], isBusy: Bool = false,
+    unreachable: [NodeID] = [], isStalled: Bool = false, blockedGroups: [GroupID] = [], isBusy: Bool = false,
     isFull: Bool = false
   ) {
     self.unreachable = unreachable
-    self.isFailing = isFailing
+    self.isStalled = isStalled
     self.blockedGroups = blockedGroups
     self.isBusy = isBusy
     self.isFull = isFull
@@ -30,7 +30,7 @@ public struct HealthReport: Hashable, Sendable {
 extension HealthReport: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.names(unreachable.map(\.name))
-    writer.u8((isFailing ? 1 : 0) | (isBusy ? 2 : 0) | (isFull ? 4 : 0))
+    writer.u8((isStalled ? 1 : 0) | (isBusy ? 2 : 0) | (isFull ? 4 : 0))
     writer.count(blockedGroups.count)
     for group in blockedGroups { writer.u32(group.rawValue) }
   }
@@ -42,7 +42,7 @@ extension HealthReport: WirePart {
     }
     let flags = try reader.u8("health flags")
     guard flags < 8 else { throw .invalid(field: "health flags") }
-    isFailing = flags & 1 != 0
+    isStalled = flags & 1 != 0
     isBusy = flags & 2 != 0
     isFull = flags & 4 != 0
     for _ in 0..<(try reader.count("blocked groups", limit: Bounds.groupsMax, each: 4)) {

@@ -103,7 +103,7 @@ import Testing
     bench.tellsLog = false
     bench.receive(from: 2, term: 2, bench.append(bench.entries(through: 3), commit: 3))
     run(bench, tenths: 15)
-    #expect(lastReport(bench)?.isFailing == true && ownFitness(bench) == .failing)
+    #expect(lastReport(bench)?.isStalled == true && ownFitness(bench) == .failing)
     bench.tellLog()
     run(bench, tenths: 1)
     #expect(lastReport(bench) == HealthReport())
@@ -168,7 +168,7 @@ import Testing
     bench.replicas.clientPort = ClientPortState(obstacle: obstacle)
     run(bench, tenths: 1)
     let isFull = obstacle == .connectionLimit
-    #expect(lastReport(bench) == HealthReport(isFailing: !isFull, isFull: isFull))
+    #expect(lastReport(bench) == HealthReport(isStalled: !isFull, isFull: isFull))
     #expect(ownFitness(bench) == (isFull ? .atCapacity : .failing))
     #expect(bench.replicas.healthWarnings == ["cannot take new clients: \(obstacle.text)"])
   }

@@ -18,7 +18,7 @@ struct HealthVerdictsTests {
     let now = Moment.zero + .seconds(seconds)
     for (senders, names) in unreachable {
       for sender in nodes(senders) {
-        let report = HealthReport(unreachable: nodes(names), isFailing: sender.name == selfReported)
+        let report = HealthReport(unreachable: nodes(names), isStalled: sender.name == selfReported)
         verdicts.record(report, from: sender, of: String(sender.name.prefix(1)), at: now)
       }
     }

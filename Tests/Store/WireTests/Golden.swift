@@ -146,7 +146,7 @@ enum Golden {
       PeerFrame.admission(genesis, ControlCopy(revision: Revision(9), rows: [.init(key: "c/next", value: [1, 2])]))),
     Sample("links", PeerFrame.links([id, otherID])),
     Sample("health-busy", PeerFrame.health(HealthReport(isBusy: true, isFull: true))),
-    Sample("health", PeerFrame.health(HealthReport(unreachable: [NodeID("wales-1")!], isFailing: true, blockedGroups: [GroupID(2)]))),
+    Sample("health", PeerFrame.health(HealthReport(unreachable: [NodeID("wales-1")!], isStalled: true, blockedGroups: [GroupID(2)]))),
     Sample("fragment", PeerFrame.fragment([1, 2, 3])),
     Sample("space", PeerFrame.space(SpaceReport(free: 1 << 27, isLow: true))),
     Sample(

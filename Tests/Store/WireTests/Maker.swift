@@ -210,7 +210,7 @@ struct Maker {
 
   mutating func peerFrame() -> PeerFrame {
     switch random.below(15) {
-    case 13: .health(HealthReport(unreachable: [hello().node], isFailing: random.oneIn(2), blockedGroups: list { $0.group() }))
+    case 13: .health(HealthReport(unreachable: [hello().node], isStalled: random.oneIn(2), blockedGroups: list { $0.group() }))
     case 14: .fragment(Array(bytes().prefix(BulkQueue.fragmentBytes)))
     case 11: .admission(genesis(), ControlCopy(revision: Revision(counter()), rows: [.init(key: "c/", value: Array(text().utf8))]))
     case 12: .links(list { $0.identifier() })

@@ -34,7 +34,7 @@ struct HealthVerdicts: Sendable {
   ///   - probation: how long a failure is remembered.
   mutating func judge(linked: Set<NodeID>, nodeCount: Int, probation: Interval, at now: Moment) {
     reports = reports.filter { now - $0.value.at < Self.reportLifetime }
-    let selfReported = Set(reports.filter(\.value.report.isFailing).keys)
+    let selfReported = Set(reports.filter(\.value.report.isStalled).keys)
     full.update(full: reports.filter(\.value.report.isFull).keys, at: now)
 
     let suspects = unreachable(ignoring: [])

@@ -60,7 +60,7 @@ extension Replicas {
     // The fault that fails these probes may also hold up a second supplier's report, so this node stands in for it.
     if !report.unreachable.isEmpty, reachesNoOtherSupplier { report.unreachable.append(configuration.node) }
     report.isFull = clientPort.obstacle == .connectionLimit
-    report.isFailing = isStalled || (clientPort.obstacle != nil && !report.isFull)
+    report.isStalled = isStalled || (clientPort.obstacle != nil && !report.isFull)
     report.isBusy = clientPort.isBusy
     for slot in groups.indices where groups[slot].raft.role == .leader {
       if areWritesStalled(slot) || isOutOfClientsReach(at: now) || lackOfRoom(slot, at: now) != nil {

@@ -36,7 +36,7 @@ struct TraceWords {
       reports.map { "\(name($0.group)) digests at \($0.index) \($0.chainHead.short) \($0.setHash.short)" }
         .joined(separator: "; ")
     case .admission(_, let control): "control rows of revision \(control.revision)"
-    case .health(let report): "health: cannot reach \(report.unreachable)\(report.isFailing ? ", failing" : "")"
+    case .health(let report): "health: cannot reach \(report.unreachable)\(report.isStalled ? ", failing" : "")"
     case .fragment(let bytes): "a fragment of \(bytes.count) bytes"
     case .links(let stores): "links with \(stores.count) stores"
     case .space(let report), .timedSpace(let report, _): "space, \(report.free) bytes free\(report.isLow ? ", low" : "")"
