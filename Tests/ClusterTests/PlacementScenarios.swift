@@ -25,8 +25,12 @@ extension ClusterScenarios {
       try await LabCluster.with(options) { lab in
         try await lab.untilCaughtUp()
         let file = try topology(lab, "survives = \"supplier, nation\"\nruled-at-home = \"\(Self.ruled)\"")
-        let plan = try await lab.does("cluster", "apply", file, "--plan")
-        #expect(plan.contains("whole cluster must be restored") && plan.contains("(not northern-ireland)"), "\(plan)")
+        // Leaders are still moving to their nations, and the plan leaves out a node that a new one has not heard yet.
+        let plan = try await eventually("the plan counts every node", every: .milliseconds(200)) {
+          let text = try await lab.quartet("cluster", "apply", file, "--plan").text
+          return text.contains("(not northern-ireland)") ? text : nil
+        }
+        #expect(plan.contains("whole cluster must be restored"), "\(plan)")
         try await lab.does("cluster", "apply", file)
         try await body(lab, file)
       }

@@ -92,6 +92,7 @@ final class LabCluster: Sendable {
       _ = try await ClusterFounder(nodes: lab.nodes.map(\.mapNode), timeout: .seconds(5), tls: lab.certificates?.person)
         .foundWhenListening()
       try await lab.untilServing()
+      try await lab.untilLinked()
       return lab
     } catch {
       lab.destroy()
@@ -317,6 +318,15 @@ final class LabCluster: Sendable {
     for keyspace in Self.keyspaces {
       _ = try await eventually("\(keyspace) answers", within: limit) {
         try? await self.client.keyspace(keyspace).get(Key("?"), options: ReadOptions(timeout: .seconds(2)))
+      }
+    }
+  }
+
+  /// A node dials a peer that started late only after its backoff. Until then, status and plans leave one of them out.
+  private func untilLinked() async throws {
+    for node in nodes {
+      _ = try await eventually("\(node.name) has a link to every peer", within: .seconds(30)) { () -> Bool? in
+        await self.status(node.name)?.peers.count(where: \.isConnected) == self.nodes.count - 1 ? true : nil
       }
     }
   }
