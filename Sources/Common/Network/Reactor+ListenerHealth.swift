@@ -4,6 +4,10 @@ package import QuartetBase
 extension Reactor {
   /// A handshake takes milliseconds to compute, so one that is with the thread for this long has been queuing.
   private static let queuingTime: Interval = .milliseconds(100)
+  /// Fewer handshakes than this also occur when nodes start. Clients fail over more slowly while a node is busy, so
+  /// such a short queue counts only once it is slow enough to make the peers' probes late.
+  private static let manyHandshakes: Int = 16
+  private static let shortQueueTime: Interval = .milliseconds(500)
   private static let observationPeriod: Interval = .seconds(2)
   /// So many waiting steps make a queue that a new client is told of.
   private static let longQueue: Int = 8
@@ -36,11 +40,13 @@ extension Reactor {
   }
 
   func noteStep(of link: TLSLink, completes: Bool) {
-    guard let listener = link.listener else { return }
+    guard let listener = link.listener, let count = listeners[listener]?.handshakeCount else { return }
     // Near the limit, the queue is in the kernel's backlog, where its age cannot be seen.
-    let hasBacklog = completes && listeners[listener]?.handshakeCount ?? 0 >= handshakesMax * 3 / 4
-    let hasQueued = now - link.handedOver >= Self.queuingTime
-    if hasBacklog || hasQueued || hasStep(waitingFor: Self.queuingTime) { listeners[listener]?.lastBusy = now }
+    let hasBacklog = completes && count >= handshakesMax * 3 / 4
+    let limit = count >= Self.manyHandshakes ? Self.queuingTime : Self.shortQueueTime
+    if hasBacklog || now - link.handedOver >= limit || hasStep(waitingFor: limit) {
+      listeners[listener]?.lastBusy = now
+    }
   }
 
   private func hasStep(waitingFor time: Interval) -> Bool {

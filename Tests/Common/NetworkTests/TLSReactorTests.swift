@@ -121,6 +121,23 @@ import Testing
     #expect(isBusy && script.failures.isEmpty)
   }
 
+  @Test("A short wait makes a listener busy only if many clients wait", arguments: [1, 40])
+  func fewHandshakes(count: Int) throws {
+    let (listener, address) = try reactor.listen(on: .loopback(port: 0), options: .roomy, tls: server)
+    for _ in 0..<count { _ = reactor.connect(to: address, options: .roomy) }
+    var isBusy: Bool?
+    script.onTurn = { now in
+      guard reactor.handshaking.count == count, let link = reactor.handshaking.first?.tls else { return .never }
+      link.handedOver = now - .milliseconds(200)
+      reactor.noteStep(of: link, completes: false)
+      isBusy = reactor.isBusy(listener)
+      reactor.stop()
+      return .never
+    }
+    script.run()
+    #expect(isBusy == (count > 1))
+  }
+
   @Test("Clients in a long queue get one byte ahead, and their handshakes still complete")
   func firstByte() throws {
     let gate = BlockingQueue<Void>()
