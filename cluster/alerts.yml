@@ -24,6 +24,16 @@ groups:
           summary: The keyspace {{ $labels.keyspace }} keeps changing its leader.
           runbook: RECOVERY.md#partial-failure-of-a-node
 
+      - alert: QuartetClientPortsAreBlocked
+        # Nodes cannot tell whether services are cut off too, so readiness stays green and this is not critical.
+        expr: max by (job) (quartet_client_ports_blocked) == 1
+        for: 10s
+        labels:
+          severity: warning
+        annotations:
+          summary: Most nodes cannot reach each other's client ports. Services may be cut off too.
+          runbook: RECOVERY.md#client-ports-are-blocked
+
       - alert: QuartetIsNotWatched
         expr: absent(quartet_node_alive)
         for: 2m

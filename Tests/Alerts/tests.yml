@@ -51,6 +51,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetIsNotWatched"}', value: 1}
 
+  - name: blocked client ports alert once for the cluster, and not for a moment
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x9}
+      - {series: 'quartet_client_ports_blocked{job="q", instance="a"}', values: 0 1 0 1x6}
+      - {series: 'quartet_client_ports_blocked{job="q", instance="b"}', values: 0 0 0 1x6}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m}
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="QuartetClientPortsAreBlocked"}', value: 1}
+
   - name: a node that is down alerts once, and a restart does not
     interval: 1m
     input_series:

@@ -36,6 +36,7 @@ public final class Gateway: Sendable {
   private let refusals: GatewayRefusals
   private let certificates: CallerCertificates
   private let metrics = HTTPMetrics()
+  private let localMetrics: LocalMetrics
 
   /// - Parameters:
   ///   - client: reaches the cluster by way of this node or another; requests go through its sessions.
@@ -72,20 +73,22 @@ public final class Gateway: Sendable {
   package convenience init(
     client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
     noteRefusal: @escaping @Sendable (String) -> Void, refusals: GatewayRefusals, etcdKeyspace: String?,
-    certificates: @escaping CallerCertificates,
+    certificates: @escaping CallerCertificates, localMetrics: LocalMetrics,
     status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
   ) {
     self.init(
       stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls,
-      noteRefusal: noteRefusal, refusals: refusals, etcdKeyspace: etcdKeyspace, certificates: certificates)
+      noteRefusal: noteRefusal, refusals: refusals, etcdKeyspace: etcdKeyspace, certificates: certificates,
+      localMetrics: localMetrics)
   }
 
   init(
     stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
     tls: (@Sendable () -> TLSState)? = nil, noteRefusal: @escaping @Sendable (String) -> Void = { _ in },
     refusals: GatewayRefusals = GatewayRefusals(), etcdKeyspace: String? = nil,
-    certificates: @escaping CallerCertificates = { [] }
+    certificates: @escaping CallerCertificates = { [] }, localMetrics: LocalMetrics = LocalMetrics()
   ) {
+    self.localMetrics = localMetrics
     self.certificates = certificates
     self.etcdKeyspace = etcdKeyspace
     self.noteRefusal = noteRefusal
@@ -347,7 +350,10 @@ public final class Gateway: Sendable {
   private func metricsPage(_ answer: StatusProbe.Answer?) -> HTTPResponse {
     var text = PrometheusText()
     text.single("node_alive", .gauge, "Whether the node's event loop responds.", answer == nil ? 0 : 1)
-    if let answer { text.write(answer.status, isReady: answer.isReady && tls?().dateProblem == nil) }
+    if let answer {
+      text.write(answer.status, isReady: answer.isReady && tls?().dateProblem == nil)
+      localMetrics.write(to: &text)
+    }
     if let expiry = tls?().expires {
       text.single(
         "certificate_expiry_timestamp_seconds", .gauge, "When the node's certificate, its authority or its root expires.",

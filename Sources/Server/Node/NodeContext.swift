@@ -1,5 +1,6 @@
 import QuartetBase
 import Glibc
+import QuartetGateway
 import QuartetModel
 import QuartetNetwork
 import QuartetRaft
@@ -17,6 +18,7 @@ struct NodeContext {
   let started: Moment
   let gauge: DiskGauge
   let usage: UsageGauge
+  let metrics = LocalMetrics()
   let logQueue: BlockingQueue<LogThread.Request>
   let stateQueue: BlockingQueue<StateThread.Request>
   let snapshotQueue: BlockingQueue<SnapshotThread.Request>

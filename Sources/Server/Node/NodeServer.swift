@@ -277,7 +277,8 @@ public final class NodeServer: Sendable {
       let gateway = Gateway(
         client: client, node: configuration.node.id.name, tls: state, noteRefusal: refused,
         refusals: context.tls?.gatewayRefusals ?? GatewayRefusals(),
-        etcdKeyspace: configuration.service.etcdKeyspace?.description, certificates: certificates
+        etcdKeyspace: configuration.service.etcdKeyspace?.description, certificates: certificates,
+        localMetrics: context.metrics
       ) { answer in
         mailbox.put(.status(StatusQuestion(answer: answer)))
       }
