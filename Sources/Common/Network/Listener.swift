@@ -9,8 +9,8 @@ struct Listener {
   let options: ConnectionOptions
   let tls: TLSOptions?
   var handshakeCount = 0
-  /// When it last advanced a handshake while handshakes were queuing.
-  var lastBusy: Moment?
+  /// Each handshake that it advances while others are queuing moves this on.
+  var busyUntil: Moment = .zero
   /// When it last lacked a descriptor or memory to accept a connection.
   var lastExhausted: Moment?
   /// ``QuartetBase/Moment/never`` while it accepts; otherwise when it accepts again.

@@ -5,7 +5,7 @@ extension Reactor {
   /// A handshake takes milliseconds to compute, so one that is with the thread for this long has been queuing.
   private static let queuingTime: Interval = .milliseconds(100)
   /// Fewer handshakes than this also occur when nodes start. Clients fail over more slowly while a node is busy, so
-  /// such a short queue counts only once it is slow enough to make the peers' probes late.
+  /// such a short queue counts only briefly, and only once it is slow enough to make the peers' probes late.
   private static let manyHandshakes: Int = 16
   private static let shortQueueTime: Interval = .milliseconds(500)
   private static let observationPeriod: Interval = .seconds(2)
@@ -16,7 +16,7 @@ extension Reactor {
 
   /// Whether handshakes are queuing at the listener, and it is working through them.
   package func isBusy(_ listener: ListenerID) -> Bool {
-    listeners[listener]?.lastBusy.map { now - $0 < Self.observationPeriod } ?? false
+    now < listeners[listener]?.busyUntil ?? .zero
   }
 
   /// Whether handshakes wait for their thread, and it finishes none.
@@ -43,10 +43,11 @@ extension Reactor {
     guard let listener = link.listener, let count = listeners[listener]?.handshakeCount else { return }
     // Near the limit, the queue is in the kernel's backlog, where its age cannot be seen.
     let hasBacklog = completes && count >= handshakesMax * 3 / 4
-    let limit = count >= Self.manyHandshakes ? Self.queuingTime : Self.shortQueueTime
-    if hasBacklog || now - link.handedOver >= limit || hasStep(waitingFor: limit) {
-      listeners[listener]?.lastBusy = now
-    }
+    let isLong = count >= Self.manyHandshakes
+    let limit = isLong ? Self.queuingTime : Self.shortQueueTime
+    guard hasBacklog || now - link.handedOver >= limit || hasStep(waitingFor: limit) else { return }
+    let end = now + (isLong ? Self.observationPeriod : Self.shortQueueTime)
+    if end > listeners[listener]?.busyUntil ?? .zero { listeners[listener]?.busyUntil = end }
   }
 
   private func hasStep(waitingFor time: Interval) -> Bool {
