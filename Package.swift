@@ -77,6 +77,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Network", ["Base", "CQuartetLinux", "CQuartetTLS"]),
     library("HTTP", ["Base", "Network"]),
     library("System", ["Base", "Network"], cold),
+    library("Logging", ["Base", "JSON", "Network"], cold),
     tests("BaseTests", ["Base"]),
     tests("JSONTests", ["JSON", "Base", "TestSupport"]),
     tests("NetworkTests", ["Network", "Base", "CQuartetTLS"]),
@@ -157,17 +158,19 @@ let layers: KeyValuePairs<String, [Target]> = [
       "Node",
       [
         "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
-        "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights", "Archive",
+        "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights", "Archive", "Logging",
       ]),
     .target(name: "CQuartetBoard"),
     library(
       "Serve",
       [
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
-        "Encounters", "Import", "CQuartetBoard",
+        "Encounters", "Import", "CQuartetBoard", "Logging",
       ], beside, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
-    tests("NodeTests", ["Node", "QuartetTesting", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
+    tests(
+      "NodeTests",
+      ["Node", "QuartetTesting", "Logging", "JSON", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
   ],
   "Commands": [
     library(
@@ -175,7 +178,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
         "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Archive", "Restore", "Serve",
-        "Storage", "Retention", "CQuartetLinux",
+        "Storage", "Retention", "CQuartetLinux", "Logging",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
     tests(
@@ -264,7 +267,7 @@ let package = Package(
       "ClusterTests",
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
-        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating", "FHIR",
+        "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating", "FHIR", "Logging",
       ], exclude: ["Stored"]),
   ]
 )

@@ -43,13 +43,86 @@ groups:
           summary: Prometheus reaches no node.
           runbook: RECOVERY.md#a-node-is-down
 
+      - alert: QuartetHasNoSpareNode
+        # Only leaders have this metric, so the range bridges elections.
+        expr: min by (job) (max by (job, keyspace) (last_over_time(quartet_group_spare_voters[30s]))) <= 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: One more node failure stops writes.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetSupplierIsUnreachable
+        expr: max by (job, peer_supplier) (avg by (job, peer, peer_supplier) (quartet_peer_responding)) < 0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: No node of supplier {{ $labels.peer_supplier }} answers its peers.
+          runbook: RECOVERY.md#a-node-is-down
+
       - alert: QuartetNodeIsUnreachable
-        expr: min by (job, peer) (quartet_peer_connected) == 0
+        # A partitioned node reports all others, so the majority decides. Nodes of 0.5.0 have only the second metric.
+        expr: >-
+          avg by (job, peer, peer_supplier) (quartet_peer_responding) < 0.5
+          or on (job, peer) avg by (job, peer) (quartet_peer_connected) < 0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.peer }}{{ with $labels.peer_supplier }} (supplier {{ . }}){{ end }}
+            does not answer most of its peers. It is down, frozen or partitioned.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetNodeIsFrozen
+        expr: >-
+          avg by (job, peer, peer_supplier) (quartet_peer_responding) < 0.5
+          and on (job, peer) avg by (job, peer) (quartet_peer_connected) > 0.5
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.peer }}{{ with $labels.peer_supplier }} (supplier {{ . }}){{ end }}
+            keeps its connections open but sends nothing. It seems to be frozen.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetPeerLinkIsDown
+        # This covers links between nodes that each still reach half of their peers.
+        expr: >-
+          quartet_peer_connected == 0
+          and on (job, peer) avg by (job, peer) (quartet_peer_connected) >= 0.5
+          and on (job, instance) avg by (job, instance) (quartet_peer_connected) >= 0.5
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: Some nodes have no link to {{ $labels.peer }}.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            has no link to {{ $labels.peer }}.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetNodeIsNotScraped
+        expr: up == 0 and on (job) quartet_node_alive
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            does not answer Prometheus.
+          runbook: RECOVERY.md#a-node-is-down
+
+      - alert: QuartetNodeRestartsOften
+        expr: changes(quartet_node_boots_total[10m]) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            has restarted {{ $value }} times in ten minutes.
           runbook: RECOVERY.md#a-node-is-down
 
       - alert: QuartetNodeHangs
@@ -58,7 +131,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The node at {{ $labels.instance }} hangs.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            hangs.
           runbook: RECOVERY.md#a-node-is-down
 
       - alert: QuartetNodeIsNotReady
@@ -67,7 +142,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The node at {{ $labels.instance }} does not serve every keyspace.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            does not serve every keyspace.
           runbook: RECOVERY.md#a-replica-is-out-of-service
 
       - alert: QuartetReplicaIsOutOfService
@@ -76,7 +153,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The replica of {{ $labels.keyspace }} at {{ $labels.instance }} is {{ $labels.role }}.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            has a {{ $labels.role }} replica of {{ $labels.keyspace }}.
           runbook: RECOVERY.md#a-replica-is-out-of-service
 
       - alert: QuartetStateWasRebuilt
@@ -84,7 +163,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The state of {{ $labels.keyspace }} at {{ $labels.instance }} was rebuilt from the leader.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            had its state of {{ $labels.keyspace }} rebuilt from the leader.
           runbook: RECOVERY.md#a-replica-is-out-of-service
 
       - alert: QuartetDiskIsLow
@@ -93,7 +174,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The node at {{ $labels.instance }} is low on disk space.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            is low on disk space.
           runbook: RECOVERY.md#full-disks
 
       - alert: QuartetDiskIsFilling
@@ -102,7 +185,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The disk at {{ $labels.instance }} will be full within a week.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            will fill its disk within a week.
           runbook: RECOVERY.md#full-disks
 
       - alert: QuartetDiskIsSlow
@@ -111,7 +196,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Writes to the disk at {{ $labels.instance }} take more than 0.3 s.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            takes more than 0.3 s to write to its disk.
           runbook: RECOVERY.md#a-disk-is-slow
 
       - alert: QuartetBackupIsBehind
@@ -120,7 +207,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The backups of {{ $labels.instance }} are more than a minute behind.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            is more than a minute behind with its backups.
           runbook: RECOVERY.md#backups-are-behind
 
       - alert: QuartetLacksBackupWriters
@@ -137,15 +226,20 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A certificate of {{ $labels.instance }} expires within 30 days.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            has a certificate that {{ if lt $value 0.0 }}has expired{{ else }}expires within 30 days{{ end }}.
           runbook: RECOVERY.md#a-certificate-expires
 
       - alert: QuartetCertificateExpiresNow
-        expr: quartet_certificate_expiry_timestamp_seconds - time() < 3 * 86400
+        # Once it has expired, scrapes fail, and only the last value tells why.
+        expr: last_over_time(quartet_certificate_expiry_timestamp_seconds[1h]) - time() < 3 * 86400
         labels:
           severity: critical
         annotations:
-          summary: A certificate of {{ $labels.instance }} expires within three days, or has expired.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            has a certificate that {{ if lt $value 0.0 }}has expired{{ else }}expires within three days{{ end }}.
           runbook: RECOVERY.md#a-certificate-expires
 
       - alert: QuartetCallerCertificateExpiresSoon
@@ -192,7 +286,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The node at {{ $labels.instance }} has warnings in its status.
+          summary: >-
+            {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            has warnings in its status.
           runbook: RECOVERY.md#status-has-warnings
 
       - alert: QuartetReadsAreNotRecorded
@@ -224,11 +320,29 @@ groups:
 
       - alert: QuartetHasNoFHIRServer
         expr: max by (job) (up) == 0 and on (job) max_over_time(quartet_serve_boards_open[7d])
-        for: 30s
+        for: 15s
         labels:
           severity: critical
         annotations:
           summary: No FHIR server answers.
+          runbook: RECOVERY.md#a-fhir-server-fails
+
+      - alert: QuartetFHIRServerIsNotReady
+        expr: quartet_serve_ready == 0
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: The FHIR server at {{ $labels.instance }} runs, but cannot use the cluster.
+          runbook: RECOVERY.md#a-fhir-server-fails
+
+      - alert: QuartetDispatchHasStopped
+        expr: max by (job, nation) (quartet_serve_nation_available) == 0
+        for: 10s
+        labels:
+          severity: critical
+        annotations:
+          summary: No FHIR server can run operations in {{ $labels.nation }}.
           runbook: RECOVERY.md#a-fhir-server-fails
 
       - alert: QuartetFHIRRequestsFail

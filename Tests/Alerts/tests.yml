@@ -69,8 +69,8 @@ tests:
     input_series:
       - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x9}
       - {series: 'quartet_node_alive{job="q", instance="b"}', values: 1x5 0x3}
-      - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-1"}', values: 1 0 0 1 0x5}
-      - {series: 'quartet_peer_connected{job="q", instance="b", peer="wales-1"}', values: 1 0 0 1 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-1"}', values: 1 1 0 1 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="b", peer="wales-1"}', values: 1 1 0 1 0x5}
       - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-2"}', values: 1x9}
     promql_expr_test:
       - {expr: *firing, eval_time: 2m}
@@ -292,3 +292,112 @@ tests:
               summary: No archiving run has finished for 36 hours.
               runbook: RECOVERY.md#archiving-is-behind
       - {eval_time: 72h5m, alertname: QuartetArchivingIsBehind}
+
+  - name: a frozen node is named with its supplier
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'up{job="q", instance="b", node="wales-1", supplier="B"}', values: 1 0x4}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-1"}', values: 1x5}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="wales-1", peer_supplier="B"}', values: 1 0x4}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="wales-2", peer_supplier="B"}', values: 1x3 0 0}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m}
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="QuartetNodeIsFrozen", peer="wales-1"}', value: 1}
+          - {labels: '{alertname="QuartetNodeIsUnreachable", peer="wales-1"}', value: 1}
+          - {labels: '{alertname="QuartetNodeIsNotScraped", instance="b"}', value: 1}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: QuartetNodeIsNotScraped
+        exp_alerts:
+          - exp_labels: {job: q, instance: b, node: wales-1, supplier: B, severity: warning}
+            exp_annotations:
+              summary: wales-1 (supplier B) does not answer Prometheus.
+              runbook: RECOVERY.md#a-node-is-down
+      - eval_time: 5m
+        alertname: QuartetSupplierIsUnreachable
+        exp_alerts:
+          - exp_labels: {job: q, peer_supplier: B, severity: warning}
+            exp_annotations:
+              summary: No node of supplier B answers its peers.
+              runbook: RECOVERY.md#a-node-is-down
+
+  - name: a partitioned node does not get its peers blamed
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="b"}', values: 1x5}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="c"}', values: 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="b", peer="a"}', values: 1x5}
+      - {series: 'quartet_peer_connected{job="q", instance="b", peer="c"}', values: 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="c", peer="a"}', values: 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="c", peer="b"}', values: 0x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuartetNodeIsUnreachable", peer="c"}', value: 1}
+
+  - name: a single broken link names both ends
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="b"}', values: 0x5}
+      - {series: 'quartet_peer_connected{job="q", instance="a", peer="c"}', values: 1x5}
+      - {series: 'quartet_peer_connected{job="q", instance="b", peer="a"}', values: 1x5}
+      - {series: 'quartet_peer_connected{job="q", instance="b", peer="c"}', values: 1x5}
+      - {series: 'quartet_peer_connected{job="q", instance="c", peer="a"}', values: 1x5}
+      - {series: 'quartet_peer_connected{job="q", instance="c", peer="b"}', values: 1x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuartetPeerLinkIsDown", instance="a", peer="b"}', value: 1}
+
+  - name: a crash loop alerts, and an upgrade with its rollback does not
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'quartet_node_boots_total{job="q", instance="a"}', values: 1+2x5}
+      - {series: 'quartet_node_boots_total{job="q", instance="b"}', values: 1 2 2 3 3 3}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuartetNodeRestartsOften", instance="a"}', value: 1}
+
+  - name: ten minutes without a spare node alert, also across a change of leader
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'quartet_group_spare_voters{job="q", instance="a", keyspace="wales"}', values: 2 0x4 stale}
+      - {series: 'quartet_group_spare_voters{job="q", instance="b", keyspace="wales"}', values: _x6 0x6 1}
+      - {series: 'quartet_group_spare_voters{job="q", instance="b", keyspace="england"}', values: 1x14}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="QuartetHasNoSpareNode"}', value: 1}
+      - {expr: *firing, eval_time: 13m}
+
+  - name: one FHIR server is cut off, and then the other loses a nation
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'quartet_serve_ready{job="s", instance="c"}', values: 0x5}
+      - {series: 'quartet_serve_nation_available{job="s", instance="c", nation="wales"}', values: 0x5}
+      - {series: 'quartet_serve_nation_available{job="s", instance="d", nation="wales"}', values: 1x3 0 0}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="QuartetFHIRServerIsNotReady", instance="c"}', value: 1}
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuartetFHIRServerIsNotReady", instance="c"}', value: 1}
+          - {labels: '{alertname="QuartetDispatchHasStopped"}', value: 1}

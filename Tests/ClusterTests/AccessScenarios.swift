@@ -77,7 +77,7 @@ extension ClusterScenarios {
     private func withoutRole(_ lab: LabCluster, _ pki: LabCertificates, booking: TLSFiles) async throws {
       let stranger = try pki.issue("c", "service/stranger")
       let status = try await lab.quartet("cluster", "status", "--tls-certificate", stranger.certificate)
-      #expect(status.code != 0 && status.text.hasPrefix("No node tells its status"), "\(status.text)")
+      #expect(status.code != 0 && status.text.contains("No node tells its status"), "\(status.text)")
       try await lab.does("cluster", "status", "--tls-certificate", booking.certificate)
 
       let http = lab.node("england-2").http

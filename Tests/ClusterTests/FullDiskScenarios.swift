@@ -51,7 +51,7 @@ extension ClusterScenarios {
         let status = try await lab.quartet("cluster", "status")
         #expect(status.text.contains("wales-1 is low on disk space"), "\(status.text)")
         let line = "No keyspace takes writes: england-1, scotland-1 and wales-1 are low on disk space"
-        #expect(status.code == 4 && status.text.hasPrefix(line), "\(status.text)")
+        #expect(status.code == 4 && status.text.contains(line), "\(status.text)")
         let deleted = try await england.delete(KeyRange(only: Key("a")))
         #expect(deleted.revision > first.revision)
         _ = try await england.compact(first.revision)

@@ -19,7 +19,7 @@ extension ClusterScenarios {
         for keyspace in LabCluster.keyspaces { _ = try await lab.homeLeader(of: keyspace) }
         try await lab.untilCaughtUp()
         let before = try await lab.quartet("cluster", "status")
-        #expect(before.code == 0 && before.text.hasPrefix("All 5 keyspaces take writes.\n"), "\(before.text)")
+        #expect(before.code == 0 && before.text.contains("All 5 keyspaces take writes.\n"), "\(before.text)")
         let left = "scotland-1"
         let address = lab.node(left).http
         // What it has read under a leader tells it later how old its state is.
@@ -43,7 +43,9 @@ extension ClusterScenarios {
           return result.code == 4 ? result : nil
         }
         let line = "No keyspace takes writes: 2 of 5 voters can take them, 3 are needed"
-        #expect(during.text.hasPrefix(line), "\(during.text)")
+        #expect(
+          during.text.hasPrefix("Unavailable: supplier A and wales-1 are") && during.text.contains(line),
+          "\(during.text)")
         let refusal = try await eventually("\(left) knows of no leader") { () -> RawHTTP.Answer? in
           let answer = try await Self.ask(address, "/readyz?writes")
           return answer.status == 503 ? answer : nil

@@ -72,7 +72,7 @@ class DeploymentTest(unittest.TestCase):
                 continue
             options = {"ca_file": "--cacert", "cert_file": "--cert", "key_file": "--key"}
             files = " ".join(f"{options[name]} {path}" for name, path in re.findall(r"(\w+_file): (\S+)", job))
-            targets = json.loads(re.search(r"targets: (.*)", job)[1])
+            targets = [target for line in re.findall(r"targets: (.*)", job) for target in json.loads(line)]
             urls = " ".join(f"-o metrics/{target} https://{target}/metrics" for target in targets)
             self.shell(f"ssh {MONITOR} curl -sSfZ -m 10 --fail-early --create-dirs {files} {urls}")
             metrics |= {target: (HOME / MONITOR / "metrics" / target).read_text() for target in targets}

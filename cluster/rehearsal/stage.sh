@@ -126,7 +126,7 @@ quietly() { lines=0 run "$@"; }
 # Shows the status without its tables.
 show_status() {
   quietly quartet cluster status
-  sed '/^NODE /,$d' output | print_start_of 12
+  sed '/^NODE /,$d' output | print_start_of 15
 }
 
 # Runs a command whose exit code 1 means that it has found damage. The figures are still wanted then.

@@ -1,3 +1,4 @@
+package import QuartetBase
 import QuartetNetwork
 import Synchronization
 
@@ -10,6 +11,8 @@ public final class HTTPResponder: Sendable {
   private let connection: ConnectionID
   private let sequence: UInt64
   private let isUsed = Atomic<Bool>(false)
+  /// When the whole request had arrived.
+  package let arrival: Moment = Clock.now()
 
   init(_ answers: Mailbox<Answer>, _ connection: ConnectionID, _ sequence: UInt64) {
     self.answers = answers

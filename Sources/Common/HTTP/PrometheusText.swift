@@ -25,6 +25,10 @@ package struct PrometheusText {
 
   /// A sample of the family that was begun; `suffix` is for the parts of a histogram.
   package mutating func sample(_ labels: Labels = [:], suffix: String = "", _ value: some CustomStringConvertible) {
+    sample(pairs: Array(labels), suffix: suffix, value)
+  }
+
+  mutating func sample(pairs labels: [Labels.Element], suffix: String, _ value: some CustomStringConvertible) {
     text += family + suffix
     if !labels.isEmpty {
       text += "{" + labels.map { "\($0.key)=\"\(Self.escaped($0.value))\"" }.joined(separator: ",") + "}"

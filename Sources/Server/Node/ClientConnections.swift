@@ -1,10 +1,13 @@
 import QuartetBase
+import QuartetGateway
 import QuartetNetwork
 import QuartetRights
 import QuartetWire
 
 /// Connections of clients, by a number that is never used again.
 struct ClientConnections {
+  typealias TimedRequest = (kind: LocalMetrics.RequestKind, arrival: Moment)
+
   private struct Client {
     var connection: ConnectionID
     var number: UInt64
@@ -15,10 +18,14 @@ struct ClientConnections {
     var version: UInt16 = 1
     /// Since when it has left more unread than it may.
     var unreadSince: Moment?
+    /// Its unanswered reads and writes, by their numbers.
+    var timed: [UInt64: TimedRequest] = [:]
   }
   private var byConnection: [ConnectionID: Client] = [:]
   private var byNumber: [UInt64: ConnectionID] = [:]
   private var next: UInt64 = 1
+  /// Connections so far, without those of probes and relays.
+  private(set) var totalOfClients: UInt64 = 0
   private var countsByName: [Principal: Int] = [:]
   /// Until when nothing is read of callers that write faster than their shares allow.
   private var endsOfRest: [ConnectionID: Moment] = [:]
@@ -40,6 +47,7 @@ struct ClientConnections {
   func role(_ connection: ConnectionID) -> ConnectionPreamble.Role? { byConnection[connection]?.role }
   mutating func passedPreamble(_ connection: ConnectionID, of caller: Caller? = nil, as role: ConnectionPreamble.Role = .client) {
     byConnection[connection]?.role = role
+    if role == .client { totalOfClients += 1 }
     byConnection[connection]?.caller = caller
     if let caller { countsByName[caller.principal, default: 0] += 1 }
   }
@@ -52,6 +60,19 @@ struct ClientConnections {
   func connection(_ number: UInt64) -> ConnectionID? { byNumber[number] }
   func all(but numbers: [UInt64]) -> [ConnectionID] {
     byConnection.values.filter { !numbers.contains($0.number) }.map(\.connection)
+  }
+
+  /// Watches are not timed, because they wait on purpose.
+  mutating func began(_ request: ClientRequest, on connection: ConnectionID, at now: Moment) {
+    switch request.body {
+    case .propose: byConnection[connection]?.timed[request.number] = (.write, now)
+    case .read: byConnection[connection]?.timed[request.number] = (.read, now)
+    default: break
+    }
+  }
+
+  mutating func ended(request number: UInt64, on connection: ConnectionID) -> TimedRequest? {
+    byConnection[connection]?.timed.removeValue(forKey: number)
   }
 
   mutating func noteUnread(_ connection: ConnectionID, at now: Moment) {

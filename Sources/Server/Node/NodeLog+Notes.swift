@@ -1,35 +1,37 @@
+import QuartetBase
 import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
 extension NodeLog {
   /// Tells an administrator what happened to the replicas.
-  func note(_ note: ReplicaNote) {
+  func note(_ note: ReplicaNote, of replicas: Replicas) {
+    func name(_ group: GroupID) -> String { "keyspace \(replicas.keyspace(of: group))" }
     switch note {
-    case .raft(let group, let note): self.note(note, "\(group)")
+    case .raft(let group, let note): self.note(note, name(group)) { replicas.nodeName(of: $0, in: group) }
     case .peerRefused(let node, let refusal):
       warning("refused \(node): \(refusal.text(refused: "\(node)", by: self.node))")
     case .refusedBy(let node, let refusal):
       warning("refused by \(node): \(refusal.text(refused: self.node, by: "\(node)"))")
-    case .leftService(let group, let reason): error("\(group) left service: \(reason)")
+    case .leftService(let group, let reason): error("\(name(group)) left service: \(reason)")
     case .inDoubt(let group):
       error(
-        "\(group) serves nobody: replicas differ, and too few have told their state to say which is right. Start the nodes that "
+        "\(name(group)) serves nobody: replicas differ, and too few have told their state to say which is right. Start the nodes that "
           + "are down; if that does not end it, see 'Replicas that differ' in RECOVERY.md")
     case .rebuilding(let group, let peer):
-      warning("\(group) is rebuilt on \(peer.map { "\($0)" } ?? "a node that is gone") from the state of this node")
-    case .rebuilt(let group, let index): warning("\(group) was rebuilt at \(index) and is back in service")
-    case .snapshotSent(let group, let node, let index): info("\(group) sent its snapshot at \(index) to \(node)")
-    case .snapshotInstalled(let group, let index): info("\(group) installed a snapshot at \(index)")
-    case .snapshotNotNeeded(let group): info("\(group) has caught up by its log, and drops the snapshot on its way")
+      warning("\(name(group)) is rebuilt on \(peer.map { "\($0)" } ?? "a node that is gone") from the state of this node")
+    case .rebuilt(let group, let index): warning("\(name(group)) was rebuilt at \(index) and is back in service")
+    case .snapshotSent(let group, let node, let index): info("\(name(group)) sent its snapshot at \(index) to \(node)")
+    case .snapshotInstalled(let group, let index): info("\(name(group)) installed a snapshot at \(index)")
+    case .snapshotNotNeeded(let group): info("\(name(group)) has caught up by its log, and drops the snapshot on its way")
     // Of interest where it is counted.
     case .leaseRanOut, .fateTold: break
     case .allReplicasHandedOver: info("leads nothing any more")
-    case .membershipRefused(let group, let refusal): warning("\(group): membership is not changed: \(refusal)")
+    case .membershipRefused(let group, let refusal): warning("\(name(group)): membership is not changed: \(refusal)")
     case .membersProposed(let group, let next):
       let members = next.members.map { "\($0.node) (\($0.role), replica \($0.replica))" }
-      info("\(group) changes its members to \(members.joined(separator: ", "))")
-    case .readmitted(let group, let replica): info("\(group) is a member again, as replica \(replica)")
+      info("\(name(group)) changes its members to \(members.joined(separator: ", "))")
+    case .readmitted(let group, let replica): info("\(name(group)) is a member again, as replica \(replica)")
     // The node logs it where it counts it.
     case .callerRefused: break
     case .supplierCut(let cut):
@@ -48,25 +50,25 @@ extension NodeLog {
     }
   }
 
-  private func note(_ note: Note, _ group: String) {
+  private func note(_ note: Note, _ group: String, name: (ReplicaID) -> String) {
     switch note {
-    case .becameRole(let role, let term): info("\(group) is \(role.rawValue) in term \(term)")
+    case .becameRole(let role, let term): debug("\(group) is \(role.rawValue) in term \(term)")
     case .leaderChanged(let leader, let term):
-      info("\(group) follows \(leader.map { "replica \($0)" } ?? "nobody") in term \(term)")
+      debug("\(group) follows \(leader.map(name) ?? "nobody") in term \(term)")
     case .truncated(let index): info("\(group) dropped uncommitted entries from \(index) on")
     case .peerLost(let replica, let acknowledged, let last):
-      error("\(group): replica \(replica) acknowledged \(acknowledged) and now holds \(last): its store lost entries")
+      error("\(group): \(name(replica)) acknowledged \(acknowledged) and now holds \(last): its store lost entries")
     case .hashDiffers(let replica, let index):
-      error("\(group): replica \(replica) holds another entry \(index) of the same term: one of the logs is damaged")
+      error("\(group): \(name(replica)) holds another entry \(index) of the same term: one of the logs is damaged")
     case .configurationChanged(let index): info("\(group) has a new configuration, entry \(index)")
-    case .transferEnded(let succeeded): info("\(group) \(succeeded ? "handed" : "could not hand") its leadership over")
+    case .transferEnded(let succeeded): debug("\(group) \(succeeded ? "handed" : "could not hand") its leadership over")
     case .leftJoint(let index): info("\(group) has left the joint configuration of entry \(index)")
-    case .lostQuorum(let term): warning("\(group) leads no more in term \(term): no majority answers")
-    case .abdicated(let replica): warning("\(group) hands over to replica \(replica), for the disk here hangs")
-    case .steppingDown(let replica, .drained): info("\(group) transfers leadership to replica \(replica): this node is drained")
+    case .lostQuorum: warning("stops leading \(group): no majority answers")
+    case .abdicated(let replica): warning("\(group) hands over to \(name(replica)), for the disk here hangs")
+    case .steppingDown(let replica, .drained): info("\(group) transfers leadership to \(name(replica)): this node is drained")
     case .steppingDown(let replica, _):
-      warning("\(group) transfers leadership to replica \(replica): this node fails its health probes")
-    case .resigned(let term): warning("\(group) resigns in term \(term): a quorum answers, but its entries do not arrive in time")
+      warning("\(group) transfers leadership to \(name(replica)): this node fails its health probes")
+    case .resigned: warning("stops leading \(group): a quorum answers, but its entries do not arrive in time")
     // Under overload as often as there are turns: clients are told, and a log that grows with the load would fill the disk.
     case .tailFull, .skippedBack: break
     case .resumedVoting: info("\(group) has been caught up and votes again")

@@ -1,5 +1,5 @@
 public import QuartetBase
-import Glibc
+import QuartetLogging
 import QuartetNetwork
 import Synchronization
 public import QuartetTopology
@@ -8,8 +8,8 @@ public import QuartetTopology
 /// again and again is written at a falling rate (``Repetitions``): a node that is refused says so ten times a second.
 public struct NodeLog: Sendable {
   let node: String
-  private let level: NodeConfiguration.LogLevel
-  private let descriptor: Int32
+  private let level: LogLine.Level
+  private let writer: LogWriter
   private let repetitions = Shared()
 
   private final class Shared: Sendable {
@@ -17,9 +17,19 @@ public struct NodeLog: Sendable {
   }
 
   public init(node: String, level: NodeConfiguration.LogLevel, descriptor: Int32 = 2) {
+    self.init(node: node, level: level, isJSON: false, descriptor: descriptor)
+  }
+
+  init(node: String, level: NodeConfiguration.LogLevel, isJSON: Bool, descriptor: Int32 = 2) {
     self.node = node
-    self.level = level
-    self.descriptor = descriptor
+    self.level =
+      switch level {
+      case .debug: .debug
+      case .info: .info
+      case .warning: .warning
+      case .error: .error
+      }
+    writer = LogWriter(source: node, isJSON: isJSON, descriptor: descriptor)
   }
 
   public func error(_ text: @autoclosure () -> String) { write(.error, text) }
@@ -29,23 +39,17 @@ public struct NodeLog: Sendable {
   public func info(_ text: @autoclosure () -> String) { write(.info, text) }
   public func debug(_ text: @autoclosure () -> String) { write(.debug, text) }
 
-  private func write(_ line: NodeConfiguration.LogLevel, _ text: () -> String, fact: String? = nil) {
-    guard rank(line) >= rank(level) else { return }
+  /// Writes a change of state. A repeated one is not held back, or the log would end on the wrong state.
+  func write(_ line: LogLine) { if line.level.rawValue <= level.rawValue { writer.write(line) } }
+
+  private func write(_ line: LogLine.Level, _ text: () -> String, fact: String? = nil) {
+    guard line.rawValue <= level.rawValue else { return }
     var text = text()
     if line != .debug {
       guard let silent = repetitions.state.withLock({ $0.tell(fact ?? text, at: Clock.now()) }) else { return }
       if silent > 0 { text += " (and \(silent) times since this was last written)" }
     }
-    let bytes = Array("\(Self.timestamp(Clock.wall())) \(line.rawValue) \(node) \(TerminalText.escaped(text))\n".utf8)
-    // The reactor writes too: a pipe that nobody empties, or a terminal that was halted, must not make the node deaf.
-    var target = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-    guard poll(&target, 1, 0) != 0 else { return }
-    // One write, so that lines of threads do not mix; a log that cannot be written must not stop the node.
-    bytes.withUnsafeBytes { _ = Glibc.write(descriptor, $0.baseAddress, $0.count) }
-  }
-
-  private func rank(_ level: NodeConfiguration.LogLevel) -> Int {
-    NodeConfiguration.LogLevel.allCases.firstIndex(of: level) ?? 0
+    writer.write(LogLine(line, text))
   }
 
   /// RFC 3339 in UTC with milliseconds.

@@ -14,7 +14,6 @@ extension NodeLoop {
     clientPortChecked = now
     replicas.clientPort = ClientPortState(obstacle: obstacle(at: now), isBusy: reactor.isBusy(clientListener))
     for probe in probes.accepted(reactor) { replicas.noteAccepted(probe) }
-    context.metrics.setNetworkFault(replicas.hasNetworkFault)
   }
 
   private func obstacle(at now: Moment) -> ClientPortState.Obstacle? {

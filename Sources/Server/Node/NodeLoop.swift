@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetGateway
 import QuartetModel
 import QuartetNetwork
 import QuartetRaft
@@ -26,6 +27,7 @@ final class NodeLoop: ReactorHandler {
   private var fragments: [ConnectionID: InputBuffer] = [:]
   private var ranges = RangeTurns()
   var roundTrips = RoundTrips()
+  var monitoring = MonitoringState()
   /// To be told in the next turn, as this one's effects may be under way.
   private var refusals: [(token: ClientToken, code: FailureCode, message: String)] = []
   /// Connections that had more to ask than a turn takes on; read on when it has ended.
@@ -46,7 +48,7 @@ final class NodeLoop: ReactorHandler {
   private var reads: [ReaderPool.Request] = []
   private var lastTurn: Moment
   private var lastDisk: Moment
-  private var stopBy: Moment?
+  private(set) var stopBy: Moment?
   var scratch = ByteWriter()
   /// nil in plaintext, and once the wait is over.
   var revocationWait: RevocationWait?
@@ -197,6 +199,7 @@ final class NodeLoop: ReactorHandler {
       do {
         let request = try ClientRequest(decoding: payload)
         let token = ClientToken(connection: number, number: request.number)
+        clients.began(request, on: connection, at: reactor.now)
         if let (code, message) = refusal(of: request.body, by: caller) {
           refusals.append((token, code, message))
         } else {
@@ -237,7 +240,10 @@ final class NodeLoop: ReactorHandler {
       bulkWindows[connection] = nil
       fragments[connection] = nil
       events.append(.linkClosed(peers.link(connection)))
-      if let node = peers.closed(connection, at: reactor.now) { context.log.debug("link to \(node) is down: \(reason)") }
+      if let node = peers.closed(connection, at: reactor.now) {
+        context.log.debug("link to \(node) is down: \(reason)")
+        monitoring.closeReasons[node.name] = "\(reason)"
+      }
     } else if let number = clients.closed(connection) {
       ranges.closed(number)
       events.append(.clientGone(connection: number))
@@ -271,6 +277,7 @@ final class NodeLoop: ReactorHandler {
     tendCertificates(at: now)
     tendBackups(at: now)
     logShortages(at: now)
+    monitor(at: now)
     peers.dial(reactor, options: Self.peerOptions.loopbackOnly(if: context.tls == nil), at: now, tls: tlsOptions)
     stopIfDone(at: now)
     relieve(at: now)
@@ -329,6 +336,7 @@ final class NodeLoop: ReactorHandler {
       case .snapshot, .digests, .space, .timedSpace, .links, .health, .fragment:
         replicas.handle(.received(link, frame), at: now, into: &effects)
       }
+      noteSignOfLife(on: link, at: now)
     }
     inbox.removeAll(keepingCapacity: true)
   }
@@ -415,7 +423,7 @@ final class NodeLoop: ReactorHandler {
       case .control(let view): follow(view)
       case .join(let genesis, let control): join(genesis, control)
       case .note(.callerRefused(let reason)): context.tls?.noteRefusal(reason)
-      case .note(let note): context.log.note(note)
+      case .note(let note): log(note, at: now)
       }
     }
     effects.removeAll(keepingCapacity: true)
@@ -447,8 +455,11 @@ final class NodeLoop: ReactorHandler {
       reactor.pauseReading(connection)
       clients.noteUnread(connection, at: reactor.now)
     }
-    let isRefusal = if case .failed = reply.body { true } else { false }
-    begin(ranges.answered(token, bytes: isRefusal ? nil : scratch.bytes.count, unread: unread))
+    let refusal: FailureCode? = if case .failed(let failure) = reply.body { failure.code } else { nil }
+    if let (kind, arrival) = clients.ended(request: token.number, on: connection) {
+      context.metrics.recordRequest(kind, failure: refusal, took: Clock.now() - arrival)
+    }
+    begin(ranges.answered(token, bytes: refusal == nil ? scratch.bytes.count : nil, unread: unread))
   }
 
   /// In the next turn, as this one's effects are being carried out.

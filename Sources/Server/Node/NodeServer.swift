@@ -72,7 +72,7 @@ public final class NodeServer: Sendable {
     _ configuration: NodeConfiguration, storage: NodeStorage = .disk,
     clock: @escaping @Sendable () -> WallTime = { Clock.wall() }
   ) throws -> NodeServer {
-    let log = NodeLog(node: configuration.node.id.name, level: configuration.logLevel)
+    let log = NodeLog(node: configuration.node.id.name, level: configuration.logLevel, isJSON: configuration.logsJSON)
     log.info("starts with the data directory '\(configuration.dataDirectory)'")
     let tls = try configuration.tls.map { try NodeTLS($0, of: configuration.node, log: log) }
     var random = SystemRandomNumberGenerator()
@@ -150,10 +150,11 @@ public final class NodeServer: Sendable {
       context.configuration.node.httpAddress = gateway.address.description
       if let warning = context.certificateWarning { context.log.warning(warning) }
       if context.tls == nil, let warning = NodeWarnings.missingTLS(context.configuration) { context.log.warning(warning) }
-      for (group, file, store) in states {
-        if let damage = store.damage { context.log.error("\(group) starts out of service, \(file): \(damage)") }
-      }
       let replicas = context.makeReplicas(record, states.map(\.store), at: Clock.now())
+      for (group, file, store) in states {
+        guard let damage = store.damage else { continue }
+        context.log.error("keyspace \(replicas.keyspace(of: group)) starts out of service, \(file): \(damage)")
+      }
       let loop = NodeLoop(
         reactor, mailbox, context, record, replicas, PeerLinks(listener: peerListener), clientListener: clientListener)
       let workers = try startWorkers()
@@ -194,7 +195,9 @@ public final class NodeServer: Sendable {
     private func startWorkers() throws -> [WorkerThread] {
       var workers: [WorkerThread] = []
       let logThread = Handover(
-        value: LogThread(stores: stores, queue: context.logQueue, mailbox: mailbox, gauge: context.gauge))
+        value: LogThread(
+          stores: stores, queue: context.logQueue, mailbox: mailbox, gauge: context.gauge,
+          recordFsync: context.metrics.recordFsync))
       workers.append(try WorkerThread(name: "log") { logThread.value.run() })
       let stateThread = Handover(
         value: StateThread(

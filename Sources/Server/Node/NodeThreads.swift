@@ -52,6 +52,7 @@ struct LogThread {
   let queue: BlockingQueue<Request>
   let mailbox: Mailbox<ReactorMessage>
   let gauge: DiskGauge
+  var recordFsync: (Interval) -> Void = { _ in }
 
   func run() {
     let worker = LogWorker(stores)
@@ -103,7 +104,8 @@ struct LogThread {
   /// node stops; then nothing of it is acknowledged.
   private func perform(_ operations: [LogOperation], _ worker: LogWorker) -> Bool {
     while true {
-      gauge.begin(at: Clock.now())
+      let start = Clock.now()
+      gauge.begin(at: start)
       let attempt = worker.attempt(operations)
       if case .failed(let failure) = attempt {
         // The gauge goes on: a write that failed is outstanding until the process is gone.
@@ -118,6 +120,7 @@ struct LogThread {
         continue
       }
       gauge.setLogFull(false)
+      recordFsync(Clock.now() - start)
       return true
     }
   }

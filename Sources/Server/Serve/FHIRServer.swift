@@ -3,6 +3,7 @@ package import QuartetClient
 package import QuartetEncounters
 import QuartetHTTP
 package import QuartetJSON
+package import QuartetLogging
 import QuartetModel
 package import QuartetNetwork
 import QuartetRights
@@ -35,11 +36,8 @@ package final class FHIRServer: Sendable {
 
   private struct Running {
     let server: HTTPServer
-    let refreshing: Task<Void, Never>?
-    let watchingStore: Task<Void, Never>
-    let watchingCluster: Task<Void, Never>
     let recording: Task<Void, Never>
-    let reconciling: [Task<Void, Never>]
+    let periodic: [Task<Void, Never>]
   }
 
   private static let requestsMax: Int = 512
@@ -57,8 +55,8 @@ package final class FHIRServer: Sendable {
   private let board: Board
   private let oversight: Oversight
   private let troubles: StoreTroubles
-  private let lackOfRoom: @Sendable () async -> [String: String]
-  private let log: @Sendable (String) -> Void
+  private let survey: @Sendable () async -> NodeSurvey
+  private let log: @Sendable (LogLine) -> Void
   /// Each kind of request has its own places, so that a flood of one leaves room for the others.
   private let operations = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let writes = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
@@ -66,17 +64,18 @@ package final class FHIRServer: Sendable {
   private let queues: QueueCache
   /// In seconds since 1970. It is nil unless the cluster has an archive.
   private let lastArchiveRun = Mutex<Int64?>(nil)
-  private let answersByStatus = Mutex<[Int: Int]>([:])
+  private let requests = RequestMetrics()
+  private let health = ServerHealth()
   private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
   private let running = Mutex<Running?>(nil)
 
   /// - Parameters:
   ///   - status: returns the JSON of `quartet cluster status`.
-  ///   - lackOfRoom: returns why keyspaces have no room for writes, by their names.
+  ///   - survey: asks the nodes for their status.
   ///   - log: never gets a path, a query or a body, which may hold a patient's data.
   package init(
     _ settings: Settings, client: QuartetClient, status: @escaping @Sendable () async -> JSONValue,
-    lackOfRoom: @escaping @Sendable () async -> [String: String] = { [:] }, log: @escaping @Sendable (String) -> Void
+    survey: @escaping @Sendable () async -> NodeSurvey = { NodeSurvey() }, log: @escaping @Sendable (LogLine) -> Void
   ) {
     self.settings = settings
     self.log = log
@@ -85,8 +84,10 @@ package final class FHIRServer: Sendable {
     callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
     restores = RestoreWatch(client)
     queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
-    self.lackOfRoom = lackOfRoom
-    oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name, report: log)
+    self.survey = survey
+    oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name) {
+      log(LogLine(.warning, $0))
+    }
     troubles = StoreTroubles(cluster: cluster)
     board = Board(cluster: store, isGuarded: settings.guardsRestricted, troubles: troubles, status: status) {
       [callers] in
@@ -107,26 +108,24 @@ package final class FHIRServer: Sendable {
       address: settings.address, limits: limits, tls: tls,
       proving: callers?.name(of:), refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
     let address = try server.start()
-    let refreshing = callers.map { callers in Task { await keepRefreshing(callers) } }
-    let watchingStore = Task { await keepWatchingStore() }
-    let watchingCluster = Task { await restores.keepWatching(log: log) }
+    var periodic: [Task<Void, Never>] = [
+      Task { await keepWatchingStore() }, Task { await keepCheckingReadiness() },
+      Task { await restores.keepWatching(log: log) },
+    ]
+    if let callers { periodic.append(Task { await keepRefreshing(callers) }) }
+    periodic += Nation.allCases.map { nation in Task { await keepReconciling(nation) } }
     let recording = Task {
-      await oversight.log.keepWriting { [log] in log("reads in \($0) cannot be recorded now: \($1.message)") }
+      await oversight.log.keepWriting { [log] in
+        log(LogLine(.warning, "reads in \($0) cannot be recorded now: \($1.message)"))
+      }
     }
-    running.withLock {
-      $0 = Running(
-        server: server, refreshing: refreshing, watchingStore: watchingStore, watchingCluster: watchingCluster,
-        recording: recording, reconciling: Nation.allCases.map { nation in Task { await keepReconciling(nation) } })
-    }
+    running.withLock { $0 = Running(server: server, recording: recording, periodic: periodic) }
     return address
   }
 
   package func stop() {
     guard let running = running.withLock({ $0.take() }) else { return }
-    running.refreshing?.cancel()
-    running.watchingStore.cancel()
-    running.watchingCluster.cancel()
-    for task in running.reconciling { task.cancel() }
+    for task in running.periodic { task.cancel() }
     board.close()
     running.server.stop()
     running.recording.cancel()
@@ -135,7 +134,7 @@ package final class FHIRServer: Sendable {
   /// Stores the reads that are not on record yet. Call it after ``stop()``.
   package func finishRecording() async {
     do { try await oversight.log.flush(timeout: .seconds(2)) } catch {
-      log("\(oversight.log.waitingCount) reads may not be on record: \(error.message)")
+      log(LogLine(.error, "\(oversight.log.waitingCount) reads may not be on record: \(error.message)"))
     }
   }
 
@@ -158,7 +157,9 @@ package final class FHIRServer: Sendable {
     while !Task.isCancelled {
       await callers.refresh()
       let problem = callers.problem?.message
-      if problem != lastProblem { log(problem ?? "this server knows who may call") }
+      if problem != lastProblem {
+        log(LogLine(problem == nil ? .info : .warning, problem ?? "this server knows who may call"))
+      }
       lastProblem = problem
       try? await Task.sleep(for: .milliseconds(problem == nil ? 1_000 : 250))
     }
@@ -166,12 +167,20 @@ package final class FHIRServer: Sendable {
 
   private func keepWatchingStore() async {
     while !Task.isCancelled {
-      troubles.note(lackOfRoom: await lackOfRoom())
+      let nodes = await survey()
+      troubles.note(lackOfRoom: nodes.lackOfRoom)
+      for line in health.note(nodes, at: Clock.now()) { log(line) }
       if let reply = try? await cluster.store(of: .england).stale(maxAge: .seconds(3_600)).get(Keys.lastArchiveRun) {
         lastArchiveRun.withLock { $0 = Int64(String(decoding: reply.staleValue?.value?.bytes ?? [], as: UTF8.self)) }
       }
       try? await Task.sleep(for: .seconds(3))
     }
+  }
+
+  private func keepCheckingReadiness() async {
+    repeat {
+      _ = await checkReadiness()
+    } while (try? await Task.sleep(for: .seconds(2))) != nil
   }
 
   /// Each nation has its own loop, so that an unreachable one delays no other. The jitter spreads the servers' passes.
@@ -183,11 +192,15 @@ package final class FHIRServer: Sendable {
     while (try? await Task.sleep(for: .milliseconds(Int.random(in: 8_000...12_000)))) != nil {
       let report = await reconciler.run(timeout: settings.timeout)
       guard !Task.isCancelled else { return }
-      if report.repaired > 0 { log("\(nation): handed-over tasks brought up to date: \(report.repaired)") }
-      if !wasFailing, let failure = report.failures.first {
-        log("\(nation): handed-over tasks cannot be kept up to date now (\(failure.code))")
+      if report.repaired > 0 {
+        log(LogLine(.info, "\(nation): handed-over tasks brought up to date: \(report.repaired)"))
       }
-      if wasFailing, report.failures.isEmpty { log("\(nation): handed-over tasks are kept up to date again") }
+      if !wasFailing, let failure = report.failures.first {
+        log(LogLine(.warning, "\(nation): handed-over tasks cannot be kept up to date now (\(failure.code))"))
+      }
+      if wasFailing, report.failures.isEmpty {
+        log(LogLine(.info, "\(nation): handed-over tasks are kept up to date again"))
+      }
       wasFailing = !report.failures.isEmpty
     }
   }
@@ -249,7 +262,7 @@ package final class FHIRServer: Sendable {
     response.echoNames(of: request)
     response.headers.set("cache-control", "no-store")
     response.headers.set("x-content-type-options", "nosniff")
-    answersByStatus.withLock { $0[response.status.code, default: 0] += 1 }
+    requests.record(request, status: response.status.code, took: Clock.now() - responder.arrival)
     responder.respond(response)
   }
 
@@ -327,14 +340,20 @@ package final class FHIRServer: Sendable {
     }
   }
 
-  private func readiness() async -> HTTPResponse {
-    var response: HTTPResponse
+  private func checkReadiness() async -> ReadinessReport {
+    let report: ReadinessReport
     do {
       if let problem = restores.problem ?? callers?.problem { throw problem }
-      response = try await troubles.readiness()
+      report = try await troubles.readiness()
     } catch {
-      response = .text(.serviceUnavailable, "not ready: \(Problem(error).message)\n")
+      report = ReadinessReport(problem: Problem(error).message)
     }
+    for line in health.note(report, at: Clock.now()) { log(line) }
+    return report
+  }
+
+  private func readiness() async -> HTTPResponse {
+    var response = await checkReadiness().response
     // Open connections still work, and all servers may expire together, so this alone takes none out of use.
     for certificate in settings.certificates {
       guard let problem = certificate.validity.problem(at: Clock.wall()) else { continue }
@@ -345,10 +364,8 @@ package final class FHIRServer: Sendable {
 
   private func metrics() -> HTTPResponse {
     var text = PrometheusText()
-    text.begin("serve_answers_total", .counter, "Responses by HTTP status.")
-    for (status, count) in answersByStatus.withLock({ $0 }).sorted(by: <) {
-      text.sample(["status": "\(status)"], count)
-    }
+    health.write(to: &text)
+    requests.write(to: &text)
     let underWay = operations.load.requests + writes.load.requests + scheduler.readCount
     text.single("serve_requests_under_way", .gauge, "Requests waiting for the cluster.", underWay)
     text.single("serve_reads_shed_total", .counter, "Reads refused because of overload.", scheduler.shedCount)

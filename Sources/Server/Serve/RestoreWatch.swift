@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetLogging
 import Synchronization
 
 /// Notices that the nodes belong to another cluster now, as they do after a restore.
@@ -16,13 +17,13 @@ final class RestoreWatch: Sendable {
 
   var problem: Problem? { hasChanged.load(ordering: .relaxed) ? .unavailable(Self.message) : nil }
 
-  func keepWatching(log: @Sendable (String) -> Void) async {
+  func keepWatching(log: @Sendable (LogLine) -> Void) async {
     while !Task.isCancelled {
       do throws(QuartetError) {
         _ = try await client.cluster(timeout: .seconds(1))
-        if hasChanged.exchange(false, ordering: .relaxed) { log("the earlier cluster answers again") }
+        if hasChanged.exchange(false, ordering: .relaxed) { log(LogLine(.info, "the earlier cluster answers again")) }
       } catch {
-        if error.isOfOtherCluster, !hasChanged.exchange(true, ordering: .relaxed) { log(Self.message) }
+        if error.isOfOtherCluster, !hasChanged.exchange(true, ordering: .relaxed) { log(LogLine(.error, Self.message)) }
       }
       try? await Task.sleep(for: .seconds(1))
     }

@@ -1,6 +1,5 @@
 import QuartetBase
 import QuartetEncounters
-import QuartetHTTP
 import Synchronization
 
 /// Finds out why operations fail in a nation, for `/readyz` and the board.
@@ -23,17 +22,15 @@ final class StoreTroubles: Sendable {
   /// The server is ready while any nation works. Otherwise one nation would take every server out of use.
   ///
   /// Full disks are reported, but do not count against it: it still serves reads, and no other server does better.
-  func readiness() async throws(EncounterError) -> HTTPResponse {
+  func readiness() async throws(EncounterError) -> ReadinessReport {
     let survey = try await cluster.surveySeals(timeout: .seconds(1))
-    var lines = survey.silent.map { "'\($0)' does not answer\n" }
+    var report = ReadinessReport(troubles: survey.silent.map { ($0, "'\($0)' does not answer") })
     for nation in Nation.allCases {
       let mismatch = survey.mismatches.first { $0.nation == nation }
       guard let cause = mismatch?.error.message ?? lackOfRoom.withLock({ $0[nation.description] }) else { continue }
-      lines.append("operations fail in '\(nation)': \(cause)\n")
+      report.troubles.append((nation, "operations fail in '\(nation)': \(cause)"))
     }
-
-    let isReady = survey.doubtful.count < Nation.allCases.count
-    guard isReady else { return .text(.serviceUnavailable, "not ready: no nation works\n" + lines.joined()) }
-    return .text(.ok, "ready\n" + lines.joined())
+    if survey.doubtful.count >= Nation.allCases.count { report.problem = "no nation works" }
+    return report
   }
 }

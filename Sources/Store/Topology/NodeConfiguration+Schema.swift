@@ -236,6 +236,7 @@ extension NodeConfiguration {
     [
       Knob(
         "log-level", .choice(LogLevel.allCases.map(\.rawValue)), .means(.text("info")),
-        "The lowest severity that is logged.")
+        "The lowest severity that is logged."),
+      Knob("log-format", .choice(["text", "json"]), .means(.text("text")), "With json, each line is a JSON object."),
     ])
 }

@@ -88,6 +88,7 @@ public struct NodeConfiguration: Hashable, Sendable {
   public var storage: Storage
   public var service: Service
   public var logLevel: LogLevel
+  package var logsJSON: Bool
   /// It is nil if the node writes no backups.
   public var backup: Backup?
   /// How long earlier values are kept. It is nil if nothing is compacted by rule.
@@ -159,6 +160,7 @@ public struct NodeConfiguration: Hashable, Sendable {
       httpRequestMax: service.duration("http-request-max"),
       etcdKeyspace: service.optionalText("etcd-keyspace").flatMap { Nation(typed: $0) })
     logLevel = LogLevel(rawValue: settings["diagnostics"].text("log-level")) ?? .info
+    logsJSON = settings["diagnostics"].text("log-format") == "json"
     let backup = settings["backup"]
     if let directory = backup.optionalText("directory"), let certificate = backup.optionalText("certificate") {
       let own = Nation.allCases.compactMap { nation in backup.optionalText("\(nation)-certificate").map { (nation, $0) } }

@@ -107,7 +107,7 @@ struct ServeSilenceTests {
   func troubles() async throws {
     let troubles = StoreTroubles(cluster: nations.store.erased)
     func readiness() async throws -> String {
-      let response = try await troubles.readiness()
+      let response = try await troubles.readiness().response
       return "\(response.status.code) \(String(decoding: response.body, as: UTF8.self))"
     }
     func banner(of nation: Nation) async throws -> String? {

@@ -65,7 +65,7 @@ extension MadeUpCluster {
   func revokedSupplier() throws {
     let view = MadeUpCluster.withRevokedSupplier
     #expect(view.warnings.count == 1)
-    #expect(view.text.split(separator: "\n")[5].hasPrefix("  supplier B is revoked, so the other nodes refuse scot"))
+    #expect(view.text.split(separator: "\n")[7].hasPrefix("  supplier B is revoked, so the other nodes refuse scot"))
     #expect(view.marginLine == "no node: 1 more loss stops writes")
     #expect(!view.isHeard("wales-1") && view.isHeard("northern-ireland-1"))
     #expect(view.bearsLoss(of: "wales-1") && !view.bearsLoss(of: "england-2"))

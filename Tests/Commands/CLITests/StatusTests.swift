@@ -172,7 +172,7 @@ struct MadeUpCluster {
     _ cluster: MadeUpCluster, _ line: String, _ exit: ExitCode, sourceLocation: SourceLocation = #_sourceLocation
   ) {
     let view = cluster.view
-    #expect(view.text.split(separator: "\n").first.map(String.init) == line, sourceLocation: sourceLocation)
+    #expect(view.text.contains("\n\n\(line)\n"), sourceLocation: sourceLocation)
     #expect(view.exit == exit, sourceLocation: sourceLocation)
     #expect(view.json["writes_possible"] == .bool(exit == .ok), sourceLocation: sourceLocation)
     #expect(view.json["summary"]?.string == line, sourceLocation: sourceLocation)

@@ -40,9 +40,14 @@ struct AlertRuleTests {
     let name = TLSName(uri: "spiffe://b.test/service/booking")!
     seen.note(
       TLSIdentity(name: name, keyHash: .zero, authorityHashes: [], expires: .zero, isAdministrator: false), at: .zero)
+    var gauges = LocalMetrics.Gauges()
+    gauges.peers = [("wales-1", "B", true)]
+    let local = LocalMetrics()
+    local.set(gauges)
     let gateway = Gateway(
       stores: FakeCluster(), node: FakeCluster.nodeName, limits: GatewayLimits(),
-      status: { [status] in $0(status, true) }, tls: { [tls] in tls }, certificates: { seen.holders })
+      status: { [status] in $0(status, true) }, tls: { [tls] in tls }, certificates: { seen.holders },
+      localMetrics: local)
     return await gateway.get("/metrics").text.split(separator: "\n").filter { !$0.hasPrefix("#") }
   }
 
@@ -61,8 +66,9 @@ struct AlertRuleTests {
         exported += named
       }
 
-      // Prometheus itself adds the label `instance`.
-      for label in rule.matches(of: /\$labels\.(\w+)/).map(\.output.1) where label != "instance" {
+      // Prometheus adds these from its scrape configuration.
+      let targetLabels: [Substring] = ["instance", "node", "supplier"]
+      for label in rule.matches(of: /\$labels\.(\w+)/).map(\.output.1) where !targetLabels.contains(label) {
         #expect(exported.contains { $0.contains("\(label)=") }, "no metric has the label \(label): \(rule)")
       }
     }

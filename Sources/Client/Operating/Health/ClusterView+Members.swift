@@ -83,9 +83,11 @@ extension ClusterView {
   }
 
   /// A FHIR server asks this every few seconds, so it judges the whole cluster only if some disk may lack room.
-  package static func askForLackOfRoom(_ client: QuartetClient, _ cluster: ClusterFile) async -> [String: String] {
+  package static func askForLackOfRoom(_ client: QuartetClient, _ cluster: ClusterFile, given answers: [NodeAnswer])
+    async -> [String: String]
+  {
     let addresses = cluster.nodes.map(\.client)
-    let mayLackRoom = await answers(client, cluster.nodes).contains { node in
+    let mayLackRoom = answers.contains { node in
       node.lacksRoom || node.status?.detail?.members.allSatisfy { addresses.contains($0.client) } == false
     }
     return mayLackRoom ? await ask(client, cluster).lackOfRoom : [:]

@@ -8,7 +8,8 @@ import QuartetWire
 extension ClusterView {
   /// For people.
   var text: String {
-    var lines = [summary, "May be lost now without harm: \(marginLine)"] + goalLines + placementLines + supplierLines
+    var lines = [verdict, nextStep].compactMap(\.self) + [""]
+    lines += [summary, "May be lost now without harm: \(marginLine)"] + goalLines + placementLines + supplierLines
     lines += drainLines + spaceLines + backupLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
@@ -51,7 +52,7 @@ extension ClusterView {
     return table
   }
 
-  private func state(of node: NodeAnswer) -> String {
+  func state(of node: NodeAnswer) -> String {
     guard let status = node.status else { return "unreachable" }
     if revoked[node.name] != nil { return "revoked" }
     if !status.notServing.isEmpty { return "not serving" }

@@ -10,8 +10,8 @@ enum StatusCommand {
   static let spec = CommandSpec(
     "status", "Show write availability, nodes, replicas and fault tolerance",
     discussion: """
-      The first line says what callers experience now. Exit code 0 if every keyspace accepts writes, 4 if one does \
-      not, 69 if no node answers.
+      Begins with a verdict and the next step. A terminal gets one screen, and a pipe gets everything. Exit code 0 if \
+      every keyspace accepts writes, 4 if one does not, 69 if no node answers.
 
       All nodes are queried in parallel, with a one-second timeout. A node that may only be slow gets four more if its \
       answer matters, and an election gets three. A node that does not answer is shown as unreachable, with the time \
@@ -20,6 +20,7 @@ enum StatusCommand {
       """,
     options: [
       OptionSpec("--watch", nil, "Refresh every second until Ctrl-C; with --json, one line each time."),
+      OptionSpec("--verbose", nil, "On a terminal, show every warning in full, and the replicas."),
       CommandTree.clusterOption,
     ],
     examples: [.init("quartet cluster status --json", "For scripts; see 'quartet help json'.")],
@@ -43,15 +44,17 @@ enum StatusCommand {
       if isPerson, view.isAnswered, cluster.nodes.allSatisfy({ $0.pid == 0 }) {
         view.keyWarning = await developmentKeyWarning(client)
       }
+      let isBrief = console.outputIsTerminal && !invocation.has("--verbose")
+      let text = isBrief ? StatusScreen(view: view).lines.page : view.text
       if !invocation.has("--watch") {
-        if invocation.isJSON { console.json(view.json) } else { console.write(view.text) }
+        if invocation.isJSON { console.json(view.json) } else { console.write(text) }
         return view.exit
       }
       if invocation.isJSON {
         console.jsonLine(view.json)
       } else {
         console.clearScreen()
-        console.write(view.text)
+        console.write(text)
       }
       try await Task.sleep(nanoseconds: 1_000_000_000)
     }

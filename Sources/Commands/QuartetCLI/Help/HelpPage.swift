@@ -79,8 +79,8 @@ package struct HelpPage {
     return lines
   }
 
-  /// Fills lines of at most ``width`` columns.
-  static func wrap(_ text: String, indent: String) -> [String] {
+  /// Fills lines of at most `width` columns.
+  static func wrap(_ text: String, indent: String, width: Int = width) -> [String] {
     var lines: [String] = []
     var line = indent
     for word in text.split(whereSeparator: { $0 == " " || $0 == "\n" }) {

@@ -2,6 +2,7 @@ import Glibc
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
+import QuartetLogging
 import QuartetNetwork
 import QuartetOperating
 import QuartetServe
@@ -31,6 +32,7 @@ enum ServeCommand {
       OptionSpec("--guard-restricted", nil, "Require a reason in X-Break-Glass to show a restricted patient's record."),
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
+      OptionSpec("--log-format", "FORMAT", "text or json. Default text.", .word(["text", "json"])),
       OptionSpec("--check", nil, "Check the options and the files that they name, and exit."),
       OptionSpec("--with-parent", "PID", "Stop when this parent process exits.", .wholeNumber),
       IndexKeyFile.option, CommandTree.clusterOption,
@@ -53,7 +55,7 @@ enum ServeCommand {
   }
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {
-    let (found, console) = (try invocation.findCluster(), invocation.console)
+    let found = try invocation.findCluster()
     let own = try invocation.tlsFiles(for: found).map { try TLSCredentials($0) }
     var settings = try settings(invocation, hasTLS: own != nil)
     settings.name = own?.name.principal
@@ -62,7 +64,7 @@ enum ServeCommand {
       .union([own?.name.supplier].compactMap(\.self))
     // A supplier may run a server without a node, so this is no refusal.
     for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
-      console.say(
+      invocation.console.say(
         "warning: --other-server names the supplier '\(label)', which runs no node of the cluster file. If that is a "
           + "slip, boards will send tokens to this server after its supplier is isolated")
     }
@@ -83,15 +85,17 @@ enum ServeCommand {
     let client = try QuartetClient(
       nodes: found.cluster.nodes.map(\.client), options: options, credentials: own, reloads: true)
     defer { client.close() }
+    let isJSON = invocation.text("--log-format")?.trimmed.lowercased() == "json"
+    let log = LogWriter(source: settings.name?.description ?? "serve", isJSON: isJSON)
     let server = FHIRServer(
       settings, client: client, status: { await ClusterView.ask(client, found.cluster).json },
-      lackOfRoom: { await ClusterView.askForLackOfRoom(client, found.cluster) }, log: { console.say($0) })
+      survey: { await survey(client, found.cluster) }, log: log.write)
     let address: Address
     do { address = try server.start() } catch {
       throw CommandFailure(
         .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Take another --listen")
     }
-    try ServerFiles(server, settings, invocation).keepReloading()
+    try ServerFiles(server, settings, invocation, log: log).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
       ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board")],
@@ -111,6 +115,14 @@ enum ServeCommand {
     // The task ends this wait, and so does a second Ctrl-C.
     _ = signals.wait()
     return .ok
+  }
+
+  private static func survey(_ client: QuartetClient, _ cluster: ClusterFile) async -> FHIRServer.NodeSurvey {
+    let answers: [NodeAnswer] = await ClusterView.answers(client, cluster.nodes)
+    var survey = FHIRServer.NodeSurvey()
+    survey.nodes = answers.map { ($0.name, $0.file.supplier, $0.status == nil ? $0.failure : nil) }
+    survey.lackOfRoom = await ClusterView.askForLackOfRoom(client, cluster, given: answers)
+    return survey
   }
 
   /// Everything is loaded by now. A start would accept an expired certificate, but nobody else would.

@@ -1,6 +1,7 @@
 import Glibc
 import QuartetBase
 import QuartetEncounters
+import QuartetLogging
 import QuartetNetwork
 import QuartetServe
 import QuartetSystem
@@ -10,12 +11,14 @@ struct ServerFiles: Sendable {
   private let server: FHIRServer
   private let settings: FHIRServer.Settings
   private let invocation: Invocation
+  private let log: LogWriter
   /// It is nil for the development keys, and for a pipe, which can be read only once.
   private let keyPath: String?
   /// The hash of the key file that was last taken up.
   private var keysInUse: Digest?
 
-  init(_ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation) {
+  init(_ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, log: LogWriter) {
+    self.log = log
     self.server = server
     self.settings = settings
     self.invocation = invocation
@@ -29,7 +32,7 @@ struct ServerFiles: Sendable {
       var told: [String] = []
       while true {
         let warnings = files.reloadCertificates() + files.reloadKeys() + server.expiryWarnings
-        for warning in warnings where !told.contains(warning) { invocation.console.say("warning: \(warning)") }
+        for warning in warnings where !told.contains(warning) { log.write(LogLine(.warning, warning)) }
         told = warnings
         sleep(1)
       }
@@ -59,7 +62,7 @@ struct ServerFiles: Sendable {
       guard digest != keysInUse else { return [] }
       let isComplete = try server.addKeys(of: try IndexKeyFile.read(bytes, keyPath))
       let rest = isComplete ? "" : ", but removes or reorders entries of 'data' only at a restart"
-      if keysInUse != nil { invocation.console.say("uses the changed key file '\(keyPath)'\(rest)") }
+      if keysInUse != nil { log.write(LogLine(.info, "uses the changed key file '\(keyPath)'\(rest)")) }
       keysInUse = digest
       return []
     } catch let misfit as KeyFileError {

@@ -1,18 +1,87 @@
+package import QuartetBase
 import QuartetHTTP
+package import QuartetWire
 import Synchronization
 
 /// Metrics that a node's threads hand straight to its gateway. They are not part of the node's status, so adding one
 /// changes no wire format.
 package final class LocalMetrics: Sendable {
-  private let hasNetworkFault: Atomic<Bool> = Atomic(false)
+  package enum RequestKind: Int, CaseIterable, Sendable {
+    case read
+    case write
+  }
+
+  /// What the node's event loop samples a few times a second.
+  package struct Gauges: Sendable {
+    package var hasNetworkFault: Bool = false
+    package var connections: Int = 0
+    package var acceptedConnections: UInt64 = 0
+    package var leaderChanges: [(keyspace: String, count: Int)] = []
+    package var peers: [(name: String, supplier: String, isResponding: Bool)] = []
+
+    package init() {}
+  }
+
+  private struct Requests {
+    var durations: LatencyHistogram = LatencyHistogram()
+    var failures: [FailureCode: UInt64] = [:]
+  }
+
+  private struct State {
+    var gauges: Gauges = Gauges()
+    var requests: [Requests] = RequestKind.allCases.map { _ in Requests() }
+    var commits: [String: LatencyHistogram] = [:]
+    var fsyncs: LatencyHistogram = LatencyHistogram()
+  }
+
+  private let state: Mutex<State> = Mutex(State())
 
   package init() {}
 
-  package func setNetworkFault(_ isPresent: Bool) { hasNetworkFault.store(isPresent, ordering: .relaxed) }
+  package func set(_ gauges: Gauges) { state.withLock { $0.gauges = gauges } }
+
+  package func recordRequest(_ kind: RequestKind, failure: FailureCode?, took duration: Interval) {
+    state.withLock { state in
+      state.requests[kind.rawValue].durations.record(duration)
+      if let failure { state.requests[kind.rawValue].failures[failure, default: 0] += 1 }
+    }
+  }
+
+  package func recordCommit(in keyspace: String, took duration: Interval) {
+    state.withLock { $0.commits[keyspace, default: LatencyHistogram()].record(duration) }
+  }
+
+  package func recordFsync(took duration: Interval) { state.withLock { $0.fsyncs.record(duration) } }
 
   func write(to text: inout PrometheusText) {
+    let state: State = state.withLock { $0 }
+    write(state.gauges, to: &text)
+    text.begin("client_request_duration_seconds", .histogram, "Latency of requests on the client port.")
+    for kind in RequestKind.allCases { state.requests[kind.rawValue].durations.write(["kind": "\(kind)"], to: &text) }
+    text.begin("client_request_failures_total", .counter, "Requests on the client port that this node refused.")
+    for kind in RequestKind.allCases {
+      // Prometheus misses the first increase of a counter that did not begin at 0.
+      for code in FailureCode.allCases {
+        text.sample(["kind": "\(kind)", "code": "\(code)"], state.requests[kind.rawValue].failures[code] ?? 0)
+      }
+    }
+    text.begin("commit_duration_seconds", .histogram, "Time from a leader's append until a quorum has stored it.")
+    for keyspace in state.commits.keys.sorted() { state.commits[keyspace]?.write(["keyspace": keyspace], to: &text) }
+    text.begin("fsync_duration_seconds", .histogram, "Time to write and fsync a batch of the Raft log.")
+    state.fsyncs.write(to: &text)
+  }
+
+  private func write(_ gauges: Gauges, to text: inout PrometheusText) {
     text.single(
       "client_ports_blocked", .gauge, "1 while most nodes fail their peers' probes of the client port.",
-      hasNetworkFault.load(ordering: .relaxed) ? 1 : 0)
+      gauges.hasNetworkFault ? 1 : 0)
+    text.single("client_connections", .gauge, "Open connections to the client port.", gauges.connections)
+    text.single("client_connections_total", .counter, "Connections that clients have made.", gauges.acceptedConnections)
+    text.begin("leader_changes_total", .counter, "Changes of leader that this node has seen.")
+    for (keyspace, count) in gauges.leaderChanges { text.sample(["keyspace": keyspace], count) }
+    text.begin("peer_responding", .gauge, "Whether the peer is connected and has been heard lately.")
+    for peer in gauges.peers {
+      text.sample(["peer": peer.name, "peer_supplier": peer.supplier], peer.isResponding ? 1 : 0)
+    }
   }
 }

@@ -81,6 +81,10 @@ extension PrometheusText {
         sample(["keyspace": group.keyspace, "group": number, "role": role], group.role == role ? 1 : 0)
       }
     }
+    begin("group_spare_voters", .gauge, "Further voters that may fail before writes stop. Only leaders report it.")
+    for group in groups where group.role == "leader" {
+      sample(["keyspace": group.keyspace, "group": "\(group.group.rawValue)"], group.spareVoters)
+    }
     write(groups, "group_has_leader", "Whether the replica knows a leader.") { $0.leader.isEmpty ? 0 : 1 }
     write(groups, "group_term", "Raft term.") { $0.term }
     write(groups, "group_commit_index", "Highest index known committed.") { $0.commit }
@@ -132,5 +136,18 @@ extension PrometheusText {
     for (keyspace, follower) in followers {
       sample(["keyspace": keyspace, "follower": follower.node], follower.fsyncAge.seconds)
     }
+  }
+}
+
+extension NodeStatus.Group {
+  /// At a leader, the working voters beyond a quorum. During a membership change both sets of voters need one.
+  fileprivate var spareVoters: Int {
+    let failing = followers.filter {
+      $0.match == 0 || $0.lag > 4_096 || $0.state == "snapshot" || max($0.lastContact, $0.fsyncAge) > .seconds(2)
+    }.map(\.node)
+    let spares = [voters, outgoing].filter { !$0.isEmpty }.map { names in
+      names.count(where: { !failing.contains($0) }) - (names.count / 2 + 1)
+    }
+    return spares.min() ?? 0
   }
 }

@@ -1,0 +1,133 @@
+import QuartetAdministration
+import QuartetBase
+import QuartetTopology
+import QuartetWire
+
+/// The first lines of a status: what is wrong, what that means for writes, and what to do next.
+extension ClusterView {
+  /// Why a node does not count as working. The cases are in the order in which an operator should deal with them.
+  private enum Fault: CaseIterable {
+    case revoked
+    case otherCluster
+    case down
+    case lowOnSpace
+    case notServing
+    case partitioned
+    case unreachableFromHere
+    case slowDisk
+    case behind
+
+    /// It follows "is" or "are".
+    var text: String {
+      switch self {
+      case .revoked: "revoked"
+      case .otherCluster: "of another cluster"
+      case .down: "down"
+      case .lowOnSpace: "low on disk space"
+      case .notServing: "not serving"
+      case .partitioned: "partitioned from other nodes"
+      case .unreachableFromHere: "unreachable from here"
+      case .slowDisk: "waiting for a disk"
+      case .behind: "not caught up"
+      }
+    }
+
+    func step(for names: String) -> String {
+      switch self {
+      case .revoked: "replace \(names), or issue new certificates: see 'A supplier is compromised' in RECOVERY.md"
+      case .otherCluster: "stop \(names): see 'A disk of another cluster' in RECOVERY.md"
+      case .down: "start or reconnect \(names): see 'A node is down' in RECOVERY.md"
+      case .lowOnSpace: "free disk space on \(names): see 'Full disks' in RECOVERY.md"
+      case .notServing: "look up the reason below in MESSAGES.md"
+      case .partitioned: "check the peer ports of \(names): see 'A node is down' in RECOVERY.md"
+      case .unreachableFromHere: "check \(names) for the cause that is given below"
+      case .slowDisk: "check the storage of \(names): see 'A disk is slow' in RECOVERY.md"
+      case .behind: "wait for \(names) to catch up"
+      }
+    }
+  }
+
+  package var verdict: String {
+    guard isAnswered else { return "Unknown: no node gives its status." }
+    guard !keyspaces.isEmpty else { return "Unavailable: the nodes that answer belong to no cluster." }
+    let causes: [String] = causes
+    let stopped: [String] = keyspaces.filter { $0.problem != nil }.map(\.name)
+    if !stopped.isEmpty {
+      let scope: String = stopped.count == keyspaces.count ? "" : " to \(WriteProblem.list(stopped))"
+      let cause: String = causes.isEmpty ? "." : ": \(causes.joined(separator: "; "))."
+      return "Unavailable\(cause) Writes\(scope) fail from here."
+    }
+    guard causes.isEmpty else { return "Degraded: \(causes.joined(separator: "; ")). Writes continue. \(outlook)" }
+    let count: Int = warnings.count
+    let state: String = count == 0 ? "Healthy" : "Working, with \(count) warning\(count == 1 ? "" : "s")"
+    return "\(state): \(nodes.count == 1 ? "the node is" : "all \(nodes.count) nodes are") up. Writes work. \(outlook)"
+  }
+
+  /// It is nil if nothing needs doing, or if the summary has the advice.
+  package var nextStep: String? {
+    guard isAnswered else {
+      return nodes.contains(where: \.isUnauthorised)
+        ? "Next: check this caller's certificate and roles."
+        : "Next: check that the nodes run, and the network from here."
+    }
+    guard !keyspaces.isEmpty else { return nil }
+    if let (fault, names) = faults.first { return "Next: \(fault.step(for: WriteProblem.list(names)))." }
+    if !writesPossible { return "Next: see 'Writes are refused' in RECOVERY.md." }
+    if !isolatedSuppliers.isEmpty { return "Next: go on with 'A supplier is compromised' in RECOVERY.md." }
+    if !rows.goals.allSatisfy(meets) { return "Next: add nodes or lower the goal: see 'Goals' in MACHINES.md." }
+    return warnings.isEmpty ? nil : "Next: look up the warnings in MESSAGES.md."
+  }
+
+  private var isolatedSuppliers: [String] { suppliers.filter { $0.isolation?.state == .isolated }.map(\.name) }
+
+  private var causes: [String] {
+    let causes: [String] =
+      isolatedSuppliers.map { "supplier \($0) is isolated" }
+      + faults.map { fault, names in
+        let subjects: [String] = bySupplier(names)
+        return "\(WriteProblem.list(subjects)) \(subjects.count == 1 ? "is" : "are") \(fault.text)"
+      }
+    guard causes.isEmpty, writesPossible else { return causes }
+    return rows.goals.filter { !meets($0) }.map { "the goal '\($0.word)' is not met" }
+  }
+
+  private var outlook: String {
+    let margin = SurvivalMargin(ofAll: keyspaces.map { $0.standing() })
+    guard margin.nodes > 0 else { return "One more failure stops them." }
+    let start: String = "They survive the loss of any \(margin.nodes == 1 ? "one node" : "\(margin.nodes) nodes")"
+    guard !margin.harmfulSuppliers.isEmpty else { return "\(start) or any one supplier." }
+    return "\(start), but not of supplier \(margin.harmfulSuppliers.map(\.name).joined(separator: " or "))."
+  }
+
+  /// Names a supplier in place of its nodes, if it has several and all are affected.
+  private func bySupplier(_ names: [String]) -> [String] {
+    let whole = Dictionary(grouping: nodes, by: \.file.supplier).filter { _, own in
+      own.count > 1 && own.allSatisfy { names.contains($0.name) }
+    }
+    return whole.keys.sorted().map { "supplier \($0)" } + names.filter { whole[node($0)?.file.supplier ?? ""] == nil }
+  }
+
+  /// The nodes of an isolated supplier are left out, because nobody must be told to bring them back.
+  private var faults: [(fault: Fault, names: [String])] {
+    let members: [NodeAnswer] = nodes.filter { !isolatedSuppliers.contains($0.file.supplier) }
+    let byFault: [Fault?: [NodeAnswer]] = Dictionary(grouping: members, by: fault)
+    return Fault.allCases.compactMap { fault in byFault[fault].map { (fault, $0.map(\.name)) } }
+  }
+
+  private func fault(of node: NodeAnswer) -> Fault? {
+    if revoked[node.name] != nil { return .revoked }
+    if node.isOfOtherCluster { return .otherCluster }
+    guard let status = node.status else {
+      // Only a leader's silence confirms it. Without one, this side may be the one that is partitioned.
+      guard let silence = silence(of: node.name), cutOffKeyspaces.isEmpty, !keyspaces.contains(where: isInsideCut)
+      else { return .unreachableFromHere }
+      return isHeard(node.name) && silence <= KeyspaceHealth.doubleSilenceMax ? .unreachableFromHere : .down
+    }
+    if node.lacksRoom { return .lowOnSpace }
+    if !status.notServing.isEmpty { return .notServing }
+    if status.fsyncAge > KeyspaceHealth.delayMax { return .slowDisk }
+    let voting: [KeyspaceHealth] = keyspaces.filter { $0.problem == nil && $0.voters.contains(node.name) }
+    guard let keyspace = voting.first(where: { !$0.dependable.contains(node.name) }) else { return nil }
+    return keyspace.isCutOff(node.name) || keyspace.working.contains(node.name) ? .partitioned : .behind
+  }
+}

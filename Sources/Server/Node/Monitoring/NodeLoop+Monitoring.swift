@@ -1,0 +1,109 @@
+import QuartetBase
+import QuartetGateway
+import QuartetLogging
+import QuartetNetwork
+import QuartetRaft
+import QuartetReplica
+import QuartetWire
+
+/// What the event loop remembers for its log and metrics. Replication depends on none of it.
+struct MonitoringState {
+  var lastReview: Moment?
+  var outages: NodeOutages = NodeOutages()
+  var lastHeard: [String: Moment] = [:]
+  var closeReasons: [String: String] = [:]
+  var leaders: [GroupID: (name: String, changes: Int)] = [:]
+  var commitTimers: [GroupID: CommitTimer] = [:]
+  /// The first and the last of the current run of refusals that may be due to founding or joining.
+  var foundingRefusals: (first: Moment, last: Moment)?
+}
+
+extension NodeLoop {
+  private static let reviewInterval: Interval = .milliseconds(500)
+  private static let silenceLimit: Interval = Replicas.spaceReportInterval + .seconds(2)
+  /// Nodes learn of a new cluster or member one by one, and refuse each other for up to this long.
+  private static let foundingTime: Interval = .seconds(5)
+
+  /// Runs at the end of every turn.
+  func monitor(at now: Moment) {
+    replicas.forEachLedGroup { group, term, last, commit in
+      monitoring.commitTimers[group, default: CommitTimer()].observe(term: term, last: last, commit: commit, at: now) {
+        context.metrics.recordCommit(in: replicas.keyspace(of: group), took: $0)
+      }
+    }
+    let pause: Interval = monitoring.lastReview.map { now - $0 } ?? Self.reviewInterval
+    guard pause >= Self.reviewInterval else { return }
+    monitoring.lastReview = now
+    if pause >= Self.reviewInterval + .seconds(2) {
+      context.log.warning("did not run for \(Quantities.text(pause)): its process or machine was frozen or overloaded")
+      // The peers are not to blame for that silence.
+      monitoring.lastHeard = monitoring.lastHeard.mapValues { _ in now }
+    }
+    review(at: now)
+  }
+
+  private func review(at now: Moment) {
+    let status: NodeStatus = status(at: now)
+    let peers: [NodeOutages.Peer] = record.genesis == nil ? [] : status.peers.map { condition(of: $0, at: now) }
+    var gauges = LocalMetrics.Gauges()
+    gauges.hasNetworkFault = replicas.hasNetworkFault
+    gauges.connections = clients.count
+    gauges.acceptedConnections = clients.totalOfClients
+    gauges.leaderChanges = status.groups.map { ($0.keyspace, monitoring.leaders[$0.group]?.changes ?? 0) }
+    gauges.peers = peers.map { ($0.name, $0.supplier, $0.problem == nil) }
+    context.metrics.set(gauges)
+
+    guard record.genesis != nil, stopBy == nil else { return }
+    let hasValidCertificate: Bool = context.tls?.gatewayState.dateProblem == nil
+    let isReady: Bool = revocationWait == nil && replicas.servesReads(at: now) && hasValidCertificate
+    for line in monitoring.outages.review(status, peers: peers, isReady: isReady, at: now) { context.log.write(line) }
+  }
+
+  private func condition(of peer: NodeStatus.Peer, at now: Moment) -> NodeOutages.Peer {
+    let supplier: String = NodeID(peer.node).flatMap(replicas.placement)?.supplier ?? "unknown"
+    var condition = NodeOutages.Peer(name: peer.node, supplier: supplier)
+    if !peer.isConnected {
+      condition.problem = peer.refusal.isEmpty ? monitoring.closeReasons[peer.node] ?? "no connection" : peer.refusal
+    } else if let heard = monitoring.lastHeard[peer.node], now - heard >= Self.silenceLimit {
+      condition.problem = "its connection is open but silent, so it may be frozen"
+      condition.silentSince = heard
+    }
+    return condition
+  }
+
+  func noteSignOfLife(on link: LinkID, at now: Moment) {
+    if let peer = replicas.peer(on: link) { monitoring.lastHeard[peer.name] = now }
+  }
+
+  func log(_ note: ReplicaNote, at now: Moment) {
+    switch note {
+    case .raft(let group, .leaderChanged(let leader?, _)):
+      noteLeader(replicas.nodeName(of: leader, in: group), of: group)
+    case .peerRefused(_, let refusal), .refusedBy(_, let refusal):
+      if isPartOfFounding(refusal, at: now) { return }
+    default: break
+    }
+    context.log.note(note, of: replicas)
+  }
+
+  private func noteLeader(_ name: String, of group: GroupID) {
+    let before: (name: String, changes: Int)? = monitoring.leaders[group]
+    guard name != before?.name else { return }
+    monitoring.leaders[group] = (name, before.map { $0.changes + 1 } ?? 0)
+    let predecessor: String = before.map { ", in place of \($0.name)" } ?? ""
+    context.log.write(LogLine(.info, "keyspace \(replicas.keyspace(of: group)) is led by \(name)\(predecessor)"))
+  }
+
+  private func isPartOfFounding(_ refusal: PeerRefusal, at now: Moment) -> Bool {
+    switch refusal {
+    // Blank nodes wait for `cluster init`. A member that stays blank is logged as a lost peer, with this reason.
+    case .noGenesis: return true
+    case .otherCluster, .notAMember:
+      let first: Moment =
+        monitoring.foundingRefusals.flatMap { now - $0.last < Self.foundingTime ? $0.first : nil } ?? now
+      monitoring.foundingRefusals = (first, now)
+      return now - first < Self.foundingTime
+    default: return false
+    }
+  }
+}

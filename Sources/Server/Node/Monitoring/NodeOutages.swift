@@ -1,0 +1,74 @@
+import QuartetBase
+import QuartetLogging
+import QuartetWire
+
+/// Decides what a node logs about lost peers, leaders, quorums and its own readiness.
+struct NodeOutages {
+  struct Peer {
+    let name: String
+    let supplier: String
+    /// It is nil while the peer responds.
+    var problem: String?
+    var silentSince: Moment?
+  }
+
+  private enum Subject: Hashable, Sendable {
+    case peer(String)
+    case leader(keyspace: String)
+    case quorum
+    case writes
+    case service
+    case readiness
+  }
+
+  private var tracker: OutageTracker<Subject> = OutageTracker()
+
+  /// Causes come before their effects.
+  mutating func review(_ status: NodeStatus, peers: [Peer], isReady: Bool, at now: Moment) -> [LogLine] {
+    for peer in peers {
+      let title: String = "\(peer.name) (supplier \(peer.supplier))"
+      tracker.observe(
+        .peer(peer.name), problem: peer.problem.map { "lost its peer \(title): \($0)" },
+        recovery: "reaches its peer \(title) again", since: peer.silentSince, at: now)
+    }
+    reviewQuorum(status, lost: peers.filter { $0.problem != nil }.map(\.name), at: now)
+    for group in status.groups {
+      tracker.observe(
+        .leader(keyspace: group.keyspace),
+        problem: group.leader.isEmpty ? "knows no leader of keyspace \(group.keyspace)" : nil,
+        recovery: "knows a leader of keyspace \(group.keyspace) again", at: now)
+    }
+    reviewWrites(status, at: now)
+    tracker.observe(
+      .service, problem: status.notServing.isEmpty ? nil : "does not serve: \(status.notServing)",
+      recovery: "serves again", at: now)
+    tracker.observe(
+      .readiness, problem: isReady ? nil : "is not ready: /readyz says why", recovery: "is ready again", at: now)
+    return tracker.takeLines()
+  }
+
+  private mutating func reviewQuorum(_ status: NodeStatus, lost: [String], at now: Moment) {
+    let affected: [NodeStatus.Group] = status.groups.filter { group in
+      [group.voters, group.outgoing].contains { !$0.isEmpty && $0.count(where: lost.contains) * 2 >= $0.count }
+    }
+    let problem: String =
+      "lacks a quorum in \(Self.names(affected, of: status)), because it has lost \(lost.joined(separator: ", ")): "
+      + "see 'Quorum loss' in RECOVERY.md"
+    tracker.observe(.quorum, problem: affected.isEmpty ? nil : problem, recovery: "has a quorum again", at: now)
+  }
+
+  /// A missing leader has its own line, so this is about leaders that refuse writes, as with full disks.
+  private mutating func reviewWrites(_ status: NodeStatus, at now: Moment) {
+    guard status.groups.allSatisfy({ !$0.leader.isEmpty }) else { return }
+    let refusing = zip(status.groups, status.detail?.groups ?? []).filter { !$1.writeRefusal.isEmpty }
+    let problem: String? = refusing.first.map {
+      "writes fail in \(Self.names(refusing.map(\.0), of: status)): \($1.writeRefusal)"
+    }
+    tracker.observe(.writes, problem: problem, recovery: "writes work again", at: now)
+  }
+
+  private static func names(_ groups: [NodeStatus.Group], of status: NodeStatus) -> String {
+    guard groups.count < status.groups.count else { return "all keyspaces" }
+    return (groups.count == 1 ? "keyspace " : "keyspaces ") + groups.map(\.keyspace).joined(separator: ", ")
+  }
+}

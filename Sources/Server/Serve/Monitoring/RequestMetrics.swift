@@ -1,0 +1,68 @@
+import QuartetBase
+import QuartetHTTP
+import Synchronization
+
+/// Counts and times the server's responses by operation.
+final class RequestMetrics: Sendable {
+  private struct Figures {
+    var durations: LatencyHistogram = LatencyHistogram()
+    var errors: Int = 0
+  }
+
+  private struct State {
+    var byStatus: [Int: Int] = [:]
+    var byOperation: [String: Figures] = [:]
+  }
+
+  private static let operations: Set<String> = Set(Operation.all.map { "$" + $0.name })
+
+  private let state: Mutex<State> = Mutex(State())
+
+  func record(_ request: HTTPRequest, status: Int, took duration: Interval) {
+    let operation: String? = Self.operation(of: request)
+    state.withLock { state in
+      state.byStatus[status, default: 0] += 1
+      guard let operation else { return }
+      state.byOperation[operation, default: Figures()].durations.record(duration)
+      if status >= 500 { state.byOperation[operation]?.errors += 1 }
+    }
+  }
+
+  /// The label of a request, or nil for probes, static files and streams. It comes from a fixed set, so that it holds
+  /// no id, and no caller can add series.
+  private static func operation(of request: HTTPRequest) -> String? {
+    if request.isPoll { return "poll" }
+    switch ServeRoute(request) {
+    case .fhir: return request.method == .options ? nil : fhirOperation(of: request)
+    case .boardQueues, .boardCall: return "board"
+    default: return nil
+    }
+  }
+
+  private static func fhirOperation(of request: HTTPRequest) -> String {
+    let path: [String] = (request.pathSegments ?? []).dropFirst(2).filter { !$0.isEmpty }
+    let isRead: Bool = request.method == .get || request.method == .head
+    let last: String = path.last ?? ""
+    switch FHIRRoute(path) {
+    case .base: return "bundle"
+    case .type where last == "metadata": return "read"
+    case .type, .compartment: return isRead ? "search" : "write"
+    case .searchByForm: return "search"
+    case .resource, .history, .version: return isRead ? "read" : "write"
+    case .match, .everything, .safety: return last
+    case .operation: return operations.contains(last) ? last : "unknown"
+    case .unknown: return "unknown"
+    }
+  }
+
+  func write(to text: inout PrometheusText) {
+    let state: State = state.withLock { $0 }
+    text.begin("serve_answers_total", .counter, "Responses by HTTP status.")
+    for (status, count) in state.byStatus.sorted(by: <) { text.sample(["status": "\(status)"], count) }
+    let operations: [(key: String, value: Figures)] = state.byOperation.sorted { $0.key < $1.key }
+    text.begin("serve_request_duration_seconds", .histogram, "Latency by operation.")
+    for (operation, figures) in operations { figures.durations.write(["operation": operation], to: &text) }
+    text.begin("serve_request_errors_total", .counter, "Responses with a 5xx status, by operation.")
+    for (operation, figures) in operations { text.sample(["operation": operation], figures.errors) }
+  }
+}

@@ -1,0 +1,77 @@
+import QuartetBase
+import QuartetHTTP
+import QuartetLogging
+import Synchronization
+
+/// The result of one readiness check.
+struct ReadinessReport: Sendable {
+  /// Why the server is not ready, or nil.
+  var problem: String?
+  /// Why operations fail in each nation where they do.
+  var troubles: [(nation: Nation, text: String)] = []
+
+  func works(in nation: Nation) -> Bool { problem == nil && !troubles.contains { $0.nation == nation } }
+
+  var response: HTTPResponse {
+    let lines: [String] = [problem.map { "not ready: \($0)" } ?? "ready"] + troubles.map(\.text)
+    return .text(problem == nil ? .ok : .serviceUnavailable, lines.map { $0 + "\n" }.joined())
+  }
+}
+
+extension FHIRServer {
+  /// What the nodes have answered when asked for their status.
+  package struct NodeSurvey: Sendable {
+    /// Why keyspaces have no room for writes, by their names.
+    package var lackOfRoom: [String: String] = [:]
+    package var nodes: [(name: String, supplier: String, failure: String?)] = []
+
+    package init() {}
+  }
+}
+
+/// Turns the server's periodic checks into log lines and metrics. A server that is cut off soon gets no requests, so
+/// their failures would not show it.
+final class ServerHealth: Sendable {
+  private enum Subject: Hashable, Sendable {
+    case node(String)
+    case nation(Nation)
+    case readiness
+  }
+
+  private let tracker: Mutex<OutageTracker<Subject>> = Mutex(OutageTracker())
+  private let latest: Mutex<ReadinessReport?> = Mutex(nil)
+
+  func note(_ survey: FHIRServer.NodeSurvey, at now: Moment) -> [LogLine] {
+    tracker.withLock { tracker in
+      for node in survey.nodes {
+        let title: String = "node \(node.name) (supplier \(node.supplier))"
+        tracker.observe(
+          .node(node.name), problem: node.failure.map { "cannot reach \(title): \($0)" },
+          recovery: "reaches \(title) again", at: now)
+      }
+      return tracker.takeLines()
+    }
+  }
+
+  func note(_ report: ReadinessReport, at now: Moment) -> [LogLine] {
+    latest.withLock { $0 = report }
+    return tracker.withLock { tracker in
+      tracker.observe(
+        .readiness, problem: report.problem.map { "is not ready: \($0)" }, recovery: "is ready again", at: now)
+      // A server that is not ready knows nothing of single nations.
+      for nation in Nation.allCases where report.problem == nil {
+        tracker.observe(
+          .nation(nation), problem: report.troubles.first { $0.nation == nation }?.text,
+          recovery: "operations work in '\(nation)' again", at: now)
+      }
+      return tracker.takeLines()
+    }
+  }
+
+  func write(to text: inout PrometheusText) {
+    guard let report = latest.withLock({ $0 }) else { return }
+    text.single("serve_ready", .gauge, "Whether the last readiness check succeeded.", report.problem == nil ? 1 : 0)
+    text.begin("serve_nation_available", .gauge, "Whether that check found nothing against operations in the nation.")
+    for nation in Nation.allCases { text.sample(["nation": "\(nation)"], report.works(in: nation) ? 1 : 0) }
+  }
+}

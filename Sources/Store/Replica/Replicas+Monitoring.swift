@@ -1,0 +1,23 @@
+package import QuartetBase
+import QuartetRaft
+
+/// What the node's log and metrics need to know.
+extension Replicas {
+  /// How often a node reports its disk space to its peers. Even an idle link is never silent for longer.
+  package static var spaceReportInterval: Interval { SpaceTable.repetition }
+
+  package func keyspace(of group: GroupID) -> String { slot(group).map { groups[$0].keyspace } ?? "\(group)" }
+
+  package func nodeName(of replica: ReplicaID, in group: GroupID) -> String {
+    slot(group).flatMap { node($0, replica) }?.name ?? "replica \(replica)"
+  }
+
+  package func peer(on link: LinkID) -> NodeID? { links.node(of: link) }
+
+  /// Unlike the status, this is cheap enough for every turn of the event loop.
+  package func forEachLedGroup(_ body: (_ group: GroupID, _ term: Term, _ last: LogIndex, _ commit: LogIndex) -> Void) {
+    for slot in groups.indices where groups[slot].raft.role == .leader {
+      body(groups[slot].group, groups[slot].raft.term, groups[slot].raft.lastIndex, groups[slot].raft.commit)
+    }
+  }
+}
