@@ -15,7 +15,17 @@ from pathlib import Path
 
 CLUSTER = Path(__file__).resolve().parents[2] / "cluster"
 QUARTET = os.environ["QUARTET"]
-BASE_PORT = 23400
+
+
+def free_base_port():
+    for base in range(24000, 30000, 100):
+        try:
+            for port in range(base, base + 50):
+                socket.create_server(("127.0.0.1", port)).close()
+            return base
+        except OSError:
+            continue
+    raise AssertionError("there are no 50 free ports in a row")
 
 
 def get(url):
@@ -39,8 +49,9 @@ def eventually(what, check, seconds=60):
 class Monitoring(unittest.TestCase):
     def setUp(self):
         self.home = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.start(QUARTET, "dev", "--base-port", str(BASE_PORT), "--encounters", "0", "--calls", "60")
-        self.servers = [f"127.0.0.1:{BASE_PORT + 10 * number + 3}" for number in range(5)]
+        base = free_base_port()
+        self.start(QUARTET, "dev", "--base-port", str(base), "--encounters", "0", "--calls", "60")
+        self.servers = [f"127.0.0.1:{base + 10 * number + 3}" for number in range(5)]
         eventually("the servers are ready", lambda: all(get(f"http://{one}/readyz") for one in self.servers))
         nodes = json.loads(self.quartet("cluster", "status", "--json"))["nodes"]
         targets = [{"targets": [n["http"]], "labels": {"node": n["name"], "supplier": n["supplier"]}} for n in nodes]
