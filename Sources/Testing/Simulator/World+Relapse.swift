@@ -85,7 +85,7 @@ extension World {
     queue.schedule(.relapseGoesOn, at: now + .milliseconds(100))
     let isOver = now >= known.stageEnds
     switch known.stage {
-    case .shrinks where steer(to: known.oldVoters):
+    case .shrinks where steer(to: known.oldVoters, introducing: nodesUnknown(to: known.restored)):
       relapse?.oldDisks = known.restored.map { nodes[$0].disk.copy() }
       enter(.grows, for: .seconds(15))
     case .grows where steer(to: known.grown):
@@ -141,14 +141,23 @@ extension World {
 
   // MARK: Changing the voters
 
+  /// A real member has a control row, and sends the rows to an old copy that does not know it. A world without an
+  /// administrator changes Raft's configurations directly and has no rows, so a copy would refuse such a node for ever.
+  /// There, these nodes must become learners before the backups are made.
+  private func nodesUnknown(to copies: [Int]) -> [Int] {
+    everyone.filter { node in
+      copies.contains { nodes[$0].isUp && nodes[$0].replicas?.placement(of: nodes[node].id) == nil }
+    }
+  }
+
   /// Takes the next step towards these voters in all groups. Returns whether the change has ended, and they know it.
-  func steer(to voters: [Int]) -> Bool {
+  func steer(to voters: [Int], introducing learners: [Int] = []) -> Bool {
     if administrator != nil {
       want(voters)
       guard unfinishedChange.isEmpty, survival.lost.isEmpty else { return false }
     } else {
-      for slot in genesis.groups.indices { steer(slot, to: voters) }
-      guard !genesis.groups.contains(where: { needsStamp($0.group) }) else { return false }
+      for slot in genesis.groups.indices { steer(slot, to: voters, learners: learners) }
+      guard learners.isEmpty, !genesis.groups.contains(where: { needsStamp($0.group) }) else { return false }
     }
     let wanted = Set(voters.map { nodes[$0].id })
     return voters.allSatisfy { node in
@@ -161,7 +170,7 @@ extension World {
     }
   }
 
-  private func steer(_ slot: Int, to voters: [Int]) {
+  private func steer(_ slot: Int, to voters: [Int], learners: [Int]) {
     let group = genesis.groups[slot].group
     guard let leader = leader(of: group), let replica = nodes[leader].inspection(of: slot),
       replica.commit >= replica.configurationIndex, !replica.configuration.isJoint
@@ -169,7 +178,9 @@ extension World {
     let present = replica.configuration
     var members = present.members
     var outgoing: [ReplicaID] = []
-    for node in voters where present.member(on: nodes[node].id) == nil { members.append(newLearner(on: node, slot)) }
+    for node in voters + learners where !members.contains(where: { $0.node == nodes[node].id }) {
+      members.append(newLearner(on: node, slot))
+    }
     if members.count == present.members.count {
       for place in members.indices {
         members[place].role = voters.contains { nodes[$0].id == members[place].node } ? .voter : .learner
