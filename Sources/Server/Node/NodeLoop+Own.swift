@@ -105,6 +105,7 @@ extension NodeLoop {
 
   func founded(_ founding: Founding, at now: Moment) {
     isFounding = false
+    monitoring.foundingStart = now
     record = founding.record
     replicas = context.makeReplicas(founding.record, founding.headers, at: now)
     let groups = founding.record.groups.map(\.group)
@@ -191,6 +192,6 @@ extension NodeLoop {
     }
     warnings += NodeWarnings.rivals(replicas.rivals(at: reactor.now))
     warnings += NodeWarnings.banned(in: replicas.bannedKeyspaces)
-    return warnings + replicas.controlWarnings + replicas.setAside.map(NodeWarnings.setAside)
+    return warnings + replicas.controlWarnings + NodeWarnings.setAside(replicas.setAside)
   }
 }

@@ -102,8 +102,12 @@ enum NodeWarnings {
       + "and in the end new clients too: 'quartet cluster callers' shows who holds them"
   }
 
-  static func setAside(_ history: SetAside) -> String {
-    "keeps \(history) that no other node has: 'quartet aside' lists, exports and discards them"
+  /// A history that changed no key has nothing to recover. It matters only once a second one has taken the keyspace's
+  /// last place.
+  static func setAside(_ histories: [SetAside]) -> [String] {
+    histories.filter { history in history.keys != 0 || histories.count { $0.group == history.group } > 1 }.map {
+      "keeps \($0) that no other node has: 'quartet aside' lists, exports and discards them"
+    }
   }
 
   /// From half full on: there is time then to ask callers for less.

@@ -14,8 +14,8 @@ struct MonitoringState {
   var closeReasons: [String: String] = [:]
   var leaders: [GroupID: (name: String, changes: Int)] = [:]
   var commitTimers: [GroupID: CommitTimer] = [:]
-  /// The first and the last of the current run of refusals that may be due to founding or joining.
-  var foundingRefusals: (first: Moment, last: Moment)?
+  /// When this node got its cluster. While it is blank: when it first met a node that has one.
+  var foundingStart: Moment?
 }
 
 extension NodeLoop {
@@ -37,7 +37,7 @@ extension NodeLoop {
     if pause >= Self.reviewInterval + .seconds(2) {
       context.log.warning("did not run for \(Quantities.text(pause)): its process or machine was frozen or overloaded")
       // The peers are not to blame for that silence.
-      monitoring.lastHeard = monitoring.lastHeard.mapValues { _ in now }
+      monitoring.lastHeard = monitoring.lastHeard.mapValues { min($0 + pause, now) }
     }
     review(at: now)
   }
@@ -99,10 +99,8 @@ extension NodeLoop {
     // Blank nodes wait for `cluster init`. A member that stays blank is logged as a lost peer, with this reason.
     case .noGenesis: return true
     case .otherCluster, .notAMember:
-      let first: Moment =
-        monitoring.foundingRefusals.flatMap { now - $0.last < Self.foundingTime ? $0.first : nil } ?? now
-      monitoring.foundingRefusals = (first, now)
-      return now - first < Self.foundingTime
+      if record.genesis == nil, monitoring.foundingStart == nil { monitoring.foundingStart = now }
+      return monitoring.foundingStart.map { now - $0 < Self.foundingTime } ?? false
     default: return false
     }
   }
