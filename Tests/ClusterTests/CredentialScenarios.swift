@@ -110,9 +110,12 @@ extension ClusterScenarios {
       let own = try pki.issue("a", "service/late", Validity(fromDay: -91, days: -1))
       let server = try await LabServer(lab, ["--tls-certificate", own.certificate])
       defer { server.process.destroy() }
-      try await untilLog(of: server, has: "cannot read who may call: no connection")
+      let caller = FHIRCaller(address: server.address)
+      _ = try await eventually("the server has tried the nodes") {
+        try await caller.send("GET", "/readyz").text.contains("cannot read who may call: no connection") ? true : nil
+      }
       for path in ["/readyz", "Task/1"] {
-        let answer = try await FHIRCaller(address: server.address).send("GET", path)
+        let answer = try await caller.send("GET", path)
         #expect(answer.status == 503 && answer.text.contains("expired at") && !answer.text.contains("quartet grant"))
       }
     }

@@ -37,6 +37,9 @@ extension ClusterScenarios {
         #expect(!lab.log("wales-1").contains(/refused|in term/))
 
         try await lab.kill("england-1")
+        try await until(#""node_problems":{"england-1":"down"}"#, "Degraded: england-1 is down") {
+          try await FHIRCaller(address: address).send("GET", "/board/cluster").text
+        }
         try lab.pause("scotland-1")
         try await until(
           #""message":"lost its peer england-1 (supplier A)"#, "lost its peer scotland-1 (supplier B)",

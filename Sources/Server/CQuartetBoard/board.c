@@ -34,6 +34,24 @@ static const struct {
   {"claims.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/claims.js" suffix(, 0)
   }},
+  {"cluster-chart.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/cluster-chart.js" suffix(, 0)
+  }},
+  {"cluster-history.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/cluster-history.js" suffix(, 0)
+  }},
+  {"cluster-page.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/cluster-page.js" suffix(, 0)
+  }},
+  {"cluster-view.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/cluster-view.js" suffix(, 0)
+  }},
+  {"cluster.css", (const unsigned char[]){
+#embed "../Serve/Board/Page/cluster.css" suffix(, 0)
+  }},
+  {"cluster.html", (const unsigned char[]){
+#embed "../Serve/Board/Page/cluster.html" suffix(, 0)
+  }},
   {"cluster.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/cluster.js" suffix(, 0)
   }},

@@ -70,7 +70,7 @@ package final class FHIRServer: Sendable {
   private let running = Mutex<Running?>(nil)
 
   /// - Parameters:
-  ///   - status: returns the JSON of `quartet cluster status`.
+  ///   - status: returns the JSON of `quartet cluster status`, with its verdict.
   ///   - survey: asks the nodes for their status.
   ///   - log: never gets a path, a query or a body, which may hold a patient's data.
   package init(
@@ -152,16 +152,11 @@ package final class FHIRServer: Sendable {
     return own + ["\(summary): see 'A caller must renew its certificate' in RECOVERY.md"]
   }
 
+  /// A failure makes the server unready, and the readiness check logs it.
   private func keepRefreshing(_ callers: Callers) async {
-    var lastProblem: String?
     while !Task.isCancelled {
       await callers.refresh()
-      let problem = callers.problem?.message
-      if problem != lastProblem {
-        log(LogLine(problem == nil ? .info : .warning, problem ?? "this server knows who may call"))
-      }
-      lastProblem = problem
-      try? await Task.sleep(for: .milliseconds(problem == nil ? 1_000 : 250))
+      try? await Task.sleep(for: .milliseconds(callers.problem == nil ? 1_000 : 250))
     }
   }
 
@@ -286,7 +281,8 @@ package final class FHIRServer: Sendable {
     if let preflight = settings.otherServers.preflight(request) { return preflight }
     let admit: @Sendable () throws -> Pass? = { [callers] in try callers?.admit(request) }
     switch route {
-    case .redirect: return HTTPResponse(HTTPStatus(302), headers: ["location": path.isEmpty ? "board" : "../board"])
+    case .redirect:
+      return HTTPResponse(HTTPStatus(302), headers: ["location": path.first.map { "../\($0)" } ?? "board"])
     case .boardFile: if let file = BoardFiles.response(to: path, connectingTo: settings.otherServers) { return file }
     case .boardServers:
       let isolated = callers?.isolatedSuppliers ?? []
@@ -299,7 +295,7 @@ package final class FHIRServer: Sendable {
     case .fhir: return try await answer(fhir: Array(path.dropFirst(2)), request, base: base, from: hit, call)
     case .liveness, .readiness, .metrics, .unknown: break
     }
-    throw Problem.notFound("FHIR is at /fhir/R4, and the board at /board")
+    throw Problem.notFound("FHIR is at /fhir/R4, the board at /board, and the cluster page at /cluster")
   }
 
   private func answer(

@@ -9,20 +9,21 @@ enum ServeRoute: CaseIterable, Sendable {
 
   init(_ request: HTTPRequest) {
     var path = request.pathSegments ?? ["?"]
-    // The page finds its files by relative addresses, which a last slash would lead astray.
-    if path.last == "", path != ["board", ""] { path.removeLast() }
+    // A page finds its files by relative addresses, which a last slash would lead astray.
+    if path.last == "", path != ["board", ""], path != ["cluster", ""] { path.removeLast() }
     let (isGet, isRead) = (request.method == .get, request.method == .get || request.method == .head)
     self =
       switch path {
       case ["livez"]: .liveness
       case ["readyz"]: .readiness
       case ["metrics"]: .metrics
-      case [] where isRead, ["board", ""]: .redirect
+      case [] where isRead, ["board", ""], ["cluster", ""]: .redirect
       case ["board", "servers"] where isRead: .boardServers
       case ["board", "cluster"] where isGet: .boardCluster
       case ["board", "queues"] where isGet: .boardQueues
       case ["board", "call"] where isGet: .boardCall
       case ["board", "events"] where isGet: .boardEvents
+      case ["cluster"] where isRead: .boardFile
       case _ where path.first == "board" && isRead: .boardFile
       case ["fhir", "R4", R4.Task.type, "$feed"] where isGet: .feed
       default: path.starts(with: ["fhir", "R4"]) ? .fhir : .unknown

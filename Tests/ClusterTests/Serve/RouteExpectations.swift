@@ -66,7 +66,7 @@ struct RouteExpectations {
     case .metrics: [.empty("/metrics", isPublic: true)]
     case .redirect: [.empty("/", isPublic: true)]
     case .unknown: [.empty("/other", isPublic: true)]
-    case .boardFile: [.empty("/board", isPublic: true)]
+    case .boardFile: [.empty("/board", isPublic: true), .empty("/cluster", isPublic: true)]
     case .boardServers: [.empty("/board/servers", isPublic: true)]
     case .boardCluster: [.empty("/board/cluster", isPublic: false)]
     case .boardQueues: [.empty("/board/queues", isPublic: false)]

@@ -39,6 +39,7 @@ struct WrittenRequestTests {
       #expect(outcome.json?["resourceType"] == "OperationOutcome")
       #expect(try await caller.find("OperationDefinition?_id=claimTask") == ["OperationDefinition/claimTask"])
       #expect(try await caller.send("GET", "/board/").headers["location"] == "../board")
+      #expect(try await caller.send("GET", "/cluster/").headers["location"] == "../cluster")
       let long = try await caller.send("GET", "Slot?service=england/\(String(repeating: "1", count: 3_000))")
       #expect((400..<500).contains(long.status))
     }

@@ -112,6 +112,11 @@ import QuartetTopology
     try expectGolden(DevCommands.page(summary, file, layout, program: "/my programs/quartet", indexKeys: nil), "dev.txt")
     let withKeys = DevCommands.page(summary, file, layout, program: "quartet", indexKeys: "/keys.json")
     #expect(withKeys.contains("export QUARTET_INDEX_KEYS=/keys.json\n") && !withKeys.contains("PATH"))
+
+    file.nodes[3].pid = 1_003
+    for position in file.nodes.indices { file.nodes[position].serve = file.nodes[position].supplier }
+    let withServers = DevCommands.page(summary, file, layout, program: "quartet", indexKeys: nil)
+    #expect(withServers.contains("kill --supplier A") && withServers.contains("The cluster page: http://B/cluster"))
   }
 
   @Test("The README shows the tour, which kills no supplier that the cluster needs")

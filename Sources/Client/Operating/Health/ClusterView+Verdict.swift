@@ -78,6 +78,11 @@ extension ClusterView {
     return warnings.isEmpty ? nil : "Next: look up the warnings in MESSAGES.md."
   }
 
+  /// What the verdict holds against a node, such as "down". It is nil if the node works.
+  package func problem(of node: NodeAnswer) -> String? {
+    isolatedSuppliers.contains(node.file.supplier) ? "isolated" : fault(of: node)?.text
+  }
+
   private var isolatedSuppliers: [String] { suppliers.filter { $0.isolation?.state == .isolated }.map(\.name) }
 
   private var causes: [String] {

@@ -204,10 +204,13 @@ enum DevCommands {
       "", "Serving after \(Quantities.text(summary.took)), with \(summary.encounters)\(loading).",
       "Data and logs are in \(layout.directory). Ctrl-C stops all.",
     ]
-    if let server = file.nodes.compactMap(\.serve).first {
+    let name = DevTour.quoted(program.split(separator: "/").last.map(String.init) ?? program)
+    let tour = DevTour(cluster: file, encounters: summary.encounters, program: name)
+    if let server = tour.survivingServer {
       let service = hasCalls ? DevCalls.serviceCode : SyntheticEncounters.receivingService(of: .england)
-      lines += ["", "The dispatch board: http://\(server)/board#england/\(service)", "FHIR: http://\(server)/fhir/R4/metadata"]
-      if file.tls != nil { lines.append("Both ask for a token: quartet token create desk --role dispatch --serve") }
+      lines += ["", "The cluster page: http://\(server)/cluster"]
+      lines += ["The dispatch board: http://\(server)/board#england/\(service)", "FHIR: http://\(server)/fhir/R4/metadata"]
+      if file.tls != nil { lines.append("All three ask for a token: quartet token create desk --role dispatch --serve") }
     }
     lines += ["", "Try next, from another shell:"]
     // The tour is short because the shell finds the program and the cluster by itself.
@@ -216,8 +219,7 @@ enum DevCommands {
     if program.contains("/"), let folder = try? LocalFiles.absolute(LocalFiles.directory(of: program)) {
       steps.append("export PATH=\(DevTour.quoted(folder)):\"$PATH\"")
     }
-    let name = DevTour.quoted(program.split(separator: "/").last.map(String.init) ?? program)
-    steps += DevTour(cluster: file, encounters: summary.encounters, program: name).lines
+    steps += tour.lines
     return (lines + steps.map { "  \($0)" }).page
   }
 }

@@ -37,6 +37,12 @@ struct DevTour {
     return lines + ["\(program) encounter allocate $task --unit A1 --status clear"] + plainKeys
   }
 
+  /// A FHIR server that the tour does not kill, so that its pages can be opened during the outage.
+  var survivingServer: String? {
+    let supplier: String? = expendableSupplier
+    return cluster.nodes.filter { $0.supplier != supplier }.compactMap(\.serve).first
+  }
+
   /// The first supplier without which the running nodes are still a majority.
   private var expendableSupplier: String? {
     cluster.nodes.map(\.supplier).first { supplier in

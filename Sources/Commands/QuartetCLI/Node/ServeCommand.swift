@@ -2,6 +2,7 @@ import Glibc
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
+import QuartetJSON
 import QuartetLogging
 import QuartetNetwork
 import QuartetOperating
@@ -13,9 +14,10 @@ enum ServeCommand {
   static let spec = CommandSpec(
     "serve", "Serve FHIR R4 and the dispatch board over HTTP",
     discussion: """
-      FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board. The process stores \
-      nothing on disk, and you can run several. Access log records wait in its memory until written. It has /livez, \
-      /readyz and /metrics. It reloads its certificates and its key file every second. SIGTERM or Ctrl-C stops it.
+      FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board, and a live picture of \
+      the cluster at /cluster. The process stores nothing on disk, and you can run several. Access log records wait \
+      in its memory until written. It has /livez, /readyz and /metrics. It reloads its certificates and its key file \
+      every second. SIGTERM or Ctrl-C stops it.
 
       If the cluster has TLS, this process needs a service's certificate with the role serve. Callers then present a \
       certificate or a token, and their own roles apply. Off loopback it also needs --http-certificate and real index \
@@ -88,7 +90,7 @@ enum ServeCommand {
     let isJSON = invocation.text("--log-format")?.trimmed.lowercased() == "json"
     let log = LogWriter(source: settings.name?.description ?? "serve", isJSON: isJSON)
     let server = FHIRServer(
-      settings, client: client, status: { await ClusterView.ask(client, found.cluster).json },
+      settings, client: client, status: { pageStatus(await ClusterView.ask(client, found.cluster)) },
       survey: { await survey(client, found.cluster) }, log: log.write)
     let address: Address
     do { address = try server.start() } catch {
@@ -98,8 +100,8 @@ enum ServeCommand {
     try ServerFiles(server, settings, invocation, log: log).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
-      ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board")],
-      ["FHIR is at \(url)/fhir/R4", "The board is at \(url)/board"])
+      ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board"), "cluster": .string("\(url)/cluster")],
+      ["FHIR is at \(url)/fhir/R4", "The board is at \(url)/board", "The cluster page is at \(url)/cluster"])
     if let parent {
       _ = try WorkerThread(name: "parent") {
         while getppid() == parent { sleep(1) }
@@ -115,6 +117,18 @@ enum ServeCommand {
     // The task ends this wait, and so does a second Ctrl-C.
     _ = signals.wait()
     return .ok
+  }
+
+  /// The cluster page shows the verdict of `cluster status`, so that the two cannot disagree.
+  private static func pageStatus(_ view: ClusterView) -> JSONValue {
+    let problems: [JSONMember] = view.nodes.compactMap { node in
+      view.problem(of: node).map { JSONMember(node.name, .string($0)) }
+    }
+    var json: JSONValue = view.json
+    json.setMember("verdict", to: .string(view.verdict))
+    json.setMember("next_step", to: view.nextStep.map { .string($0) } ?? .null)
+    json.setMember("node_problems", to: .object(problems))
+    return json
   }
 
   private static func survey(_ client: QuartetClient, _ cluster: ClusterFile) async -> FHIRServer.NodeSurvey {

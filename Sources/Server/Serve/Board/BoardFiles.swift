@@ -14,7 +14,8 @@ enum BoardFiles {
     let file: (type: String, name: String)
     switch path {
     case ["board"]: file = ("text/html", "board.html")
-    case ["board", "board.css"]: file = ("text/css", "board.css")
+    case ["cluster"]: file = ("text/html", "cluster.html")
+    case ["board", "board.css"], ["board", "cluster.css"]: file = ("text/css", path[1])
     default:
       guard path.count == 2, path[0] == "board", path[1].hasSuffix(".js"), !path[1].utf8.contains(0) else { return nil }
       file = ("text/javascript", path[1])

@@ -3,7 +3,7 @@ import { isSending } from "./actions.js";
 import { dismiss, drawAlerts, forgetAlerts, notice, shownAlert, toggleSound } from "./alerts.js";
 import { closeCall, drawCall, openCall, openedTask } from "./call.js";
 import { deskName, keepClaims, recallClaims, releaseAll, touch } from "./claims.js";
-import { drawCluster } from "./cluster.js";
+import { watchCluster } from "./cluster.js";
 import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
 import { drawLists } from "./lists.js";
@@ -143,7 +143,6 @@ function show(name) {
     byID(id).hidden = id !== name;
     byID(`show-${id}`).ariaPressed = String(id === name);
   }
-  drawCluster();
   return true;
 }
 
@@ -257,7 +256,7 @@ addEventListener("beforeunload", (event) => {
 });
 addEventListener("hashchange", begin);
 setInterval(draw, 500);
-setInterval(drawCluster, 2000);
 setInterval(refreshMenu, 10000);
 setInterval(survey, 10000);
+watchCluster({ askForToken });
 begin();

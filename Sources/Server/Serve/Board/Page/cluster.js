@@ -1,53 +1,64 @@
-// The view of the cluster's nodes and keyspaces.
-import { byID, element, setChildren, span, words } from "./elements.js";
-import { ask, reason } from "./servers.js";
-import { SILENCE_MAX_MS } from "./state.js";
+// Polls the cluster's status while the cluster view is open, and fails over to another server when it must.
+import { addEvent, record } from "./cluster-history.js";
+import { drawCluster, drawNotLive } from "./cluster-view.js";
+import { byID, pause } from "./elements.js";
+import { ask, currentServer, leave, leaveIfSilent, noteIsolated, reason } from "./servers.js";
 
-// The number of a system's error means nothing to a desk. Its text stands before it.
-const plain = (text) => text.replaceAll(/ \(errno \d+\)/g, "");
+const POLL_MS = 1000;
+// A server waits a second for each round of silent nodes, and may need three rounds.
+const ANSWER_MAX_MS = 4000;
 
-function nodeCard(node) {
-  const isWell = node.state === "serving";
-  const backup = node.backup && (node.backup.problem ? `✕ Backup: ${node.backup.problem}` : `Writes backups, ${span(node.backup.lag_ms)} behind`);
-  const lines = [`Supplier ${node.supplier}`, node.leads?.length && `★ Leads ${node.leads.join(", ")}`, backup].filter(Boolean);
-  return element("p", { className: isWell ? "node" : "node down" },
-    element("strong", {}, node.name), element("span", { className: isWell ? "good" : "bad" }, ` ${isWell ? "✓" : "✕"} ${plain(node.state)}`),
-    ...lines.map((line) => element("small", {}, plain(line))));
-}
-
-function table(titles, rows) {
-  const row = (tag) => (cells) => element("tr", {}, ...cells.map((cell) => element(tag, {}, plain(cell))));
-  return element("table", {}, element("thead", {}, row("th")(titles)), element("tbody", {}, ...rows.map(row("td"))));
-}
-
-function headline(status) {
-  if (!status.writes_possible) return ["bad", "✕"];
-  if (status.keyspaces.some((keyspace) => keyspace.may_lose_nodes === 0)) return ["bad", "⚠ The loss of one more node can stop writes."];
-  return status.nodes.every((node) => node.state === "serving") ? ["good", "✓"] : ["doubt", "⚠"];
-}
-
-function sections(status) {
-  const section = (title, ...content) => element("section", {}, element("h2", {}, title), ...content);
-  const placements = status.keyspaces.flatMap((keyspace) => keyspace.ruled_at_home?.text ?? []);
-  const lines = [`May be lost now without harm: ${status.margin}`, ...placements, ...status.warnings.map((warning) => `⚠ ${warning}`)];
-  if (!status.nodes.some((node) => node.backup)) lines.push("⚠ No node that answers writes backups.");
-  const nations = [...Map.groupBy(status.nodes, (node) => node.nation)].map(([nation, nodes]) => element("div", {}, element("h3", {}, words(nation)), ...nodes.map(nodeCard)));
-  const [className, lead] = headline(status);
-  return [
-    section(element("span", { className }, `${lead} ${plain(status.summary)}`), ...lines.map((line) => element("p", {}, plain(line)))),
-    section("Nations", element("div", { className: "nations" }, ...nations)),
-    section("Keyspaces", table(["Keyspace", "Leader", "Writes", "May be lost"], status.keyspaces.map((keyspace) =>
-      [keyspace.name, keyspace.leader ?? "none", keyspace.writes_possible ? "✓ possible" : `✕ ${keyspace.writes_refused}`, keyspace.margin]))),
-  ];
-}
-
-export async function drawCluster() {
-  if (byID("cluster").hidden || document.hidden) return;
-  const failure = (text) => [element("section", { className: "bad" }, `✕ ${text}`)];
+// Returns `{ status }`, or else `{ problem, code }`.
+async function fetchStatus() {
   try {
-    const answer = await ask("board/cluster", { signal: AbortSignal.timeout(SILENCE_MAX_MS) });
-    setChildren(byID("cluster"), answer.ok ? sections(await answer.json()) : failure(await reason(answer)));
+    const answer = await ask("board/cluster", { signal: AbortSignal.timeout(ANSWER_MAX_MS) });
+    return answer.ok ? { status: await answer.json() } : { problem: await reason(answer), code: answer.status };
   } catch {
-    setChildren(byID("cluster"), failure("The server does not tell the cluster's state."));
+    return { problem: "no server answers" };
+  }
+}
+
+// A server that reaches no leader may be the one that is partitioned, so another gets a try before anything is shown.
+async function fetchWithFailover() {
+  const server = currentServer();
+  let askedAt = Date.now();
+  leaveIfSilent(server);
+  let result = await fetchStatus();
+  const isFinal = result.code < 500 || result.status?.keyspaces.some((keyspace) => keyspace.leader);
+  if (!isFinal) await leave(server, { isAnswering: Boolean(result.status) });
+  if (!isFinal && currentServer() !== server) {
+    askedAt = Date.now();
+    result = await fetchStatus();
+  }
+  return { ...result, askedAt };
+}
+
+export async function watchCluster({ askForToken, showConnection = () => {} }) {
+  let wasLive = false;
+  while (true) {
+    if (byID("cluster").hidden) {
+      if (wasLive) {
+        addEvent("quiet", "Not watching, because this view is closed.");
+        drawNotLive("asking the server");
+      }
+      wasLive = false;
+      await pause(200);
+      continue;
+    }
+    const next = pause(POLL_MS);
+    const { status, problem, code, askedAt } = await fetchWithFailover();
+    if (status) {
+      const hasIsolation = status.suppliers.some((supplier) => supplier.state === "isolated");
+      if (status.writes_possible && !hasIsolation) noteIsolated([], { isCurrent: true });
+      record(status, askedAt, { isResumed: !wasLive });
+      drawCluster();
+    } else {
+      if (wasLive) addEvent("bad", `The page gets no status: ${problem}.`);
+      drawNotLive(problem);
+      if (code === 401) askForToken(problem);
+    }
+    wasLive = Boolean(status);
+    showConnection(wasLive);
+    await next;
   }
 }

@@ -96,6 +96,11 @@ export function leave(server, { isAnswering = false } = {}) {
   return search;
 }
 
+// A frozen server never answers. This tells it from one that is only waiting for silent nodes.
+export function leaveIfSilent(server) {
+  if (isTrusted(server)) probe(server, "board/servers").catch(() => leave(server));
+}
+
 export function ask(path, { signal = AbortSignal.timeout(8000), headers = {}, ...options } = {}) {
   if (!isTrusted(current)) return Promise.reject(new Error("The server's supplier is isolated."));
   const token = sessionStorage.getItem("token");
