@@ -368,6 +368,20 @@ groups:
           summary: At {{ $labels.instance }}, the timer's job {{ $labels.name }} has failed or cannot be watched.
           runbook: RECOVERY.md#a-timer-fails
 
+      - alert: QuartetTimerIsOverdue
+        # Each job touches a file when it succeeds. The ranges bridge a reboot of its machine.
+        expr: >-
+          label_replace(
+          time() - last_over_time(node_textfile_mtime_seconds{file=~".*quartet-renew.prom"}[1h]) > 2 * 86400 or
+          time() - last_over_time(node_textfile_mtime_seconds{file=~".*quartet-verify-backups@.*"}[1h]) > 8 * 86400,
+          "name", "$1", "file", "(?:.*/)?(.*)[.]prom")
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: At {{ $labels.instance }}, the timer's job {{ $labels.name }} has had no recent success.
+          runbook: RECOVERY.md#a-timer-fails
+
       - alert: QuartetArchivingIsBehind
         # FHIR servers have this metric once the cluster has an archive. One missed night alerts on the next afternoon.
         expr: time() - max by (job) (quartet_archive_last_run_timestamp_seconds) > 36 * 3600

@@ -274,6 +274,37 @@ tests:
           - {labels: '{alertname="QuartetTimerFails", instance="m"}', value: 1}
           - {labels: '{alertname="QuartetTimerFails", instance="o"}', value: 1}
 
+  - name: a backup test stays overdue during a reboot and until it succeeds, and a renewal is overdue sooner
+    interval: 30m
+    input_series:
+      # The machine is down after 193 hours, and the test succeeds after 194.
+      - series: 'node_textfile_mtime_seconds{instance="m", file="/a/quartet-verify-backups@wales-2.prom"}'
+        values: 0x385 stale 0 698400
+      - {series: 'node_textfile_mtime_seconds{instance="m", file="/a/quartet-renew.prom"}', values: 0x98}
+      - {series: 'node_textfile_mtime_seconds{instance="m", file="/a/apt.prom"}', values: 0x388}
+    alert_rule_test:
+      - {eval_time: 48h10m, alertname: QuartetTimerIsOverdue}
+      - eval_time: 48h20m
+        alertname: QuartetTimerIsOverdue
+        exp_alerts:
+          - exp_labels: {instance: m, file: /a/quartet-renew.prom, name: quartet-renew, severity: warning}
+            exp_annotations:
+              summary: At m, the timer's job quartet-renew has had no recent success.
+              runbook: RECOVERY.md#a-timer-fails
+      - {eval_time: 192h10m, alertname: QuartetTimerIsOverdue}
+      - eval_time: 193h10m
+        alertname: QuartetTimerIsOverdue
+        exp_alerts:
+          - exp_labels:
+              instance: m
+              file: /a/quartet-verify-backups@wales-2.prom
+              name: quartet-verify-backups@wales-2
+              severity: warning
+            exp_annotations:
+              summary: At m, the timer's job quartet-verify-backups@wales-2 has had no recent success.
+              runbook: RECOVERY.md#a-timer-fails
+      - {eval_time: 194h, alertname: QuartetTimerIsOverdue}
+
   - name: archiving misses a night and catches up, one server has an old value, and another cluster has no archive
     interval: 5m
     input_series:

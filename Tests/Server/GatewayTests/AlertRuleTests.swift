@@ -55,7 +55,8 @@ struct AlertRuleTests {
   func metrics() async {
     let samples = await samples()
     // `ServeScenarios` looks for the metrics of a FHIR server. Those of timers are the node exporter's.
-    for rule in rules where !["quartet_serve_", "quartet_archive_", "node_systemd_"].contains(where: rule.contains) {
+    let otherPrefixes = ["quartet_serve_", "quartet_archive_", "node_systemd_", "node_textfile_"]
+    for rule in rules where !otherPrefixes.contains(where: rule.contains) {
       let selectors = rule.matches(of: /(quartet_\w+)(?:\{(.*?)\})?/)
       #expect(!selectors.isEmpty, "\(rule)")
       var exported: [Substring] = []
