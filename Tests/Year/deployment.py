@@ -81,7 +81,7 @@ class DeploymentTest(unittest.TestCase):
     def expiry_alerts(self):
         """Evaluates the rules of alerts.yml that compare an expiry with the time."""
         rules = (PROJECT / "cluster/alerts.yml").read_text()
-        pattern = r"(quartet_\w+_expiry_timestamp_seconds)\)*\s+- time\(\) < (\d+) \* 86400"
+        pattern = r"(quartet_\w+_expiry_timestamp_seconds)(?:\[1h\])?\)*\s+- time\(\) < (\d+) \* 86400"
         limits = re.findall(pattern, rules)
         assert len(limits) == rules.count("_expiry_timestamp_seconds"), "a rule about expiry has a new form"
         metrics = self.scrape()
