@@ -277,22 +277,22 @@ tests:
   - name: a backup test stays overdue during a reboot and until it succeeds, and a renewal is overdue sooner
     interval: 30m
     input_series:
-      # The machine is down after 193 hours, and the test succeeds after 194.
+      # The last successes were 188 and 47 hours ago. The machine is down after 5 hours, and the test succeeds after 6.
       - series: 'node_textfile_mtime_seconds{instance="m", file="/a/quartet-verify-backups@wales-2.prom"}'
-        values: 0x385 stale 0 698400
-      - {series: 'node_textfile_mtime_seconds{instance="m", file="/a/quartet-renew.prom"}', values: 0x98}
-      - {series: 'node_textfile_mtime_seconds{instance="m", file="/a/apt.prom"}', values: 0x388}
+        values: -676800x9 stale -676800 21600
+      - {series: 'node_textfile_mtime_seconds{instance="m", file="/a/quartet-renew.prom"}', values: -169200x3 7200x8}
+      - {series: 'node_textfile_mtime_seconds{instance="m", file="/a/apt.prom"}', values: -999999x12}
     alert_rule_test:
-      - {eval_time: 48h10m, alertname: QuartetTimerIsOverdue}
-      - eval_time: 48h20m
+      - {eval_time: 1h10m, alertname: QuartetTimerIsOverdue}
+      - eval_time: 1h20m
         alertname: QuartetTimerIsOverdue
         exp_alerts:
           - exp_labels: {instance: m, file: /a/quartet-renew.prom, name: quartet-renew, severity: warning}
             exp_annotations:
               summary: At m, the timer's job quartet-renew has had no recent success.
               runbook: RECOVERY.md#a-timer-fails
-      - {eval_time: 192h10m, alertname: QuartetTimerIsOverdue}
-      - eval_time: 193h10m
+      - {eval_time: 4h10m, alertname: QuartetTimerIsOverdue}
+      - eval_time: 5h10m
         alertname: QuartetTimerIsOverdue
         exp_alerts:
           - exp_labels:
@@ -303,7 +303,7 @@ tests:
             exp_annotations:
               summary: At m, the timer's job quartet-verify-backups@wales-2 has had no recent success.
               runbook: RECOVERY.md#a-timer-fails
-      - {eval_time: 194h, alertname: QuartetTimerIsOverdue}
+      - {eval_time: 6h, alertname: QuartetTimerIsOverdue}
 
   - name: archiving misses a night and catches up, one server has an old value, and another cluster has no archive
     interval: 5m
