@@ -2,7 +2,7 @@ import QuartetSystem
 import QuartetTestSupport
 import Testing
 
-/// No test runs systemd. These keep out the settings that are known to break the programs under it.
+/// CI does not run systemd. These tests keep out the settings that are known to break the programs under it.
 @Suite("The package's systemd units")
 struct UnitFileTests {
   private func values(of setting: String, in unit: String) throws -> [String] {

@@ -1,0 +1,113 @@
+"""The hosts of Tests/Systemd/hosts, set up by MACHINES.md. HOME is /share on each of them."""
+
+import json
+import re
+import shlex
+import subprocess
+import time
+from contextlib import contextmanager
+from urllib.parse import quote
+
+from desks import SERVERS, Desk, Shift
+from machines import HOME, PROJECT, eventually, sections
+
+HOSTS = PROJECT / "Tests/Systemd/hosts"
+NODES = re.findall(r'^name = "(.*)"', (HOME / "nodes.topology").read_text(), flags=re.M)
+WRITERS = ["england-1", "wales-2"]
+
+
+def hosts(*words, code=0):
+    """Returns the standard output or, if the expected exit code is a failure, the standard error."""
+    done = subprocess.run([HOSTS, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900)
+    assert done.returncode == code, f"exit code {done.returncode}, not {code}: {words}\n{done.stdout}{done.stderr}"
+    return (done.stderr if code else done.stdout).strip()
+
+
+def on(host, script, code=0):
+    return hosts("on", host.partition(".")[0], f"set -euo pipefail\n{script}", code=code)
+
+
+def admin(script, code=0):
+    return on("admin", f"cd /srv/quartet\n{script}", code)
+
+
+def manual(page, heading, node=None):
+    """Runs the commands under a heading, for the node if one is given."""
+    script = sections(page)[heading]
+    if node:
+        script = re.sub(r"^node=.*", f"node={node}", script, flags=re.M)
+    return admin(script)
+
+
+def expect(what, condition, seconds=90):
+    def probe():
+        assert condition()
+
+    eventually(what, probe, seconds)
+
+
+def unit_property(host, unit, name):
+    return on(host, f"systemctl show {unit} --property {name} --value")
+
+
+def prometheus(path):
+    url = shlex.quote(f"http://localhost:9090/api/v1/{path}")
+    return json.loads(on("monitor", f"curl -sSf {url}"))["data"]
+
+
+def query(expression):
+    return prometheus(f"query?query={quote(expression)}")["result"]
+
+
+def await_health():
+    """Waits for new scrapes in which every node serves and every FHIR server answers."""
+    fresh = f"(quartet_node_serving == 1 or quartet_serve_boards_open) and timestamp(up) > {time.time()}"
+    expect("all nodes and servers are healthy", lambda: len(query(fresh)) == len(NODES + SERVERS))
+
+
+@contextmanager
+def undisturbed(desk):
+    """Requires that dispatch continues during the body of a 'with', and that no critical alert fires."""
+    begun = time.time()
+    with Shift([desk]):
+        yield
+    await_health()
+    (group,) = prometheus("rules")["groups"]
+    assert all(rule["health"] == "ok" for rule in group["rules"]), group
+    expect("no critical alert is pending", lambda: not query('ALERTS{severity="critical"}'))
+    seconds = round(time.time() - begun)
+    fired = query(f'count_over_time(ALERTS{{severity="critical", alertstate="firing"}}[{seconds}s])')
+    assert not fired, fired
+
+
+def provide_prerequisites(package):
+    """Does what 'Before you begin' asks for, with the files of Tests/Machines/equip."""
+    for host in ["admin", "monitor"]:
+        on(host, "cp /share/net/web-ca.pem /usr/local/share/ca-certificates/web.crt && update-ca-certificates")
+    for node in WRITERS:
+        (HOME / "storage" / node).resolve().mkdir(parents=True)
+        on(node, f"echo /share/storage/{node} /var/lib/quartet-backup none bind,nofail >> /etc/fstab")
+        on(node, "mount --mkdir /var/lib/quartet-backup")
+    on("monitor", "systemctl enable --now prometheus prometheus-alertmanager")
+    on("admin", "systemctl enable --now prometheus-node-exporter")
+    on("admin", "mkdir /srv/quartet")
+    admin("cp -r /share/servers /share/nodes.topology .")
+    admin("ln -s /share/storage .")
+    install(package)
+
+
+def install(package):
+    admin(f"cp /share/{package} quartet.deb && apt install -y ./quartet.deb")
+
+
+def set_up(package):
+    """Deploys a package from HOME, and returns a dispatcher who is signed in."""
+    provide_prerequisites(package)
+    steps = list(sections("MACHINES"))
+    for heading in steps[steps.index("Make certificates") : steps.index("Sign in a dispatcher")]:
+        manual("MACHINES", heading)
+    token = manual("MACHINES", "Sign in a dispatcher")
+    for server in SERVERS:
+        url = f"https://{server}/fhir/R4/Task?dispatch-queue=england/RX6"
+        eventually("the token works", lambda: admin(f"curl -sSf --oauth2-bearer {token} {url}"))
+    return Desk("j.jones", token)

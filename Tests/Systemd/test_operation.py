@@ -1,0 +1,168 @@
+"""The package, its units and quartet-deploy in daily use. The tests share one cluster, and each leaves it healthy."""
+
+import subprocess
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from desks import SERVERS
+from lab import NODES, admin, await_health, expect, hosts, manual, on, query, set_up, undisturbed, unit_property
+from machines import HOME, eventually
+
+
+def warnings(host, since=0):
+    """Returns the warnings in the journal, except the one that every test build gives."""
+    lines = on(host, f"journalctl -q -p warning -u quartet -u quartet-serve --since @{since:.0f}").splitlines()
+    return [line for line in lines if "not fully optimised" not in line]
+
+
+class Operation(unittest.TestCase):
+    maxDiff = None
+
+    @classmethod
+    def setUpClass(cls):
+        cls.desk = set_up("quartet.deb")
+        cls.desk.dispatch()
+        # A node holds its warnings back for the first 15 seconds.
+        expect("the nodes have run for 20 s", lambda: len(query("quartet_node_uptime_seconds > 20")) == len(NODES))
+        cls.first_warnings = [line for host in NODES + SERVERS for line in warnings(host)]
+
+    def setUp(self):
+        await_health()
+
+    def test_healthy_start_has_no_warning(self):
+        self.assertEqual(self.first_warnings, [])
+
+    def test_thread_pool_logs_nothing(self):
+        for host in NODES + SERVERS:
+            lines = on(host, "journalctl -u quartet -u quartet-serve").splitlines()
+            self.assertEqual([line for line in lines if "thread priority" in line], [])
+
+    def test_journal_names_a_lost_node(self):
+        begun = time.time()
+        self.addCleanup(hosts, "link", "scotland-2", "up")
+        hosts("link", "scotland-2", "down")
+        eventually("a peer warns", lambda: self.assertIn("scotland-2", str(warnings("wales-1", begun))))
+
+    def test_rolling_restart(self):
+        with undisturbed(self.desk):
+            manual("CALENDAR", "Patch and restart")
+
+    def test_renewal(self):
+        # A certificate ends with its authority, so these are due without having been made short-lived.
+        admin(
+            f"""
+            for name in a care; do quartet cert authority $name --root pki --days 35; done
+            quartet cert node england-1 --nation england --authority pki/a
+            for name in prometheus {SERVERS[0]}; do quartet cert service $name --authority pki/care; done
+            quartet-deploy prepare england-1
+            quartet-deploy servers {SERVERS[0]}
+            quartet-deploy monitor monitor.example.org
+            for name in a care; do quartet cert authority $name --root pki --days 1000; done
+            """
+        )
+        due = "quartet_certificate_expiry_timestamp_seconds - time() < 40 * 86400"
+        expect("a node and a server are due", lambda: len(query(due)) == 2)
+        with undisturbed(self.desk):
+            admin("systemctl start quartet-renew")
+            expect("both have renewed certificates", lambda: not query(due))
+        stamp = 'time() - node_textfile_mtime_seconds{file=~".*/quartet-renew.prom"} < 600'
+        expect("Prometheus sees the success", lambda: query(stamp))
+
+    def test_prometheus_uses_its_renewed_certificate(self):
+        admin("quartet cert service prometheus --authority pki/care --days 200")
+        admin("quartet-deploy renew")
+        expiry = 'quartet_caller_certificate_expiry_timestamp_seconds{caller="care/service/prometheus"}'
+        renewed = f"{expiry} - time() > 199 * 86400"
+        expect("every target has seen it", lambda: len(query(renewed)) == len(NODES + SERVERS), 30)
+
+    def test_failed_backup_test_alerts_after_a_reboot(self):
+        job = "quartet-verify-backups@wales-2"
+        alert = f'ALERTS{{alertname="QuartetTimerIsOverdue", name="{job}", instance="admin.example.org:9100"}}'
+        admin("mv backup.key mislaid.key")
+        admin(f"systemctl start {job}", code=1)
+        admin("mv mislaid.key backup.key")
+
+        first_boot = unit_property("admin", "ssh", "InvocationID")
+        admin("systemctl reboot")
+        expect("it has booted", lambda: unit_property("admin", "ssh", "InvocationID") not in ("", first_boot))
+        scraped = f'timestamp(node_textfile_mtime_seconds) > {time.time()}'
+        expect("the alert is active after a new scrape", lambda: query(f"{alert} and on (file) {scraped}"), 150)
+
+        eventually("the backups are up to date", lambda: admin("quartet backup create"))
+        admin(f"systemctl start {job}")
+        expect("a success ends the alert", lambda: not query(alert))
+
+    def test_start_gives_the_cause_of_a_failure(self):
+        # systemd gives up on the first, keeps retrying the second, and skips the third.
+        faults = {
+            "hartbeat": "echo 'hartbeat = 1s' >> node.conf",
+            "cannot listen": "sed -i 0,/:7402/s//:22/ node.conf",
+            "ConditionPathExists=/etc/quartet/node.conf": "rm node.conf",
+        }
+        self.addCleanup(admin, "quartet-deploy start wales-1")
+        for cause, fault in faults.items():
+            on("wales-1", f"systemctl stop quartet && cd /etc/quartet && cp node.conf good.conf && {fault}")
+            with self.subTest(cause):
+                self.assertIn(cause, admin("quartet-deploy start wales-1", code=75))
+            on("wales-1", "systemctl stop quartet && mv /etc/quartet/{good,node}.conf")
+
+    def test_deploy_ends_if_a_machine_vanishes(self):
+        # The copy of the package blocks on this pipe, so the cable is pulled during a command.
+        on("england-2", "rm /root/quartet.deb && mkfifo /root/quartet.deb")
+        self.addCleanup(on, "england-2", "rm /root/quartet.deb")
+        self.addCleanup(hosts, "link", "england-2", "up")
+        with ThreadPoolExecutor() as pool:
+            preparing = pool.submit(admin, "timeout 90 quartet-deploy prepare england-2", code=255)
+            eventually("the copy has begun", lambda: on("england-2", "pgrep -f 'cat [>] quartet.deb'"))
+            hosts("link", "england-2", "down")
+            self.assertIn("not responding", preparing.result())
+
+    def test_sudo(self):
+        node = "northern-ireland-1"
+        machines = [node, SERVERS[1], "monitor.example.org"]
+        for host in machines:
+            on(host, "useradd --create-home deployer")
+            on(host, "install -D -m 644 {/root,/home/deployer}/.ssh/authorized_keys")
+        admin(f"printf 'Host {' '.join(machines)}\\nUser deployer\\n' > /root/.ssh/config")
+        self.addCleanup(admin, "rm /root/.ssh/config")
+        self.assertIn("sudo: a password is required", admin(f"quartet-deploy prepare {node}", code=1))
+
+        for host in machines:
+            on(host, "echo 'deployer ALL=(root) NOPASSWD: ALL' > /etc/sudoers.d/deployer")
+        admin(
+            f"""
+            quartet-deploy prepare {node}
+            quartet-deploy start {node}
+            quartet-deploy servers {SERVERS[1]}
+            quartet-deploy restart {node} {SERVERS[1]}
+            quartet-deploy monitor monitor.example.org
+            systemctl start quartet-renew
+            """
+        )
+
+    def test_needrestart_restarts_nothing(self):
+        for host, unit in [("scotland-1", "quartet"), (SERVERS[0], "quartet-serve")]:
+            process = unit_property(host, unit, "MainPID")
+            report = on(host, "NEEDRESTART_MODE=a apt install -y --reinstall /root/quartet.deb 2>&1")
+            self.assertIn(f"{unit}.service", report, "needrestart did not notice the replaced program")
+            self.assertEqual(unit_property(host, unit, "MainPID"), process, report)
+
+    def test_stopped_mount_has_not_failed(self):
+        mounts = [
+            ("quartet-backup-mount", "rclone.conf", "/var/lib/quartet-backup"),
+            ("quartet-archive-mount@first", "archive-first.conf", "/mnt/first"),
+        ]
+        for unit, file, directory in mounts:
+            on("wales-1", f"mkdir -p {directory}")
+            on("wales-1", f"printf '[bucket]\\ntype = alias\\nremote = /srv\\n' > /etc/quartet/{file}")
+            on("wales-1", f"systemctl start {unit}")
+            eventually("the bucket is mounted", lambda: on("wales-1", f"mountpoint {directory} && ls {directory}"))
+            on("wales-1", f"systemctl stop {unit}")
+            self.assertEqual(unit_property("wales-1", unit, "ActiveState"), "inactive")
+
+    def test_lintian_finds_no_error(self):
+        # Only test builds have a search path, for Swift's shared libraries.
+        options = ["--fail-on", "error", "--suppress-tags", "custom-library-search-path"]
+        done = subprocess.run(["lintian", *options, HOME / "quartet.deb"], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
