@@ -31,7 +31,8 @@ class Operation(unittest.TestCase):
         await_health()
 
     def test_healthy_start_has_no_warning(self):
-        self.assertEqual(self.first_warnings, [])
+        # The set-up tries the new token until the FHIR servers know it.
+        self.assertEqual([line for line in self.first_warnings if "or token (401)" not in line], [])
 
     def test_thread_pool_logs_nothing(self):
         for host in NODES + SERVERS:
@@ -86,7 +87,7 @@ class Operation(unittest.TestCase):
         first_boot = unit_property("admin", "ssh", "InvocationID")
         admin("systemctl reboot")
         expect("it has booted", lambda: unit_property("admin", "ssh", "InvocationID") not in ("", first_boot))
-        scraped = f'timestamp(node_textfile_mtime_seconds) > {time.time()}'
+        scraped = f"timestamp(node_textfile_mtime_seconds) > {time.time()}"
         expect("the alert is active after a new scrape", lambda: query(f"{alert} and on (file) {scraped}"), 150)
 
         eventually("the backups are up to date", lambda: admin("quartet backup create"))
