@@ -50,7 +50,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: One more node failure stops writes.
+          summary: >-
+            One more node failure stops writes.
+            {{- range query "avg by (job, peer, peer_supplier) (quartet_peer_responding) < 0.5" }}
+            {{- if eq .Labels.job $labels.job }}
+            {{ .Labels.peer }} (supplier {{ .Labels.peer_supplier }}) is unreachable.{{ end }}{{ end }}
           runbook: RECOVERY.md#a-node-is-down
 
       - alert: QuartetSupplierIsUnreachable
@@ -346,9 +350,10 @@ groups:
           runbook: RECOVERY.md#a-fhir-server-fails
 
       - alert: QuartetFHIRRequestsFail
+        # These metrics leave out a load balancer's probes, which fail without harm to any caller.
         expr: >-
-          sum by (job, instance) (rate(quartet_serve_answers_total{status=~"5.."}[2m]))
-          / sum by (job, instance) (rate(quartet_serve_answers_total[2m])) > 0.1
+          sum by (job, instance) (rate(quartet_serve_request_errors_total[2m]))
+          / sum by (job, instance) (rate(quartet_serve_request_duration_seconds_count[2m])) > 0.1
         for: 2m
         labels:
           severity: critical

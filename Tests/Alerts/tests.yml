@@ -242,10 +242,11 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x6}
-      - {series: 'quartet_serve_answers_total{job="s", instance="c", status="200"}', values: 0+100x6}
-      - {series: 'quartet_serve_answers_total{job="s", instance="c", status="503"}', values: 0+100x6}
-      - {series: 'quartet_serve_answers_total{job="s", instance="d", status="200"}', values: 0+100x6}
-      - {series: 'quartet_serve_answers_total{job="s", instance="d", status="503"}', values: 0+1x6}
+      - {series: 'quartet_serve_request_duration_seconds_count{job="s", instance="c"}', values: 0+200x6}
+      - {series: 'quartet_serve_request_errors_total{job="s", instance="c"}', values: 0+100x6}
+      - {series: 'quartet_serve_request_duration_seconds_count{job="s", instance="d"}', values: 0+100x6}
+      - {series: 'quartet_serve_request_errors_total{job="s", instance="d"}', values: 0+1x6}
+      - {series: 'quartet_serve_answers_total{job="s", instance="only-probed", status="503"}', values: 0+100x6}
     promql_expr_test:
       - expr: *firing
         eval_time: 6m
@@ -414,6 +415,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetHasNoSpareNode"}', value: 1}
       - {expr: *firing, eval_time: 13m}
+
+  - name: the alert for the last spare node names the missing ones
+    interval: 1m
+    input_series:
+      - {series: 'quartet_group_spare_voters{job="q", instance="a", keyspace="wales"}', values: 0x11}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="wales-1", peer_supplier="B"}', values: 0x11}
+      - {series: 'quartet_peer_responding{job="q", instance="a", peer="wales-2", peer_supplier="D"}', values: 1x11}
+    alert_rule_test:
+      - alertname: QuartetHasNoSpareNode
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {job: q, severity: critical}
+            exp_annotations:
+              summary: One more node failure stops writes. wales-1 (supplier B) is unreachable.
+              runbook: RECOVERY.md#a-node-is-down
 
   - name: one FHIR server is cut off, and then the other loses a nation
     interval: 1m

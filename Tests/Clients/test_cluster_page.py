@@ -94,6 +94,24 @@ class FiveNodes(ClusterPageTest):
         expect(page.locator("#sign-in-reason")).to_contain_text("revoked")
         expect(page.locator("#cluster")).to_be_hidden()
 
+    def test_the_boards_view_of_the_cluster_never_moves_the_dispatcher(self):
+        page = self.open()
+        asked = []
+        page.route("**/board/cluster", lambda route: [asked.append(route.request.url), route.abort()])
+        page.get_by_role("button", name="Cluster").click()
+        for _ in range(3):
+            page.wait_for_event("requestfailed")
+        self.assertEqual(set(asked), {f"{self.server_of('A')}/board/cluster"})
+
+
+class Isolation(ClusterPageTest):
+    def test_the_page_leaves_an_isolated_supplier(self):
+        page = self.open_page()
+        self.quartet("cluster", "isolate", "supplier", "A", "--reason", "ransomware", "--yes")
+        expect(page.locator("#events")).to_contain_text("Supplier A is isolated", timeout=15000)
+        expect(page.locator("#server")).to_contain_text("via")
+        expect(page.locator("tr.lost th")).to_have_text(["Supplier A, isolated"])
+
 
 class NineNodesWithoutTLS(ClusterPageTest):
     options = ["--topology", str(pathlib.Path(__file__).parents[2] / "cluster/nine-nodes.topology")]

@@ -118,6 +118,13 @@ extension ClusterScenarios {
         let answer = try await caller.send("GET", path)
         #expect(answer.status == 503 && answer.text.contains("expired at") && !answer.text.contains("quartet grant"))
       }
+
+      let web = try pki.issue("a", "node/wales/late")
+      let overHTTPS = try await LabServer(
+        lab, ["--tls-certificate", own.certificate, "--http-certificate", web.certificate, "--http-key", web.key])
+      defer { overHTTPS.process.destroy() }
+      try await untilAnswer(of: overHTTPS.address, "/metrics", as: pki.person, has: "quartet_serve_ready 0")
+      #expect(try await !RawConnection.http(overHTTPS.address, "/metrics", as: pki.person).text.contains("certificate"))
     }
 
     /// Returns the caller's files.

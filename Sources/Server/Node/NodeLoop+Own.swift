@@ -166,7 +166,7 @@ extension NodeLoop {
     guard now - shortagesLogged >= .seconds(10) else { return }
     shortagesLogged = now
     for warning in NodeWarnings.shares(callerUses(at: now)) { context.log.warning(warning) }
-    for warning in replicas.healthWarnings { context.log.warning(warning) }
+    for warning in healthWarnings { context.log.warning(warning) }
     if replicas.isLowOnSpace { context.log.warning("its disk is low on space: see 'Full disks' in RECOVERY.md") }
   }
 
@@ -175,9 +175,10 @@ extension NodeLoop {
   }
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
-    var warnings = (context.tls?.warnings ?? []) + addressWarnings + replicas.healthWarnings
+    var warnings = (context.tls?.warnings ?? []) + addressWarnings + healthWarnings
+    warnings += monitoring.silentPeers.map { "\($0) is connected but silent, so it may be frozen: restart it" }
     let drain = "'quartet cluster drain \(context.configuration.node.id)' moves leadership away"
-    if relays.hasRelayedClients(at: reactor.now), !replicas.hasNetworkFault {
+    if relays.hasRelayedClients(at: reactor.now), !hasNetworkFault {
       warnings.append("some clients reach it only through relays, which older clients cannot use. Check their network; \(drain)")
     }
     if context.gauge.isSlow { warnings.append("its disk is slow: fsyncs keep taking over \(DiskGauge.slowWrite). Check it; \(drain)") }

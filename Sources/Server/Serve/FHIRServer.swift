@@ -268,6 +268,7 @@ package final class FHIRServer: Sendable {
     if path.last == "" { path.removeLast() }
     // Probes come by whatever address the machine has, and their answers hold nothing of patients.
     if route == .metrics {
+      if request.isEncrypted, callers?.problem != nil { return readinessMetrics() }
       if request.isEncrypted { try callers?.requireAuthentication(of: request) }
       return metrics()
     }
@@ -356,6 +357,13 @@ package final class FHIRServer: Sendable {
       response.body += "new connections fail: \(certificate.title) \(problem)\n".utf8
     }
     return response
+  }
+
+  /// Without the grants nobody can be authenticated, but alerts must still learn what the public `/readyz` says.
+  private func readinessMetrics() -> HTTPResponse {
+    var text = PrometheusText()
+    health.write(to: &text)
+    return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))
   }
 
   private func metrics() -> HTTPResponse {

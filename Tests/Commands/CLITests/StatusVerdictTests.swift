@@ -39,6 +39,7 @@ struct StatusVerdictTests {
     #expect(ClusterView(nodes: nodes).verdict.hasPrefix("Degraded: england-2 is unreachable from here."))
     let minority = MadeUpCluster(down: ["england-1", "england-2", "wales-1"], leaders: [:]).view
     #expect(minority.verdict.hasPrefix("Unavailable: supplier A and wales-1 are unreachable from here."))
+    #expect(minority.nextStep?.contains("'Quorum loss'") == true)
   }
 
   @Test("Seven nodes fit 80 × 24, and warnings that do not fit are counted", arguments: [0, 1, 30])

@@ -68,7 +68,7 @@ struct AlertRuleTests {
       }
 
       // Prometheus adds these from its scrape configuration.
-      let targetLabels: [Substring] = ["instance", "node", "supplier"]
+      let targetLabels: [Substring] = ["job", "instance", "node", "supplier"]
       for label in rule.matches(of: /\$labels\.(\w+)/).map(\.output.1) where !targetLabels.contains(label) {
         #expect(exported.contains { $0.contains("\(label)=") }, "no metric has the label \(label): \(rule)")
       }

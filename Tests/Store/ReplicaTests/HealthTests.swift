@@ -196,6 +196,7 @@ import Testing
       run(bench, tenths: 10)
     }
     #expect(bench.replicas.groups[0].raft.fitness.isEmpty && bench.replicas.healthWarnings.count == 1)
+    #expect(bench.replicas.healthWarnings(silentPeers: Bench.nodes.dropFirst().map(\.name)).isEmpty)
     #expect(bench.replicas.measuredWriteFailure(0, leader: Bench.nodes[0], at: bench.now) == nil)
   }
 

@@ -36,7 +36,7 @@ extension ClusterView {
       switch self {
       case .revoked: "replace \(names), or issue new certificates: see 'A supplier is compromised' in RECOVERY.md"
       case .otherCluster: "stop \(names): see 'A disk of another cluster' in RECOVERY.md"
-      case .down: "start or reconnect \(names): see 'A node is down' in RECOVERY.md"
+      case .down: "restart or reconnect \(names): see 'A node is down' in RECOVERY.md"
       case .lowOnSpace: "free disk space on \(names): see 'Full disks' in RECOVERY.md"
       case .notServing: "look up the reason below in MESSAGES.md"
       case .partitioned: "check the peer ports of \(names): see 'A node is down' in RECOVERY.md"
@@ -71,6 +71,9 @@ extension ClusterView {
         : "Next: check that the nodes run, and the network from here."
     }
     guard !keyspaces.isEmpty else { return nil }
+    if faults.first?.fault == .unreachableFromHere, lacksQuorum, !nodes.contains(where: \.isUnauthorised) {
+      return "Next: restart or reconnect these nodes. If they are lost for good, see 'Quorum loss' in RECOVERY.md."
+    }
     if let (fault, names) = faults.first { return "Next: \(fault.step(for: WriteProblem.list(names)))." }
     if !writesPossible { return "Next: see 'Writes are refused' in RECOVERY.md." }
     if !isolatedSuppliers.isEmpty { return "Next: go on with 'A supplier is compromised' in RECOVERY.md." }
@@ -81,6 +84,10 @@ extension ClusterView {
   /// What the verdict holds against a node, such as "down". It is nil if the node works.
   package func problem(of node: NodeAnswer) -> String? {
     isolatedSuppliers.contains(node.file.supplier) ? "isolated" : fault(of: node)?.text
+  }
+
+  private var lacksQuorum: Bool {
+    keyspaces.allSatisfy { if case .noMajority? = $0.problem { true } else { false } }
   }
 
   private var isolatedSuppliers: [String] { suppliers.filter { $0.isolation?.state == .isolated }.map(\.name) }

@@ -11,6 +11,8 @@ struct MonitoringState {
   var lastReview: Moment?
   var outages: NodeOutages = NodeOutages()
   var lastHeard: [String: Moment] = [:]
+  /// The peers whose connections were open but silent at the last review.
+  var silentPeers: [String] = []
   var closeReasons: [String: String] = [:]
   var leaders: [GroupID: (name: String, changes: Int)] = [:]
   var commitTimers: [GroupID: CommitTimer] = [:]
@@ -23,6 +25,9 @@ extension NodeLoop {
   private static let silenceLimit: Interval = Replicas.spaceReportInterval + .seconds(2)
   /// Nodes learn of a new cluster or member one by one, and refuse each other for up to this long.
   private static let foundingTime: Interval = .seconds(5)
+
+  var hasNetworkFault: Bool { replicas.hasNetworkFault(silentPeers: monitoring.silentPeers) }
+  var healthWarnings: [String] { replicas.healthWarnings(silentPeers: monitoring.silentPeers) }
 
   /// Runs at the end of every turn.
   func monitor(at now: Moment) {
@@ -45,8 +50,9 @@ extension NodeLoop {
   private func review(at now: Moment) {
     let status: NodeStatus = status(at: now)
     let peers: [NodeOutages.Peer] = record.genesis == nil ? [] : status.peers.map { condition(of: $0, at: now) }
+    monitoring.silentPeers = peers.filter { $0.silentSince != nil }.map(\.name)
     var gauges = LocalMetrics.Gauges()
-    gauges.hasNetworkFault = replicas.hasNetworkFault
+    gauges.hasNetworkFault = hasNetworkFault
     gauges.connections = clients.count
     gauges.acceptedConnections = clients.totalOfClients
     gauges.leaderChanges = status.groups.map { ($0.keyspace, monitoring.leaders[$0.group]?.changes ?? 0) }

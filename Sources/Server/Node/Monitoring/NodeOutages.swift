@@ -31,7 +31,7 @@ struct NodeOutages {
         .peer(peer.name), problem: peer.problem.map { "lost its peer \(title): \($0)" },
         recovery: "reaches its peer \(title) again", since: peer.silentSince, at: now)
     }
-    reviewQuorum(status, lost: peers.filter { $0.problem != nil }.map(\.name), at: now)
+    reviewQuorum(status, lostPeers: peers.filter { $0.problem != nil }, at: now)
     for group in status.groups {
       tracker.observe(
         .leader(keyspace: group.keyspace),
@@ -47,14 +47,18 @@ struct NodeOutages {
     return tracker.takeLines()
   }
 
-  private mutating func reviewQuorum(_ status: NodeStatus, lost: [String], at now: Moment) {
+  private mutating func reviewQuorum(_ status: NodeStatus, lostPeers: [Peer], at now: Moment) {
+    let lost: [String] = lostPeers.map(\.name)
     let affected: [NodeStatus.Group] = status.groups.filter { group in
       [group.voters, group.outgoing].contains { !$0.isEmpty && $0.count(where: lost.contains) * 2 >= $0.count }
     }
     let problem: String =
       "lacks a quorum in \(Self.names(affected, of: status)), because it has lost \(lost.joined(separator: ", ")): "
       + "see 'Quorum loss' in RECOVERY.md"
-    tracker.observe(.quorum, problem: affected.isEmpty ? nil : problem, recovery: "has a quorum again", at: now)
+    // Silence is noticed seconds late, so the outage is dated back to when the last of these peers was heard.
+    let start: Moment? = lostPeers.map { $0.silentSince ?? now }.max()
+    tracker.observe(
+      .quorum, problem: affected.isEmpty ? nil : problem, recovery: "has a quorum again", since: start, at: now)
   }
 
   /// A missing leader has its own line, so this is about leaders that refuse writes, as with full disks.

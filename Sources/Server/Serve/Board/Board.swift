@@ -50,7 +50,9 @@ final class Board: Sendable {
 
   func status(_ call: Call) async throws -> JSONValue {
     if let refusal = call.pass?.refusal(of: .seeStatus, in: "") { throw refusal }
-    return await status()
+    var json: JSONValue = await status()
+    json.setMember("isolated", to: .array(isolatedSuppliers().map { .string($0) }))
+    return json
   }
 
   static func details(_ call: Call) async throws -> JSONValue {

@@ -33,7 +33,11 @@ extension Replicas {
   }
 
   /// Sentences for an administrator, each with the node at fault and the next step.
-  public var healthWarnings: [String] {
+  public var healthWarnings: [String] { healthWarnings(silentPeers: []) }
+
+  /// - Parameter silentPeers: nodes that are silent on their peer links too. Their failed probes say nothing about their
+  ///   client ports, so they are left out.
+  package func healthWarnings(silentPeers: [String]) -> [String] {
     var warnings: [String] = []
     if groups.contains(where: \.raft.hasJustResigned) {
       warnings.append("resigned as leader, because its entries did not arrive. \(advice(for: configuration.node))")
@@ -46,7 +50,7 @@ extension Replicas {
     for node in health.probes.nodes where health.verdicts.report(of: node).isFull {
       warnings.append("\(node) cannot take new clients: \(ClientPortState.Obstacle.connectionLimit.text)")
     }
-    warnings += probeWarnings
+    warnings += probeWarnings(silentPeers: silentPeers)
     for slot in groups.indices {
       guard let holder = groups[slot].raft.awaitedLeader.flatMap({ node(slot, $0) }) else { continue }
       warnings.append(
@@ -56,21 +60,22 @@ extension Replicas {
     return warnings
   }
 
-  /// Whether probes have condemned a majority of the nodes for long enough to warn.
-  package var hasNetworkFault: Bool {
-    health.verdicts.networkFault.map { $0.last - $0.since >= stallLimit / 2 } ?? false
+  /// Whether probes have condemned a majority of the nodes for long enough to warn, and silence does not explain it.
+  package func hasNetworkFault(silentPeers: [String]) -> Bool {
+    guard 2 * silentPeers.count <= health.probes.nodes.count else { return false }
+    return health.verdicts.networkFault.map { $0.last - $0.since >= stallLimit / 2 } ?? false
   }
 
-  private var probeWarnings: [String] {
+  private func probeWarnings(silentPeers: [String]) -> [String] {
     // All nodes use the same words, so that status shows them once.
-    guard !hasNetworkFault else {
+    guard !hasNetworkFault(silentPeers: silentPeers) else {
       return [
         "most nodes fail their peers' probes, which points to the network, so these probes move no leader. Services "
           + "may be cut off too. Check the MTU, and the firewalls of all client ports: \(Self.runbook)"
       ]
     }
     var warnings: [String] = []
-    for node in health.probes.nodes {
+    for node in health.probes.nodes where !silentPeers.contains(node.name) {
       // Status already says of a peer without a link that it is down or partitioned.
       guard let failure = health.probes.failure(of: node), health.runningTime - failure.since >= stallLimit,
         links.outbound(to: node) != nil

@@ -8,11 +8,11 @@ import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
 import { drawLists } from "./lists.js";
 import "./paper.js";
-import { ask, connectionText, currentServer, isTrusted, learnServers, leave, noteIsolated, reason, survey } from "./servers.js";
+import { ask, connectionText, currentServer, isTrusted, leave, noteIsolated, reason, survey } from "./servers.js";
 import { SILENCE_MAX_MS, clusterNow, departedCalls, forgetView, isFound, isStale, service, state, takeView } from "./state.js";
 import { clearForm, drawForm, hasDraft, openForm } from "./taking.js";
 
-const [desk] = await Promise.all([deskName(), learnServers().then(survey).catch(() => {})]);
+const [desk] = await Promise.all([deskName(), survey()]);
 const SEARCH_MAX_MS = 30000;
 let searchTimer = 0;
 let stream = null;

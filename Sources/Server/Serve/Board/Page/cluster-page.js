@@ -1,7 +1,7 @@
 // The page at /cluster: the board's cluster view on its own, for people who have no dispatch role.
-import { watchCluster } from "./cluster.js";
+import { fetchWithFailover, watchCluster } from "./cluster.js";
 import { byID, setText } from "./elements.js";
-import { connectionText, learnServers, survey } from "./servers.js";
+import { connectionText, survey } from "./servers.js";
 
 function showSignIn(isShown) {
   byID("sign-in").hidden = !isShown;
@@ -33,7 +33,7 @@ byID("sign-in").onsubmit = async (event) => {
 };
 byID("sign-out").onclick = () => askForToken("");
 
-await learnServers().then(survey).catch(() => {});
+await survey();
 setInterval(survey, 10000);
 showSignIn(false);
-watchCluster({ askForToken, showConnection });
+watchCluster({ askForToken, poll: fetchWithFailover, showConnection });

@@ -1,4 +1,4 @@
-// Polls the cluster's status while the cluster view is open, and fails over to another server when it must.
+// Polls the cluster's status while the cluster view is open.
 import { addEvent, record } from "./cluster-history.js";
 import { drawCluster, drawNotLive } from "./cluster-view.js";
 import { byID, pause } from "./elements.js";
@@ -8,32 +8,31 @@ const POLL_MS = 1000;
 // A server waits a second for each round of silent nodes, and may need three rounds.
 const ANSWER_MAX_MS = 4000;
 
-// Returns `{ status }`, or else `{ problem, code }`.
+// Returns `{ status, askedAt }`, or else `{ problem, code }`.
 async function fetchStatus() {
+  const askedAt = Date.now();
   try {
     const answer = await ask("board/cluster", { signal: AbortSignal.timeout(ANSWER_MAX_MS) });
-    return answer.ok ? { status: await answer.json() } : { problem: await reason(answer), code: answer.status };
+    return answer.ok ? { status: await answer.json(), askedAt } : { problem: await reason(answer), code: answer.status };
   } catch {
-    return { problem: "no server answers" };
+    return { problem: "the server does not answer" };
   }
 }
 
 // A server that reaches no leader may be the one that is partitioned, so another gets a try before anything is shown.
-async function fetchWithFailover() {
+export async function fetchWithFailover() {
   const server = currentServer();
-  let askedAt = Date.now();
   leaveIfSilent(server);
-  let result = await fetchStatus();
-  const isFinal = result.code < 500 || result.status?.keyspaces.some((keyspace) => keyspace.leader);
-  if (!isFinal) await leave(server, { isAnswering: Boolean(result.status) });
-  if (!isFinal && currentServer() !== server) {
-    askedAt = Date.now();
-    result = await fetchStatus();
-  }
-  return { ...result, askedAt };
+  const result = await fetchStatus();
+  const { status, code } = result;
+  if (status) noteIsolated(status.isolated ?? [], { isCurrent: Boolean(status.isolated) && status.writes_possible });
+  if (code < 500 || status?.keyspaces.some((keyspace) => keyspace.leader)) return result;
+  await leave(server, { isAnswering: Boolean(status) });
+  return currentServer() === server ? result : fetchStatus();
 }
 
-export async function watchCluster({ askForToken, showConnection = () => {} }) {
+// The board polls without failover, because a change of server would abort the dispatcher's requests.
+export async function watchCluster({ askForToken, poll = fetchStatus, showConnection = () => {} }) {
   let wasLive = false;
   while (true) {
     if (byID("cluster").hidden) {
@@ -46,15 +45,13 @@ export async function watchCluster({ askForToken, showConnection = () => {} }) {
       continue;
     }
     const next = pause(POLL_MS);
-    const { status, problem, code, askedAt } = await fetchWithFailover();
+    const { status, problem, code, askedAt } = await poll();
     if (status) {
-      const hasIsolation = status.suppliers.some((supplier) => supplier.state === "isolated");
-      if (status.writes_possible && !hasIsolation) noteIsolated([], { isCurrent: true });
       record(status, askedAt, { isResumed: !wasLive });
       drawCluster();
     } else {
       if (wasLive) addEvent("bad", `The page gets no status: ${problem}.`);
-      drawNotLive(problem);
+      drawNotLive(code === 401 ? "signing in" : problem);
       if (code === 401) askForToken(problem);
     }
     wasLive = Boolean(status);

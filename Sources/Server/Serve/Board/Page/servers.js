@@ -5,6 +5,7 @@ const PROBE_MAX_MS = 1200;
 
 const own = { origin: location.origin, isOwn: true };
 let servers = [own];
+let hasList = false;
 let current = own;
 // Requests to a server end when the page leaves it.
 let leaving = new AbortController();
@@ -28,16 +29,18 @@ function address(server, path) {
   return server.isOwn ? path : `${server.origin}/${path}`;
 }
 
-export async function learnServers() {
+async function learnServers() {
   const { supplier, others } = await (await fetch("board/servers", { signal: AbortSignal.timeout(5000) })).json();
   const isOwn = ({ origin }) => [location.origin, location.origin.replace("//localhost:", "//127.0.0.1:")].includes(origin);
   own.supplier = others.find(isOwn)?.supplier ?? supplier;
-  servers = [own, ...others.filter((other) => !isOwn(other))];
+  if (!hasList) servers = [own, ...others.filter((other) => !isOwn(other))];
+  hasList = true;
 }
 
 // Asks the servers which suppliers are isolated, before a token goes anywhere. A server in an attacker's hands may lie.
 // So its word on its own supplier counts only while none is isolated, and most other suppliers must agree on an isolation.
 export async function survey({ skipped } = {}) {
+  if (!hasList) await learnServers().catch(() => {});
   const reports = new Map();
   await Promise.all(servers.filter((server) => server !== skipped && isTrusted(server)).map(async (server) => {
     const report = await probe(server, "board/servers").then((answer) => answer.json()).catch(() => null);
