@@ -73,7 +73,8 @@ def undisturbed(desk):
         yield
     await_health()
     (group,) = prometheus("rules")["groups"]
-    assert all(rule["health"] == "ok" for rule in group["rules"]), group
+    broken = [rule for rule in group["rules"] if rule["health"] != "ok"]
+    assert not broken, broken
     expect("no critical alert is pending", lambda: not query('ALERTS{severity="critical"}'))
     seconds = round(time.time() - begun)
     fired = query(f'count_over_time(ALERTS{{severity="critical", alertstate="firing"}}[{seconds}s])')

@@ -110,7 +110,7 @@ class Operation(unittest.TestCase):
 
     def test_deploy_ends_if_a_machine_vanishes(self):
         # The copy of the package blocks on this pipe, so the cable is pulled during a command.
-        on("england-2", "rm /root/quartet.deb && mkfifo /root/quartet.deb")
+        on("england-2", "rm -f /root/quartet.deb && mkfifo /root/quartet.deb")
         self.addCleanup(on, "england-2", "rm /root/quartet.deb")
         self.addCleanup(hosts, "link", "england-2", "up")
         with ThreadPoolExecutor() as pool:
