@@ -57,6 +57,10 @@ extension ClusterScenarios {
         try await until("did not run for") { lab.log("scotland-1") }
         try await until("is ready again after") { LabFiles.text(of: serverLog) }
         #expect(lab.log("wales-1").ranges(of: "lost its peer england-1").count == 1)
+
+        #expect(!LabFiles.text(of: serverLog).contains("cannot reach any node"))
+        try await lab.kill(["scotland-1", "wales-1"])
+        try await until("cannot reach any node") { LabFiles.text(of: serverLog) }
       }
     }
 

@@ -167,7 +167,10 @@ extension NodeLoop {
     shortagesLogged = now
     for warning in NodeWarnings.shares(callerUses(at: now)) { context.log.warning(warning) }
     for warning in healthWarnings { context.log.warning(warning) }
-    if replicas.isLowOnSpace { context.log.warning("its disk is low on space: see 'Full disks' in RECOVERY.md") }
+    if replicas.isLowOnSpace {
+      let free = Quantities.bytes(status(at: now).diskFree)
+      context.log.warning("its disk is low on space, with \(free) free: see 'Full disks' in RECOVERY.md", fact: "low space")
+    }
   }
 
   private func callerUses(at now: Moment) -> [CallerUse] {

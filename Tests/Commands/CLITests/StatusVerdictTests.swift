@@ -32,6 +32,16 @@ struct StatusVerdictTests {
     }
   }
 
+  @Test("A node that may be in a crash loop is not healthy")
+  func restart() {
+    var nodes = MadeUpCluster().view.nodes
+    nodes[1].status?.uptime = .seconds(4)
+    let view = ClusterView(nodes: nodes)
+    #expect(view.verdict.hasPrefix("Working, with a recent restart") && view.nextStep?.contains("england-2") == true)
+    nodes[1].status?.bootCount = 1
+    #expect(ClusterView(nodes: nodes).verdict.hasPrefix("Healthy"))
+  }
+
   @Test("A node is not called down while the leaders hear it, or while there is no leader to ask")
   func unconfirmed() {
     var nodes = MadeUpCluster().view.nodes

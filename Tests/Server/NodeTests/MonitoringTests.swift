@@ -2,6 +2,7 @@ import Glibc
 import QuartetBase
 import QuartetJSON
 import QuartetLogging
+import QuartetWire
 import Testing
 
 @testable import QuartetNode
@@ -21,6 +22,20 @@ struct MonitoringTests {
     #expect(lines("xxxxxxxxxx.xx.x.") == [])
     #expect(lines(".xxxxx..xxx") == ["warning lost", "info back after 5.0s", "warning lost"])
     #expect(lines(String(repeating: "x", count: 45) + ".") == ["warning lost", "info back after 45s"])
+  }
+
+  @Test("A supplier is lost only when all its nodes are")
+  func suppliers() {
+    let status = NodeStatus(
+      node: "c-1", nation: "wales", supplier: "C", version: "", store: .zero, cluster: .zero, bootCount: 1, pid: 1,
+      uptime: .zero, memory: 0, diskFree: 0, diskUsed: 0, isLowOnSpace: false, fsyncAge: .zero, fsyncWorst: .zero,
+      sqliteVersion: "", hasWALResetFix: true, notServing: "", peers: [], groups: [], detail: nil)
+    let peers = ["A1", "A2", "B1", "B2"].map {
+      NodeOutages.Peer(name: $0, supplier: String($0.prefix(1)), problem: $0 == "B2" ? nil : "gone", silentSince: .zero)
+    }
+    var outages = NodeOutages()
+    let log = outages.review(status, peers: peers, isReady: true, at: .zero + .seconds(20)).map(\.text).joined()
+    #expect(log.contains("all nodes of supplier A") && !log.contains("all nodes of supplier B"))
   }
 
   @Test("Only the journal's own stream gets a priority, and JSON stays one line", arguments: [false, true])

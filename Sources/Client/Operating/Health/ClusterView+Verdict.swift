@@ -59,7 +59,9 @@ extension ClusterView {
     }
     guard causes.isEmpty else { return "Degraded: \(causes.joined(separator: "; ")). Writes continue. \(outlook)" }
     let count: Int = warnings.count
-    let state: String = count == 0 ? "Healthy" : "Working, with \(count) warning\(count == 1 ? "" : "s")"
+    var remarks: [String] = count == 0 ? [] : ["\(count) warning\(count == 1 ? "" : "s")"]
+    if !justRestarted.isEmpty { remarks.append("a recent restart") }
+    let state: String = remarks.isEmpty ? "Healthy" : "Working, with \(WriteProblem.list(remarks))"
     return "\(state): \(nodes.count == 1 ? "the node is" : "all \(nodes.count) nodes are") up. Writes work. \(outlook)"
   }
 
@@ -78,12 +80,20 @@ extension ClusterView {
     if !writesPossible { return "Next: see 'Writes are refused' in RECOVERY.md." }
     if !isolatedSuppliers.isEmpty { return "Next: go on with 'A supplier is compromised' in RECOVERY.md." }
     if !rows.goals.allSatisfy(meets) { return "Next: add nodes or lower the goal: see 'Goals' in MACHINES.md." }
+    if !justRestarted.isEmpty {
+      return "Next: if nobody restarted \(WriteProblem.list(justRestarted)), see 'A node is down' in RECOVERY.md."
+    }
     return warnings.isEmpty ? nil : "Next: look up the warnings in MESSAGES.md."
   }
 
   /// What the verdict holds against a node, such as "down". It is nil if the node works.
   package func problem(of node: NodeAnswer) -> String? {
     isolatedSuppliers.contains(node.file.supplier) ? "isolated" : fault(of: node)?.text
+  }
+
+  /// A node in a crash loop is up most of the time, and only its short uptime shows the fault.
+  private var justRestarted: [String] {
+    nodes.compactMap(\.status).filter { $0.bootCount > 1 && $0.uptime < .seconds(60) }.map(\.node)
   }
 
   private var lacksQuorum: Bool {

@@ -14,6 +14,7 @@ struct NodeOutages {
 
   private enum Subject: Hashable, Sendable {
     case peer(String)
+    case supplier(String)
     case leader(keyspace: String)
     case quorum
     case writes
@@ -28,9 +29,11 @@ struct NodeOutages {
     for peer in peers {
       let title: String = "\(peer.name) (supplier \(peer.supplier))"
       tracker.observe(
-        .peer(peer.name), problem: peer.problem.map { "lost its peer \(title): \($0)" },
+        .peer(peer.name),
+        problem: peer.problem.map { "lost its peer \(title): \($0). See 'A node is down' in RECOVERY.md" },
         recovery: "reaches its peer \(title) again", since: peer.silentSince, at: now)
     }
+    reviewSuppliers(of: peers.filter { $0.supplier != status.supplier }, at: now)
     reviewQuorum(status, lostPeers: peers.filter { $0.problem != nil }, at: now)
     for group in status.groups {
       tracker.observe(
@@ -45,6 +48,15 @@ struct NodeOutages {
     tracker.observe(
       .readiness, problem: isReady ? nil : "is not ready: /readyz says why", recovery: "is ready again", at: now)
     return tracker.takeLines()
+  }
+
+  private mutating func reviewSuppliers(of peers: [Peer], at now: Moment) {
+    for (supplier, nodes) in Dictionary(grouping: peers, by: \.supplier) where nodes.count > 1 {
+      let problem: String = "lost all nodes of supplier \(supplier): 'quartet cluster status' says if writes continue"
+      tracker.observe(
+        .supplier(supplier), problem: nodes.allSatisfy { $0.problem != nil } ? problem : nil,
+        recovery: "reaches supplier \(supplier) again", since: nodes.map { $0.silentSince ?? now }.max(), at: now)
+    }
   }
 
   private mutating func reviewQuorum(_ status: NodeStatus, lostPeers: [Peer], at now: Moment) {

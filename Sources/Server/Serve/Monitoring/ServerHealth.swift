@@ -34,6 +34,7 @@ extension FHIRServer {
 final class ServerHealth: Sendable {
   private enum Subject: Hashable, Sendable {
     case node(String)
+    case allNodes
     case nation(Nation)
     case readiness
   }
@@ -49,6 +50,10 @@ final class ServerHealth: Sendable {
           .node(node.name), problem: node.failure.map { "cannot reach \(title): \($0)" },
           recovery: "reaches \(title) again", at: now)
       }
+      let reachesNone: Bool = !survey.nodes.isEmpty && survey.nodes.allSatisfy { $0.failure != nil }
+      tracker.observe(
+        .allNodes, problem: reachesNone ? "cannot reach any node: check this server's network and certificate" : nil,
+        recovery: "reaches the cluster again", at: now)
       return tracker.takeLines()
     }
   }
