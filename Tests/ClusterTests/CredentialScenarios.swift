@@ -119,7 +119,7 @@ extension ClusterScenarios {
         #expect(answer.status == 503 && answer.text.contains("expired at") && !answer.text.contains("quartet grant"))
       }
 
-      let web = try pki.issue("a", "node/wales/late")
+      let web = try pki.issue("a", "node/wales/late-web")
       let overHTTPS = try await LabServer(
         lab, ["--tls-certificate", own.certificate, "--http-certificate", web.certificate, "--http-key", web.key])
       defer { overHTTPS.process.destroy() }
