@@ -161,7 +161,7 @@ extension ClusterScenarios {
         ]
         let metrics = try await first.send("GET", "/metrics").text
         for name in LabFiles.text(of: Lab.package + "/cluster/alerts.yml").matches(of: /quartet_serve_\w+/) {
-          #expect(metrics.contains("# TYPE \(name.output) "), "an alert rule names this metric")
+          #expect([" ", "{"].contains { metrics.contains("\n\(name.output)\($0)") }, "an alert rule names this metric")
         }
         for (round, race) in races.enumerated() {
           let (leader, addresses) = (try await lab.someLeader(of: "england").node, servers.map(\.address))
