@@ -62,8 +62,7 @@ struct Machines: Sendable {
     let name = "\(directory)/run-\(UInt64.random(in: 0...UInt64.max))"
     let process = try LabProcess([Self.net, verb, directory] + words, output: name + ".out", errors: name + ".err")
     defer { process.destroy() }
-    // On two cores, checking all encounters under load takes nearly three minutes.
-    guard (try? await process.end(within: .seconds(360))) == 0 else {
+    guard (try? await process.end(within: .seconds(180))) == 0 else {
       throw LabFailure(
         "\(verb) \(words) failed: \(LabFiles.text(of: name + ".err"))\(LabFiles.text(of: name + ".out"))")
     }
