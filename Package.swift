@@ -94,9 +94,9 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("SQLite", ["CQuartetSQLite", "Base"], hottest),
     library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration", "Rights"], exclude: ["README.md"]),
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], exclude: ["README.md"]),
-    library("Archive", ["Base", "Model", "Replica", "Storage", "SQLite", "Network", "CQuartetZlib"]),
+    library("Backup", ["Base", "Model", "Replica", "Storage", "SQLite", "Network", "CQuartetZlib"]),
     library(
-      "Restore", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite", "Network", "System", "Archive", "Administration", "Rights", "Topology"]),
+      "Restore", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite", "Network", "System", "Backup", "Administration", "Rights", "Topology"]),
     // It computes more than it waits for the compiler.
     tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], build == .quick ? cold : strict),
     tests("ModelTests", ["Model", "Base"]),
@@ -111,7 +111,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests(
       "RestoreTests",
       [
-        "Restore", "Archive", "Administration", "Rights", "Rig", "Storage", "Replica", "SQLite", "Raft", "Model", "Wire", "Network", "Base",
+        "Restore", "Backup", "Administration", "Rights", "Rig", "Storage", "Replica", "SQLite", "Raft", "Model", "Wire", "Network", "Base",
         "TestSupport", "System",
       ], exclude: ["Golden"]),
   ],
@@ -136,7 +136,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       exclude: ["README.md"]),
     library(
       "Retention",
-      ["Base", "Model", "Wire", "JSON", "Network", "SQLite", "Storage", "Archive", "Encounters", "QuartetClient"], beside),
+      ["Base", "Model", "Wire", "JSON", "Network", "SQLite", "Storage", "Backup", "Encounters", "QuartetClient"], beside),
     tests(
       "IdentifiersTests", ["Identifiers", "Base", "TestSupport", "System"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
     tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
@@ -145,7 +145,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "EncountersTests",
       [
         "Encounters", "Import", "Simulator", "QuartetTesting", "QuartetClient", "Rights", "Gateway", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
-        "Retention", "Archive", "Network", "Rig",
+        "Retention", "Backup", "Network", "Rig",
       ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",
@@ -158,7 +158,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "Node",
       [
         "Base", "Raft", "Model", "Wire", "Topology", "JSON", "Replica", "Storage", "SQLite", "Network", "HTTP",
-        "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights", "Archive", "Logging",
+        "QuartetClient", "Gateway", "CQuartetLinux", "Administration", "Rights", "Backup", "Logging",
       ]),
     .target(name: "CQuartetBoard"),
     library(
@@ -177,7 +177,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "QuartetCLI",
       [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
-        "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Archive", "Restore", "Serve",
+        "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Backup", "Restore", "Serve",
         "Storage", "Retention", "CQuartetLinux", "Logging",
       ], cold),
     program("quartet", ["Topology", "QuartetCLI", "Node"], hot),

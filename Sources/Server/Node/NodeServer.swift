@@ -1,4 +1,4 @@
-import QuartetArchive
+import QuartetBackup
 public import QuartetBase
 import QuartetGateway
 import Glibc

@@ -1,4 +1,4 @@
-import QuartetArchive
+import QuartetBackup
 import QuartetBase
 
 /// The sources hold two histories of one keyspace. Only an administrator can say which is right.

@@ -1,4 +1,4 @@
-package import QuartetArchive
+package import QuartetBackup
 import QuartetBase
 
 /// A file or folder of a repository that cannot be used.

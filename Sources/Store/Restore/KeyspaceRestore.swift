@@ -1,5 +1,5 @@
 import QuartetAdministration
-import QuartetArchive
+import QuartetBackup
 import QuartetBase
 import QuartetModel
 import QuartetReplica

@@ -1,4 +1,4 @@
-import QuartetArchive
+import QuartetBackup
 package import QuartetBase
 import QuartetStorage
 import QuartetSystem

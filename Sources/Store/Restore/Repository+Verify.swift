@@ -1,4 +1,4 @@
-package import QuartetArchive
+package import QuartetBackup
 package import QuartetBase
 package import QuartetNetwork
 import QuartetReplica

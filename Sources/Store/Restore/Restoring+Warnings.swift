@@ -1,4 +1,4 @@
-import QuartetArchive
+import QuartetBackup
 import QuartetBase
 
 /// Names the sources that a restore has left out, and those that it should not have needed.

@@ -1,5 +1,5 @@
 import QuartetAdministration
-import QuartetArchive
+import QuartetBackup
 package import QuartetBase
 package import QuartetModel
 package import QuartetNetwork

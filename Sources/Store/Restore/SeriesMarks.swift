@@ -1,4 +1,4 @@
-import QuartetArchive
+import QuartetBackup
 import QuartetBase
 
 /// For each series, the mark that shows it furthest. Marks are named by their writer's clock, so

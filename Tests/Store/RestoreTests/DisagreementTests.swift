@@ -1,4 +1,4 @@
-import QuartetArchive
+import QuartetBackup
 import QuartetBase
 import QuartetModel
 import QuartetRaft

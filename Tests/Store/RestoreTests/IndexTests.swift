@@ -6,7 +6,7 @@ import QuartetStorage
 import Synchronization
 import Testing
 
-@testable import QuartetArchive
+@testable import QuartetBackup
 
 @Suite("Indexes save opening files, and change no answer")
 struct IndexTests {

@@ -8,7 +8,7 @@ import QuartetTestSupport
 import Synchronization
 import Testing
 
-@testable import QuartetArchive
+@testable import QuartetBackup
 
 @Suite struct LargeRepositoryTests {
   private static let stepsPerDay = 8_640

@@ -1,5 +1,5 @@
 import Glibc
-import QuartetArchive
+import QuartetBackup
 import QuartetBase
 import QuartetModel
 import QuartetReplica
