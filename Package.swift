@@ -1,15 +1,19 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Every target is built in language mode 6 with warnings as errors. `Tests/run --all` passes
-// `--explicit-target-dependency-import-check error`, so an import that is not listed here fails the build.
-let strict: [SwiftSetting] = [
-  .swiftLanguageMode(.v6),
-  .treatAllWarnings(as: .error),
-  .enableUpcomingFeature("ExistentialAny"),
-  .enableUpcomingFeature("InternalImportsByDefault"),
-  .enableUpcomingFeature("MemberImportVisibility"),
-]
+// Only .ci/run turns warnings into errors. A newer compiler may deprecate something, and that must not break a user's
+// build. The variable is not CI, which is also set in the pipelines of services that depend on this package.
+let warningsAreErrors: Bool = Context.environment["QUARTET_WARNINGS_AS_ERRORS"] == "1"
+
+// `Tests/run --all` also passes `--explicit-target-dependency-import-check error`, so that an import fails the build
+// unless this file lists it.
+let languageSettings: [SwiftSetting] =
+  [
+    .swiftLanguageMode(.v6),
+    .enableUpcomingFeature("ExistentialAny"),
+    .enableUpcomingFeature("InternalImportsByDefault"),
+    .enableUpcomingFeature("MemberImportVisibility"),
+  ] + (warningsAreErrors ? [.treatAllWarnings(as: .error)] : [])
 
 // The optimiser takes two thirds of a build, so the scripts ask for less of it. cluster/INSTALL.md describes the builds.
 enum Build: String { case quick, test, full }
@@ -17,18 +21,19 @@ guard let build = Build(rawValue: Context.environment["QUARTET_BUILD"] ?? "full"
   fatalError("QUARTET_BUILD must be quick, test or full")
 }
 
-// Optimised in every build: these loop over each byte, and are small. The hot path crosses eight targets, and without
+// For small targets that loop over each byte. The hot path crosses eight targets, and without
 // cross-module optimisation a put costs a tenth more. Packages of tools version 6.2 may be depended on despite such flags.
-let hottest: [SwiftSetting] = strict + [.unsafeFlags(["-cross-module-optimization"], .when(configuration: .release))]
+let alwaysOptimised: [SwiftSetting] =
+  languageSettings + [.unsafeFlags(["-cross-module-optimization"], .when(configuration: .release))]
 
-// Never optimised: what waits for people or for the network.
-let cold: [SwiftSetting] = strict + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+// For targets that mostly wait for people or for the network.
+let neverOptimised: [SwiftSetting] = languageSettings + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
-// The rest of a node, and the simulator.
-let hot: [SwiftSetting] = build == .quick ? cold : hottest
+// For the other targets of a node, and for the simulator.
+let optimisedUnlessQuick: [SwiftSetting] = build == .quick ? neverOptimised : alwaysOptimised
 
-// What works in services, commands and benchmarks, never in a node.
-let beside: [SwiftSetting] = build == .full ? hottest : cold
+// For targets that run in services, commands and benchmarks, but never in a node.
+let optimisedOnlyIfFull: [SwiftSetting] = build == .full ? alwaysOptimised : neverOptimised
 
 // SwiftPM refuses a package in which two targets have one name, so that a service could not have a target called Storage or
 // HTTP. Ours are called Quartet and the name of their folder.
@@ -36,7 +41,7 @@ func name(_ folder: String) -> String { folder.lowercased().contains("quartet") 
 func dependencies(_ folders: [String]) -> [Target.Dependency] { folders.map { .target(name: name($0)) } }
 
 func library(
-  _ folder: String, _ uses: [String], _ settings: [SwiftSetting] = hot, exclude: [String] = []
+  _ folder: String, _ uses: [String], _ settings: [SwiftSetting] = optimisedUnlessQuick, exclude: [String] = []
 ) -> Target {
   .target(
     name: name(folder), dependencies: dependencies(uses), path: folder, exclude: exclude, swiftSettings: settings)
@@ -46,16 +51,16 @@ func library(
 let formerNames = ["Base", "Model", "Wire", "Network", "Encounters", "Identifiers", "JSON"]
 let former: [Target] = formerNames.map { former in
   .target(
-    name: former, dependencies: dependencies([former]), path: "Sources/FormerNames/\(former)", swiftSettings: strict)
+    name: former, dependencies: dependencies([former]), path: "Sources/FormerNames/\(former)", swiftSettings: languageSettings)
 }
 
-// A world is one object that everything reads and changes. Checking each access while it runs costs a twentieth of the
-// seeds that a night has time for; debug builds, in which the same tests run, still check.
-let unchecked: [SwiftSetting] =
-  hot + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+// For the simulator, whose `World` is one object that everything reads and changes. Checking each access at run time
+// costs 5 % of its speed. Debug builds, in which the same tests run, still check.
+let withoutExclusivityChecks: [SwiftSetting] =
+  optimisedUnlessQuick + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
 
 func tests(
-  _ name: String, _ uses: [String], exclude: [String] = [], _ settings: [SwiftSetting] = cold
+  _ name: String, _ uses: [String], exclude: [String] = [], _ settings: [SwiftSetting] = neverOptimised
 ) -> Target {
   .testTarget(name: name, dependencies: dependencies(uses), exclude: exclude, swiftSettings: settings)
 }
@@ -72,12 +77,12 @@ let layers: KeyValuePairs<String, [Target]> = [
     .systemLibrary(name: "CQuartetSQLite", providers: [.apt(["libsqlite3-dev"])]),
     .systemLibrary(name: "CQuartetZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CQuartetLinux"),
-    library("Base", ["CQuartetOpenSSL"], hottest + (build == .full ? [] : [.define("QUARTET_PARTLY_OPTIMISED")])),
-    library("JSON", ["Base"], hottest),
+    library("Base", ["CQuartetOpenSSL"], alwaysOptimised + (build == .full ? [] : [.define("QUARTET_PARTLY_OPTIMISED")])),
+    library("JSON", ["Base"], alwaysOptimised),
     library("Network", ["Base", "CQuartetLinux", "CQuartetTLS"]),
     library("HTTP", ["Base", "Network"]),
-    library("System", ["Base", "Network"], cold),
-    library("Logging", ["Base", "JSON", "Network"], cold),
+    library("System", ["Base", "Network"], neverOptimised),
+    library("Logging", ["Base", "JSON", "Network"], neverOptimised),
     tests("BaseTests", ["Base"]),
     tests("JSONTests", ["JSON", "Base", "TestSupport"]),
     tests("NetworkTests", ["Network", "Base", "CQuartetTLS"]),
@@ -88,17 +93,17 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Raft", ["Base"], exclude: ["README.md"]),
     library("Model", ["Base"]),
     library("Wire", ["Base", "Raft", "Model"]),
-    library("Topology", ["Base"], cold),
+    library("Topology", ["Base"], neverOptimised),
     library("Rights", ["Base", "Model", "Wire"]),
-    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model", "Wire", "Rights"], cold, exclude: ["README.md"]),
-    library("SQLite", ["CQuartetSQLite", "Base"], hottest),
+    library("Administration", ["Base", "JSON", "Topology", "Raft", "Model", "Wire", "Rights"], neverOptimised, exclude: ["README.md"]),
+    library("SQLite", ["CQuartetSQLite", "Base"], alwaysOptimised),
     library("Replica", ["Base", "Raft", "Model", "Wire", "Topology", "Administration", "Rights"], exclude: ["README.md"]),
     library("Storage", ["Base", "Raft", "Model", "Wire", "Replica", "SQLite", "CQuartetLinux"], exclude: ["README.md"]),
     library("Backup", ["Base", "Model", "Replica", "Storage", "SQLite", "Network", "CQuartetZlib"]),
     library(
       "Restore", ["Base", "Raft", "Model", "Wire", "Replica", "Storage", "SQLite", "Network", "System", "Backup", "Administration", "Rights", "Topology"]),
     // It computes more than it waits for the compiler.
-    tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], build == .quick ? cold : strict),
+    tests("RaftTests", ["Raft", "Base", "TestSupport", "System"], exclude: ["Scenarios"], build == .quick ? neverOptimised : languageSettings),
     tests("ModelTests", ["Model", "Base"]),
     tests("WireTests", ["Wire", "Raft", "Model", "Base", "System", "TestSupport"], exclude: ["Golden"]),
     tests("TopologyTests", ["Topology", "Base", "System", "TestSupport"]),
@@ -120,23 +125,23 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("QuartetClient", ["Base", "Raft", "Model", "Wire", "JSON", "ClientCore", "Network"], exclude: ["README.md"]),
     library(
       "Operating",
-      ["Base", "JSON", "Network", "System", "Raft", "Model", "Wire", "Topology", "Administration", "Rights", "QuartetClient"], cold),
+      ["Base", "JSON", "Network", "System", "Raft", "Model", "Wire", "Topology", "Administration", "Rights", "QuartetClient"], neverOptimised),
     tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
     tests("QuartetClientTests", ["QuartetClient", "QuartetTesting", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
   ],
   "Health": [
     library("Identifiers", ["Base"]),
-    library("FHIR", ["Base", "JSON", "Identifiers"], beside),
-    library("Synthetic", ["Base", "JSON", "Identifiers"], cold),
+    library("FHIR", ["Base", "JSON", "Identifiers"], optimisedOnlyIfFull),
+    library("Synthetic", ["Base", "JSON", "Identifiers"], neverOptimised),
     library(
       "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "System", "QuartetClient", "CQuartetZlib"],
-      beside, exclude: ["README.md", "REFERENCE.md"]),
+      optimisedOnlyIfFull, exclude: ["README.md", "REFERENCE.md"]),
     library(
-      "Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], beside,
+      "Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], optimisedOnlyIfFull,
       exclude: ["README.md"]),
     library(
       "Retention",
-      ["Base", "Model", "Wire", "JSON", "Network", "SQLite", "Storage", "Backup", "Encounters", "QuartetClient"], beside),
+      ["Base", "Model", "Wire", "JSON", "Network", "SQLite", "Storage", "Backup", "Encounters", "QuartetClient"], optimisedOnlyIfFull),
     tests(
       "IdentifiersTests", ["Identifiers", "Base", "TestSupport", "System"], exclude: ["nhs-number-verdicts", "nhs-number-verdicts.py", "Golden"]),
     tests("FHIRTests", ["FHIR", "Identifiers", "JSON", "Base", "TestSupport"]),
@@ -166,7 +171,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
         "Encounters", "Import", "CQuartetBoard", "Logging",
-      ], beside, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
+      ], optimisedOnlyIfFull, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
     tests(
       "NodeTests",
@@ -179,8 +184,8 @@ let layers: KeyValuePairs<String, [Target]> = [
         "Base", "Model", "Wire", "Topology", "JSON", "Identifiers", "Synthetic", "FHIR", "Network", "QuartetClient",
         "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Backup", "Restore", "Serve",
         "Storage", "Retention", "CQuartetLinux", "Logging",
-      ], cold),
-    program("quartet", ["Topology", "QuartetCLI", "Node"], hot),
+      ], neverOptimised),
+    program("quartet", ["Topology", "QuartetCLI", "Node"], optimisedUnlessQuick),
     tests(
       "CLITests",
       [
@@ -202,12 +207,12 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "Base", "Raft", "Model", "Wire", "Replica", "Storage", "Rig", "SQLite", "ClientCore", "Encounters", "Identifiers",
         "JSON", "Topology", "Administration", "QuartetClient",
-      ], unchecked),
+      ], withoutExclusivityChecks),
     library(
       "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),
-    library("Drill", ["Base", "JSON", "Network", "System", "QuartetCLI", "Simulator"], cold),
+    library("Drill", ["Base", "JSON", "Network", "System", "QuartetCLI", "Simulator"], neverOptimised),
     program(
-      "quartet-drill", ["Base", "QuartetCLI", "Drill", "Network", "Node", "Rig", "Storage", "Topology"], hot),
+      "quartet-drill", ["Base", "QuartetCLI", "Drill", "Network", "Node", "Rig", "Storage", "Topology"], optimisedUnlessQuick),
     tests(
       "SimulatorTests", ["Simulator", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"],
       exclude: ["Seeds.txt"]),
@@ -247,18 +252,18 @@ let package = Package(
     // what benchmarks compute, without a clock or a cluster
     .target(
       name: name("Benchmarking"), dependencies: dependencies(["Base", "Model", "JSON", "QuartetCLI"]),
-      path: "Benchmarks/Core", swiftSettings: beside),
+      path: "Benchmarks/Core", swiftSettings: optimisedOnlyIfFull),
     program(
       "quartet-bench",
       [
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
         "QuartetClient", "System", "Encounters", "Identifiers", "CQuartetTLS", "QuartetCLI", "Operating",
-      ], path: "Benchmarks/Load", beside),
+      ], path: "Benchmarks/Load", optimisedOnlyIfFull),
     // a prescribing service that tests kill
     program(
-      "quartet-prescriber", ["Base", "Encounters", "Identifiers", "Network", "QuartetClient"], path: "Tests/Prescriber", cold),
+      "quartet-prescriber", ["Base", "Encounters", "Identifiers", "Network", "QuartetClient"], path: "Tests/Prescriber", neverOptimised),
     // what several test targets need: threads, the project's files, temporary directories
-    .target(name: name("TestSupport"), dependencies: dependencies(["Base", "JSON", "Network", "System"]), path: "Tests/Support", swiftSettings: cold),
+    .target(name: name("TestSupport"), dependencies: dependencies(["Base", "JSON", "Network", "System"]), path: "Tests/Support", swiftSettings: neverOptimised),
     // the pages against the code
     tests(
       "ManualTests",
