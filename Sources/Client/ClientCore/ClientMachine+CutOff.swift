@@ -1,19 +1,21 @@
 import QuartetBase
 import QuartetWire
 
-/// Ends calls early where the network has cut the client and its nodes off from the majority.
+/// Fails calls early if a network partition separates the client, and the nodes that it reaches, from the quorum.
 ///
-/// A node that refuses connections does not count as cut off. Its machine is reached, and a restart is worth the wait.
+/// A node that refuses connections does not count as partitioned. Its machine is reachable, so it may be restarting,
+/// which is worth waiting for.
 extension ClientMachine {
   private static let reachInterval = Interval.milliseconds(200)
-  /// A call that has waited so long makes the client ask all nodes.
+  /// Once a call has waited this long, the client asks every connected node who leads.
   private static let askAllAfter = Interval.milliseconds(500)
-  /// Longer than two elections.
+  /// How long a call waits before it may fail because of a partition. This leaves time for two elections.
   private static let cutOffAfter = Interval.milliseconds(1_500)
-  /// A caller that sets more than the default time-out prefers to wait.
+  /// Calls with a longer timeout than this default never fail early, because their callers evidently prefer to wait.
   private static let cutOffTimeoutMax = Interval.seconds(10)
 
-  /// Before ``ClientEvent/closed(_:reason:)``, when the node's machine was not reached.
+  /// Records that a connection failed because the node's machine was unreachable. Call it before
+  /// ``ClientEvent/closed(_:reason:)``.
   public mutating func noteUnreachable(_ link: LinkID) {
     if let node = links[link] { nodes[node].unreachableLink = link }
   }
@@ -41,14 +43,15 @@ extension ClientMachine {
     for node in nodes.indices where nodes[node].isUsable { askForMap(node, at: now, into: &effects) }
     guard !overdue.isEmpty else { return }
     let reasons = routes.indices.map(whyCutOff)
-    // The newest first: the end of an older write would let a queued one be sent.
+    // Fail the newest calls first. Failing an older write would free a slot, and a queued write would be sent.
     for id in overdue.sorted(by: >) {
       guard let slot = calls[id]?.slot, let reason = reasons[slot] else { continue }
       end(id, .unavailable, reason, at: now, into: &effects)
     }
   }
 
-  /// nil unless half of the nodes or more are silent, and none of the rest knows a leader.
+  /// Returns the error message for a partition. Returns nil unless at least half of the nodes are unreachable and none
+  /// of the connected ones knows a leader of the keyspace.
   private func whyCutOff(_ slot: Int) -> String? {
     let members = listedNodes.compactMap(node(named:)).map { nodes[$0] }
     let silent = members.filter(\.isSilent)

@@ -2,11 +2,11 @@ package import QuartetBase
 
 /// The nodes that the client knows but has not dialled yet, and when it dials the next.
 struct DialPlan: Sendable {
-  /// In random order, so that clients do not all begin with the same node.
+  /// The nodes still to dial. Their order is random, so that clients do not all begin with the same node.
   var deferred: [Int] = []
   var nextReview: Moment = .never
   var nextBackgroundDial: Moment = .zero
-  /// Until then, a read wants a node other than the connected ones.
+  /// Until this moment further nodes are dialled without the background pause, because a read needs another node.
   var searchEnds: Moment = .zero
   /// The longest that a connection has taken since nodes were deferred. It shows how loaded the cluster is.
   var slowestConnection: Interval = .zero
@@ -22,8 +22,9 @@ struct DialPlan: Sendable {
 extension ClientMachine {
   /// How long a TCP connection may take before another node is dialled beside it.
   private static let tcpPatience: Interval = .milliseconds(100)
-  /// The same for a handshake without any answer, by the number of unfinished handshakes. One may be with a frozen node,
-  /// but several suggest that all nodes are overloaded.
+  /// How long a TLS handshake may go unanswered before another node is dialled, by the number of unfinished handshakes.
+  /// The wait grows, because one slow handshake suggests a frozen node, but several suggest that all nodes are
+  /// overloaded.
   private static let silencePatience: [Interval] = [300, 900, 2_700, 8_100].map(Interval.milliseconds)
   private static let backgroundPauses: ClosedRange<Interval> = Interval.milliseconds(500)...Interval.seconds(8)
   private static let yieldLimit: Interval = .seconds(30)
@@ -39,7 +40,7 @@ extension ClientMachine {
 
   mutating func searchForAnotherNode(at now: Moment) { dials.searchEnds = now + configuration.hedgeAfter }
 
-  /// Runs after every event.
+  /// Dials the deferred nodes that are needed or due. It runs after every event.
   mutating func reviewDials(at now: Moment, into effects: inout [ClientEffect]) {
     dials.nextReview = .never
     guard !dials.deferred.isEmpty, !isClosed else { return }
@@ -58,8 +59,8 @@ extension ClientMachine {
     }
   }
 
-  /// A leader of this client's writes that was busy when last asked. Other clients are then still waiting for their first
-  /// answer, and background dials would queue in front of them.
+  /// Returns a leader that this client writes to and that reported being busy, or nil. Background dials wait for such a
+  /// leader, because their handshakes would delay other clients that have not had their first answer yet.
   private func leaderToYieldTo(at now: Moment) -> Int? {
     guard !needsAnotherNode(at: now) else { return nil }
     let leaders = routes.filter { $0.session != nil }.compactMap { $0.leader.flatMap(node(named:)) }
@@ -83,7 +84,7 @@ extension ClientMachine {
   }
 
   private func nextDial(at now: Moment) -> Moment {
-    // The retries of a failing node must not hold the others up.
+    // Count only first attempts, so that the retries of a failing node do not delay dialling the others.
     let attempts = nodes.filter { $0.relay == nil && $0.isConnectingFirstTime }
     let handshakes = attempts.count(where: \.isReached)
     let earliest = attempts.map { $0.lastHeard + patience(with: $0, handshakes: handshakes) }.max() ?? now
@@ -103,7 +104,8 @@ extension ClientMachine {
 
   private func needsAnotherNode(at now: Moment) -> Bool {
     guard hasWorkingNode, now >= dials.searchEnds else { return true }
-    // A node without a leader may be blank, partitioned or of an earlier cluster.
+    // No node has identified the cluster yet: the connected ones may be blank, partitioned or left from an earlier
+    // cluster. Dial another, unless a responsive node has yet to answer the request for its map.
     if cluster.isZero { return !nodes.contains { $0.isAskedForMap && !$0.isSuspect } }
     return routes.indices.contains { slot in
       guard isWaitingForLeader(slot, at: now), !isLeaderBusy(slot, at: now) else { return false }
@@ -129,14 +131,15 @@ extension ClientMachine {
     guard routes[slot].leaderlessAt == nil, let leader = routes[slot].leader.flatMap(node(named:)) else { return false }
     let node = nodes[leader]
     if node.state == .ready {
-      // Busy followers slow commits down too. But handshakes have their own thread, and explain no long silence.
+      // Any busy node counts, because busy followers slow commits down too. But handshakes run on their own thread, so
+      // they cannot explain why a connected leader sends nothing for long.
       return isAnyNodeBusy(at: now) && (!node.isSuspect || node.silence < configuration.hedgeAfter * 2)
     }
     guard now < node.busyUntil else { return false }
     return node.hasFailedHandshake ? node.failures < 2 : node.isReached
   }
 
-  /// Tells the machine that the link's TCP connection stands, and when its handshake last advanced.
+  /// Records that the link's TCP connection is established, and when its TLS handshake last advanced.
   /// - Parameter isAnswered: whether any byte has come from the node.
   package mutating func noteProgress(
     _ link: LinkID, madeAt moment: Moment, isAnswered: Bool = false, at now: Moment, into effects: inout [ClientEffect]

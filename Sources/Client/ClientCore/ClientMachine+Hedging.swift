@@ -14,7 +14,8 @@ extension ClientMachine {
       else { continue }
       calls[id]?.noteTried(node)
       guard now - call.lastSent >= pause(afterHedges: call.hedges) else { continue }
-      // Where everything is slow, more copies would make it slower. So unless the node is silent, few reads are hedged.
+      // If the whole cluster is slow, more copies make it slower. So limit the number of hedged reads, unless this node
+      // is suspected to have failed or this read has been hedged before.
       guard nodes[node].isSuspect || call.hedges > 0 || hedges < Self.hedgesMax else { continue }
       guard let other = nextNode(for: id, read, at: now) else { continue }
       calls[id]?.hedges += 1
@@ -23,7 +24,8 @@ extension ClientMachine {
     }
   }
 
-  /// Grows by half of `hedgeAfter` each time, up to four times that.
+  /// The wait before a read's next copy. It starts at `hedgeAfter` and grows by half of that each time, up to four
+  /// times `hedgeAfter`.
   private func pause(afterHedges count: Int) -> Interval { configuration.hedgeAfter * Int64(2 + min(count, 6)) / 2 }
 
   private mutating func nextNode(for id: CallID, _ read: ReadRequest, at now: Moment) -> Int? {
@@ -31,7 +33,8 @@ extension ClientMachine {
     call.tried |= call.holders
     if let untried = candidate(for: call, read, at: now) { return untried }
     searchForAnotherNode(at: now)
-    // The nodes that refused the read or lost their connection may have recovered.
+    // No untried node is left. Try again those that refused the read or lost their connection, since they may have
+    // recovered.
     call.tried = call.holders
     calls[id]?.tried = call.holders
     return candidate(for: call, read, at: now)

@@ -2,10 +2,11 @@ public import QuartetBase
 import QuartetWire
 
 extension ClientMachine {
-  /// In place of ``ClientEvent/closed(_:reason:)``, when client and node do not accept each other's certificates.
+  /// Call this instead of sending ``ClientEvent/closed(_:reason:)`` if the client or the node rejected the other's
+  /// certificate.
   ///
-  /// Waiting does not mend that. So calls end as `unauthorised` once every node has failed, and most of them for this
-  /// reason. The client goes on connecting, because its files may be renewed.
+  /// Waiting does not fix that, so calls fail as `unauthorised` once every node has failed, and most of them for this
+  /// reason. The client keeps reconnecting, because its certificate files may be renewed.
   public mutating func refused(_ link: LinkID, reason: String, at now: Moment, into effects: inout [ClientEffect]) {
     guard !isClosed, let node = links[link] else { return }
     closed(link, reason, at: now, into: &effects)
@@ -15,7 +16,7 @@ extension ClientMachine {
     let known = nodes.filter { !$0.isRetired }
     guard known.allSatisfy({ $0.failures > 0 }), known.count(where: \.wasRefused) * 2 > known.count else { return }
     for id in calls.keys.sorted() where id.rawValue < Self.ownCalls {
-      // Always the same node, so that a log can recognise repeats.
+      // Name the first refusing node, so that the message stays the same and a log can suppress repeats.
       var target = known.first(where: \.wasRefused) ?? nodes[node]
       if case .ask(_, .address(let address))? = calls[id]?.body {
         target = known.first { $0.address == address } ?? target
@@ -28,7 +29,7 @@ extension ClientMachine {
     }
   }
 
-  /// Completes the failure of a call that ran out of time with a cause that waiting does not mend.
+  /// Adds to a timeout's message any cause that a retry will not fix: a changed cluster id, or a rejected certificate.
   func addLastingCause(to failure: inout CallFailure) {
     let isConnected = nodes.contains(where: \.isUsable)
     if !isConnected, let other = nodes.first(where: { $0.isForeign && $0.state == .ready }) {
@@ -36,7 +37,8 @@ extension ClientMachine {
       failure.message +=
         ". The cluster id has changed from \(cluster) to \(other.cluster): after a restore, restart this program"
     } else if isConnected, let refusing = nodes.first(where: { $0.wasRefused && $0.state != .ready && !$0.isRetired }) {
-      // Connections outlast a certificate, so during a rolling restart only some of the nodes refuse it.
+      // Certificates are checked when a connection opens. During a rolling restart, only the restarted nodes reject an
+      // expired one, while the older connections keep working.
       failure.message += "; no connection to \(refusing.address): \(refusing.problem)"
     }
   }

@@ -8,17 +8,20 @@ import QuartetWire
 /// under the same session and sequence number, and so have one effect.
 extension ClientMachine {
   private static let reviewInterval: Interval = .milliseconds(500)
-  /// A path with a wrong MTU passes a greeting, so each return to it may cost a write half a second.
+  /// The minimum time on a relay before the client returns to the direct connection. A path with a wrong MTU carries
+  /// the small greeting and so looks healthy, and each return to it may delay a write by half a second.
   private static let shortestUse: Interval = .seconds(30)
 
-  /// The entry on which requests for the leader `name` travel.
+  /// Returns the index in `nodes` of the connection to the leader `name`: the relayed one while in use, or else the
+  /// direct one.
   func path(to name: String) -> Int? {
     guard let direct = node(named: name) else { return nil }
     guard let relayed = nodes[direct].relayedEntry, nodes[relayed].relay?.isInUse == true else { return direct }
     return relayed
   }
 
-  /// `teller` has just named `leader`, so it probably reaches that node.
+  /// Opens a relay through `teller` if calls are waiting and the leader does not respond. `teller` has just reported
+  /// who leads, so it can probably reach the leader.
   mutating func relayIfNeeded(
     _ slot: Int, to leader: String, through teller: Int, _ map: ClusterMap, at now: Moment,
     into effects: inout [ClientEffect]
@@ -37,20 +40,23 @@ extension ClientMachine {
       node.isUsable && !node.isSuspect && node.version >= 5 && !node.leaderless.contains(slot)
         && !unpromising.contains(node.name)
     }
-    // Nodes are asked in turn, so a better one is about to name the leader too.
+    // Skip an unpromising relay if there is a better one. Nodes are asked in turn, so that one will report the leader
+    // soon.
     if unpromising.contains(nodes[teller].name), hasBetter, nodes[entry].failures < 3 { return }
     nodes[entry].relay = KnownNode.Relay(address: nodes[teller].address, since: now)
     connect(entry, at: now, into: &effects)
   }
 
-  /// The last relay, and the nodes of the leader's supplier, which are often behind the same broken path.
+  /// Returns the nodes to avoid as relays: the one used last, and those of the leader's supplier, which are often
+  /// behind the same broken network path.
   private func unpromisingRelays(for entry: Int, _ map: ClusterMap) -> [String] {
     let supplier = map.nodes.first { $0.name == nodes[entry].name }?.supplier
     let last = nodes.filter { $0.address == nodes[entry].relay?.address }
     return map.nodes.filter { $0.supplier == supplier }.map(\.name) + last.map(\.name)
   }
 
-  /// Counts the writes that still wait on the direct connection again, so that their silence brings another relay.
+  /// Counts the writes that are still unanswered on the direct connection as waiting again, so that another relay is
+  /// opened if they stay unanswered.
   mutating func awaitDirectCopies(of slot: Int) {
     guard let direct = routes[slot].leader.flatMap(node(named:)) else { return }
     for number in nodes[direct].sent {
@@ -69,7 +75,8 @@ extension ClientMachine {
       return nodes[node].failures > 0 || silence >= configuration.doubtAfter
     }
     guard nodes[node].isSuspect else { return false }
-    // A large write keeps a slow link silent, and a second copy would only slow it down. Each MB gets a second.
+    // No answer arrives while a large write crosses a slow link, and a second copy would only slow it down. So allow
+    // one more second for each MB in flight.
     let upload = Interval.microseconds(Int64(routes.reduce(0) { $0 + $1.bytesOut }))
     return nodes[node].silence >= configuration.hedgeAfter + upload
   }

@@ -6,14 +6,15 @@ public import QuartetWire
 
 /// A keyspace that can be watched.
 public protocol ChangeSource: KeyValueStore {
-  /// Answers one question of a watch. Programs use `watch`, which asks them.
+  /// Returns one page of changes. Programs normally use `watch`, which calls this in a loop.
   func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply
 }
 
 public struct ChangeReply: Sendable {
   public var page: ChangePage
   public var origin: Origin
-  /// The page reaches all that was committed so long ago. It is nil if nothing vouches for that.
+  /// The page's staleness: it includes every change that was committed at least this long ago. Nil if no bound is
+  /// known.
   public var age: Interval?
 
   public init(_ page: ChangePage, origin: Origin, age: Interval?) {
@@ -35,11 +36,12 @@ extension Keyspace: ChangeSource {
 }
 
 extension ChangeSource {
-  /// Returns a row through whose revision all rows are older than `time`. It is found by bisection.
+  /// Finds by binary search a row such that all rows up to its revision were written before `time`. Returns nil if it
+  /// finds none.
   package func lastRow(before time: WallTime, through end: Revision? = nil, options: ReadOptions)
     async throws(QuartetError) -> StateRow?
   {
-    // Stamps go back only when a wrong clock is set right. The search ends so much earlier for that.
+    // Timestamps rise with revisions, except when a wrong clock is corrected. Aim an hour earlier to allow for that.
     let bound = time.milliseconds - Interval.seconds(3_600).milliseconds
     var query = ChangeQuery(after: .zero, through: end ?? .zero)
     (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)

@@ -6,7 +6,7 @@ public struct KeyLease<Store: KeyValueStore>: Sendable {
   public let store: Store
   public let id: LeaseID
 
-  /// Takes up a lease that another process of the same caller was granted.
+  /// Refers to an existing lease, such as one that was granted to another process of the same caller.
   public init(_ id: LeaseID, of store: Store) {
     self.id = id
     self.store = store
@@ -59,7 +59,8 @@ extension KeyValueStore {
     do throws(QuartetError) {
       return try await transaction(Transaction(step), options: options).map(\.leases)
     } catch {
-      // Only a list or an inspection is too long to be remembered, and these change nothing.
+      // The response was lost, and was too large to be kept for retries. Only listing and inspecting have such large
+      // results, and they change nothing, so it is safe to run the step again.
       guard error.code == .resultNotKept else { throw error }
       return try await transaction(Transaction(step), options: options).map(\.leases)
     }

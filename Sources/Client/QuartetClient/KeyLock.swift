@@ -10,7 +10,8 @@ public struct KeyLock: Hashable, Sendable {
   /// Each later holder has a greater token. Give it to other systems, so that they can refuse an earlier holder.
   public let token: Revision
 
-  /// Holds only while the lock does. A holder may be paused at any moment, so put it into each transaction that needs the lock.
+  /// A compare that succeeds only while this lock is held. A holder may be paused and lose the lock at any moment, so
+  /// add it to each transaction that relies on the lock.
   public var fence: Compare { Compare(key: key, relation: .equal, target: .createRevision(token)) }
 }
 
@@ -34,7 +35,8 @@ extension ChangeSource {
         group.addTask { try await keepAlive(lock, timeToLive, lastRenewal) }
         group.addTask { try await watchForLoss(of: lock) }
         defer { group.cancelAll() }
-        // The two guards return nil only when the caller is cancelled. The body then decides how to end.
+        // The renewal and watch tasks return nil only if the caller is cancelled. Skip those, and wait for the body's
+        // result.
         for try await case let result? in group { return result }
         throw CancellationError()
       }
@@ -42,14 +44,15 @@ extension ChangeSource {
       _ = await free(lock)
       throw error
     }
-    // A body may end before the guards notice a loss, as after a pause of the process.
+    // The body may end before the other two tasks notice that the lock was lost, as after a pause of the process. So
+    // check again.
     let isInTime = Clock.now() < Self.end(of: timeToLive, since: lastRenewal.moment.withLock { $0 })
     guard await free(lock) ?? isInTime else { throw QuartetError.lockLost("it was gone when the work ended") }
     return result
   }
 
-  /// Returns whether the lock was still held, or nil if the cluster does not tell. It deletes the key itself, because a put
-  /// of the holder's may have taken the lease from it.
+  /// Frees the lock, and returns whether it was still held, or nil if the request failed. The key is deleted
+  /// explicitly, because a put by the holder may have detached it from the lease.
   private func free(_ lock: KeyLock) async -> Bool? {
     let freeing = Transaction(
       compares: [lock.fence], success: [.delete(KeyRange(only: lock.key), wantsPrevious: false)])
@@ -60,7 +63,8 @@ extension ChangeSource {
     return wasHeld
   }
 
-  /// Also returns when the last answered renewal was sent. A waiter holds no lease, so waiting costs the log nothing.
+  /// Waits for the lock, and returns it with the time at which its lease was requested. The lease is requested only
+  /// once the lock is free, so waiting adds nothing to the Raft log.
   private func acquire(_ key: Key, _ timeToLive: Interval, _ holder: Value) async throws -> (KeyLock, Moment) {
     while true {
       try Task.checkCancellation()
@@ -85,7 +89,7 @@ extension ChangeSource {
         }
         try? await Task.sleep(nanoseconds: 100_000_000)
       }
-      // The claim may have succeeded without an answer.
+      // Revoke the lease before retrying. The claim may have succeeded although its response was lost.
       if let lease { await release(lease) }
     }
   }
@@ -100,7 +104,8 @@ extension ChangeSource {
     }
   }
 
-  /// A tenth is left for clocks that differ in rate.
+  /// Returns until when the holder may rely on its lease. A tenth of the time to live is kept as a margin for clock
+  /// drift.
   private static func end(of timeToLive: Interval, since sent: Moment) -> Moment { sent + timeToLive * 9 / 10 }
 
   private func keepAlive<Result>(_ lock: KeyLock, _ timeToLive: Interval, _ last: RenewalTime) async throws -> Result? {
@@ -120,7 +125,7 @@ extension ChangeSource {
     return nil
   }
 
-  /// An administrator may break a lock by deleting its key.
+  /// Throws `lockLost` when the lock's key is deleted, which is how an administrator breaks a lock.
   private func watchForLoss<Result>(of lock: KeyLock) async throws -> Result? {
     while !Task.isCancelled {
       var isLost = false
@@ -135,7 +140,7 @@ extension ChangeSource {
           }
         }
       } catch {
-        // The renewals tell whether the cluster is out of reach for too long.
+        // Retry after any error. If the cluster stays unreachable for too long, `keepAlive` reports the loss.
         try? await Task.sleep(nanoseconds: 500_000_000)
       }
       if isLost { throw QuartetError.lockLost("its key was deleted") }
@@ -143,7 +148,8 @@ extension ChangeSource {
     return nil
   }
 
-  /// It runs also if the caller is cancelled. If it fails, the lease ends by its time.
+  /// Revokes the lease in a task of its own, so that cancellation does not prevent it. If that fails, the lease
+  /// expires.
   private func release(_ lease: LeaseID) async {
     await Task { _ = try? await KeyLease(lease, of: self).revoke(options: WriteOptions(timeout: .seconds(2))) }.value
   }
@@ -155,7 +161,7 @@ extension QuartetError {
   }
 }
 
-/// When the last renewal that was answered had been sent.
+/// The time at which the last successful lease renewal was sent, shared between tasks.
 private final class RenewalTime: Sendable {
   let moment: Mutex<Moment>
   init(_ first: Moment) { moment = Mutex(first) }

@@ -20,7 +20,7 @@ extension QuartetClient {
   }
 }
 
-/// Why the bytes of a `cluster.json` are no JSON.
+/// A `cluster.json` is not valid JSON.
 package struct ClusterFileError: Error, CustomStringConvertible {
   package let description: String
 }
@@ -41,7 +41,7 @@ extension JSONValue {
 }
 
 extension TLSFiles {
-  /// Reads the member `tls`; nil if there is none.
+  /// Reads the field `tls` of a cluster file. Returns nil if there is none.
   package init?(inClusterFile document: JSONValue) throws(TLSError) {
     guard let member = document["tls"] else { return nil }
     guard let certificate = member["certificate"]?.string else { throw TLSError("\"tls\" has no \"certificate\"") }

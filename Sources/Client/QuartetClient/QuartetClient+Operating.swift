@@ -20,13 +20,13 @@ extension QuartetClient {
       (whole.through, whole.compacted) = (page.through, page.compacted)
       whole.more = whole.more || page.more
       guard page.skip > 0 else { return Reply(whole, origin: Origin(reply.header)) }
-      // Only the rest of the revision that was cut is wanted.
+      // The page ended inside a revision. Fetch only the rest of that revision.
       (query.after, query.skip, query.limit) = (page.through, page.skip, 0)
       query.through = Revision(page.through.rawValue + 1)
     }
   }
 
-  /// The status of the keyspace's leader. Unlike a question to an address, this one can be relayed.
+  /// Returns the status of the keyspace's leader. Unlike a request to a given address, this one can go through a relay.
   package func status(ofLeaderOf keyspace: String, timeout: Interval) async throws(QuartetError) -> NodeStatus {
     let reply = try await perform(Call(.ask(.status, of: .leader(keyspace)), timeout: timeout))
     guard case .status(let status) = reply.body else { throw .unexpected(reply) }
@@ -46,7 +46,8 @@ extension QuartetClient {
     guard case .done = reply.body else { throw .unexpected(reply) }
   }
 
-  /// Returns the hashes of the keys and authorities that the supplier has shown to the node.
+  /// Sends a request about a supplier's isolation to one node. Returns the hashes of the keys and certificate
+  /// authorities that the supplier has presented to that node.
   package func send(_ cut: SupplierCut, to address: String, timeout: Interval) async throws(QuartetError) -> [Digest] {
     let reply = try await perform(Call(.ask(.cut(cut), of: .address(address)), timeout: timeout))
     guard case .cut(_, let keys) = reply.body else { throw .unexpected(reply) }

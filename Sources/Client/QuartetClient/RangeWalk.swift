@@ -1,20 +1,22 @@
 package import QuartetBase
 package import QuartetModel
 
-/// Goes through a long range in parts.
+/// Pages through a long key range in sub-ranges.
 ///
-/// An answer to a range counts all keys up to the range's end. If each page asked for all that is left, a walk would take time in
-/// proportion to the square of the range. So a page asks up to where keys begin differently from those of the page before.
+/// Each range response counts all keys up to the end of the requested range. If every page requested the whole
+/// remainder, the walk would take quadratic time. So the next request is narrowed to the keys that share the last
+/// page's common prefix, and is widened again when those run out.
 package struct RangeWalk: Sendable {
-  /// To be asked for next.
+  /// The range to request next.
   package private(set) var range: KeyRange
   private let end: Key?
-  /// How the keys of the part begin; empty: the part goes to the end.
+  /// The common prefix of the current sub-range. If it is empty, the sub-range extends to the end of the whole range.
   private var prefix: [UInt8] = []
-  /// Bytes by which the prefix is shortened next, when there was nothing in a part.
+  /// The number of bytes to drop from the prefix when a sub-range runs out. It doubles while sub-ranges turn out empty.
   private var step = 1
 
-  /// More requests cost more than counting so few keys.
+  /// A range is narrowed only if more than this many pages remain. For fewer, the extra requests cost more than the
+  /// counting.
   private static let pagesMin = 16
   private static let rowsMin = 100
 

@@ -10,7 +10,7 @@ struct RenewalNotices {
   private static let options: ConnectionOptions = ConnectionOptions(outputBytesMax: 64 << 10, inputBytesMax: 64 << 10)
 
   private let credentials: TLSCredentials
-  /// The addresses of the client's direct connections, and what each has shown.
+  /// The client's direct connections, each with its address and the certificate that was last presented there.
   private var open: [ConnectionID: (address: Address, shown: TLSContext)] = [:]
   private var notices: Set<ConnectionID> = []
   private(set) var nextCheck: Moment = .zero
@@ -26,7 +26,7 @@ struct RenewalNotices {
     notices.remove(connection)
   }
 
-  /// The answer to a notice's greeting proves that the node has taken the certificate.
+  /// Closes a notice's connection when the node replies, because any reply proves that it has accepted the certificate.
   mutating func received(on connection: ConnectionID, _ reactor: Reactor) {
     if notices.remove(connection) != nil { reactor.close(connection) }
   }

@@ -3,15 +3,16 @@ import QuartetModel
 import QuartetNetwork
 import QuartetWire
 
-/// What a watch tells, about once a second at least.
+/// One update from a watch. Updates arrive about once a second even if nothing changes.
 public struct WatchUpdate: Hashable, Sendable {
-  /// Whole revisions, oldest first. It is empty if the update only tells how far the watch is.
+  /// The changes of whole revisions, oldest first. Empty if the update only reports progress.
   public var changes: [KeyChange]
   /// All changes through this revision have been delivered. A new watch can resume after it.
   public var through: Revision
   /// Whether changes that are older than ``WatchOptions/maxAge`` may still be missing.
   public var isBehind: Bool
-  /// All that was committed so long ago has been delivered. It is nil until a node has vouched for that.
+  /// The watch's staleness: every change that was committed at least this long ago has been delivered. Nil until a node
+  /// has reported such a bound.
   public var age: Interval?
   /// Where the answer came from, with the keyspace's revision and the cluster's time. It is nil if no node answered.
   public var origin: Origin?
@@ -20,7 +21,7 @@ public struct WatchUpdate: Hashable, Sendable {
 public struct WatchOptions: Hashable, Sendable {
   /// Each change comes with the row that it replaced.
   public var wantsPrevious: Bool
-  /// An update is behind unless a majority has vouched for it within this time.
+  /// An update is marked as behind unless a quorum has confirmed within this time that the watch is up to date.
   public var maxAge: Interval
 
   public init(wantsPrevious: Bool = false, maxAge: Interval = .seconds(2)) {
@@ -30,12 +31,13 @@ public struct WatchOptions: Hashable, Sendable {
 }
 
 extension ChangeSource {
-  /// Tells each change of the range once, in order, whichever nodes come and go. It ends when its task is cancelled.
+  /// Delivers each change of the range once and in order, also across node failures. It ends when its task is
+  /// cancelled.
   ///
   /// It throws only what no retry cures: `compacted`, `unauthorised`, `unsupported` from a leader before 0.3.0, and
   /// `memoryFull` if there are too many watchers.
   ///
-  /// - Parameter revision: nil stands for now. Then the start fails as a read does if the cluster does not answer.
+  /// - Parameter revision: nil starts now. That needs a read, which throws if the cluster does not answer.
   public func watch(_ range: KeyRange, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
     -> Watch<Self>
   {
@@ -55,7 +57,7 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
   fileprivate let start: Revision?
   fileprivate let options: WatchOptions
 
-  /// A node ends a wait at its next tick, so this makes about one second.
+  /// How long a node may hold a long poll. It answers at its next tick after that, which makes about one second.
   private static var wait: Interval { .milliseconds(900) }
   private static var patience: Interval { .milliseconds(1_600) }
 
@@ -84,7 +86,8 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
       let begun = Clock.now()
       if cursor == nil, let start = watch.start { cursor = cursor(after: start) }
       guard var position = cursor else {
-        // Any key tells the revision, but the caller may have no right to one outside the range.
+        // Read one key to learn the current revision. Use the range's first key, because the caller may lack permission
+        // for keys outside the range.
         let key = watch.range.start.bytes.isEmpty ? [0] : Array(watch.range.start.bytes.prefix(Limits.keyBytesMax))
         let reply = try await watch.source.range(RangeQuery(range: KeyRange(only: Key(key)), countOnly: true))
         let first = cursor(after: reply.revision, vouched: begun)
@@ -97,7 +100,8 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
         let changes =
           try reply.map { (reply) throws(QuartetError) in try position.take(reply.page, age: reply.age, at: Clock.now())
           } ?? []
-        // A watch that catches up goes through many pages without a change of its own.
+        // While catching up, many pages may have no change in the watched range. Skip them instead of delivering empty
+        // updates.
         if changes.isEmpty, reply?.page.more == true, Clock.now() - begun < Watch.wait { continue }
         return update(changes, position, reply?.origin)
       }

@@ -4,7 +4,7 @@ package import QuartetWire
 
 /// One change of one key.
 public struct KeyChange: Hashable, Sendable {
-  /// Its `modRevision` is the revision of the change. A deletion has no value.
+  /// The row after the change, whose `modRevision` is the revision of the change. A deletion has no value.
   public var item: KeyValue
   public var isDeletion: Bool
   /// The row that was replaced, if there was one and the watch asks for it.
@@ -15,7 +15,7 @@ public struct KeyChange: Hashable, Sendable {
 package struct WatchCursor: Sendable {
   private static let revisionBytesMax = 64 << 20
 
-  /// The next question.
+  /// The next query to send.
   package private(set) var query: ChangeQuery
   /// The changes of the revision after `query.after` that have come so far.
   private var begun: [KeyChange] = []
@@ -33,7 +33,7 @@ package struct WatchCursor: Sendable {
 
   func age(at now: Moment) -> Interval? { vouched.map { now - $0 } }
 
-  /// Returns the changes of the revisions that are whole now.
+  /// Advances past a page, and returns the changes of the revisions that are complete with it.
   package mutating func take(_ page: ChangePage, age: Interval?, at now: Moment) throws(QuartetError) -> [KeyChange] {
     if let age { vouched = max(vouched ?? now - age, now - age) }
     var replaced = page.previous[...]
@@ -60,7 +60,7 @@ package struct WatchCursor: Sendable {
 }
 
 extension ChangePage {
-  /// Adds the way there and back to the age that the node has told.
+  /// Adds the network round trip to the staleness that the node reported.
   package func age(_ staleness: Staleness?, afterAsking elapsed: Interval) -> Interval? {
     staleness.map { $0.age + max(.zero, elapsed - held) }
   }

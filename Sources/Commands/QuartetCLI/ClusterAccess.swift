@@ -6,7 +6,7 @@ package import QuartetOperating
 package struct ClusterAccess: Sendable {
   package let path: String
   package let file: ClusterFile
-  /// It is nil for a cluster without TLS.
+  /// The caller's certificate files, or nil for a cluster without TLS.
   package let tls: TLSFiles?
   private let invocation: Invocation
 

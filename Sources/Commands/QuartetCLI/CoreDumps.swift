@@ -1,7 +1,7 @@
 internal import CQuartetLinux
 import Glibc
 
-/// A core dump would hold patient data, the process's private key and the index keys.
+/// Prevents core dumps, which would hold patient data, the process's private key and the index keys.
 enum CoreDumps {
   /// Makes a hard limit of 0, as `LimitCORE=0` sets it, hold for all dumps. The kernel ignores the limit when it pipes
   /// a dump to a program (core(5)). Without that limit the process is left as it is, so that profilers can attach.

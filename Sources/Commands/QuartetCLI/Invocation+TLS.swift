@@ -4,7 +4,7 @@ import QuartetNetwork
 import QuartetOperating
 
 extension OptionSpec {
-  /// Of every command that connects to a cluster.
+  /// The TLS options of every command that connects to a cluster.
   package static let tls = [
     OptionSpec("--tls-certificate", "FILE", "Your certificate; see 'quartet help tls'."),
     OptionSpec("--tls-key", "FILE", "Its private key, if not beside it."),
@@ -13,7 +13,7 @@ extension OptionSpec {
 }
 
 extension Invocation {
-  /// The files of the first that names a certificate: options, environment, cluster file. nil means plaintext.
+  /// Returns the TLS files from the options, or else the environment, or else the cluster file. Nil means plaintext.
   func tlsFiles(for found: ClusterDiscovery.Found?) throws(CommandFailure) -> TLSFiles? {
     let given = text("--tls-certificate").map { TLSFiles(certificate: $0) }
     guard var files = given ?? TLSFiles.environment ?? found.flatMap({ $0.cluster.tls?.relative(toFile: $0.path) })

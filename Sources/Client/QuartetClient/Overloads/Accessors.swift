@@ -1,7 +1,7 @@
 public import QuartetBase
 public import QuartetModel
 
-// These throw for bytes of another form, so that nil always means that there is no value.
+// These accessors throw if the bytes cannot be decoded, so that nil always means that there is no value.
 
 extension Key {
   /// The key as text. It throws `undecodable` if the key is not UTF-8.

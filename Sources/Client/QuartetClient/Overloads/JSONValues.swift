@@ -67,7 +67,7 @@ extension KeyValueStore {
   }
 }
 
-/// Foundation's own descriptions quote the data, which may be a patient's.
+/// Describes a coding error without its data. Foundation's own descriptions quote the data, which may be a patient's.
 private func redactedCause(of error: any Error) -> String {
   switch error {
   case DecodingError.keyNotFound(let key, let context): "\(field(at: context.codingPath + [key])) is missing"

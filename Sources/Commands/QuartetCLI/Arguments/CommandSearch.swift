@@ -7,7 +7,7 @@ struct CommandSearch {
   /// A longer list of guesses helps less than the list of the group's own commands.
   private static let guessesMax: Int = 3
 
-  /// A command of one of these names destroys something else in each group, so it is no guess for another group.
+  /// These commands destroy something different in each group, so one group's is never suggested for another group.
   private static let destructiveNames: Set<String> = ["cancel", "delete", "remove", "revoke"]
 
   /// What people type for commands that have another name.
@@ -71,7 +71,7 @@ struct CommandSearch {
     let owners = root.children.filter { $0.child(name) != nil }.map(\.name)
     guard let typedGroup = group.first else { return owners.map { "\($0) \(name)" } }
 
-    // 'encounter' and 'encounters' are taken for each other, so a group of nearly the same name wins.
+    // 'encounter' and 'encounters' are easily confused, so prefer a group whose name is close to the typed one.
     if let similar = Spelling.nearest(to: typedGroup, in: owners) { return ["\(similar) \(name)"] }
 
     let isGoodGuess = owners.count <= Self.guessesMax && !Self.destructiveNames.contains(name)

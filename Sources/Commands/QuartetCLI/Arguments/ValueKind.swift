@@ -3,43 +3,45 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetTopology
 
-/// What a word of the command line has to be. The parser reads it as people write it and hands on the one spelling that
-/// commands know. What it cannot read is refused by name before anything is done, so that a slip never looks like "nobody".
+/// The type of a command-line value.
+///
+/// The parser accepts the spellings that people use, and passes one canonical spelling to the command. An invalid value
+/// is refused before the command runs, so that a typing mistake never looks like a search without results.
 public enum ValueKind: Hashable, Sendable {
   case text
   case wholeNumber
-  /// `90s`
+  /// A duration, such as `90s`.
   case duration
-  /// A day, or a month or year where no more is known: `1961-04-12`.
+  /// A date such as `1961-04-12`, or only a month or a year.
   case day
   /// A day and the time: `2026-01-10T09:30:00Z`.
   case moment
-  /// One of these.
+  /// One of the given words.
   case word([String])
   /// FHIR's administrative gender.
   case gender
   case nation
   case keyspace
-  /// `england/X26`
+  /// A service's nation and ODS code, such as `england/X26`.
   case service
   /// An organisation's ODS code.
   case organisation
-  /// Several, with commas between.
+  /// Several ODS codes, separated by commas.
   case organisations
-  /// An ambulance's, or another unit's.
+  /// The call sign of an ambulance or another unit.
   case callsign
   case postcode
-  /// A nation's code of an ambulance's priority, or the urgency of a call that needs none.
+  /// A nation's ambulance priority code, or the urgency of a call that needs no ambulance.
   case priority
-  /// A request's, or a piece of work's.
+  /// A request id or correlation id, of 32 hexadecimal digits.
   case identifier
   /// A medicine's code in dm+d.
   case medicine
   /// An electronic prescription's number.
   case prescription
 
-  /// The spelling that commands know.
-  /// - Throws: what it has to be, to be read behind the option's name. Nothing of `text` is in it.
+  /// Returns the canonical spelling of `text`.
+  /// - Throws: a message that follows the option's name. It never quotes text that could be patient data.
   package func reading(_ text: String) throws(Problem) -> String {
     let trimmed = text.trimmed
     switch self {
@@ -74,7 +76,7 @@ public enum ValueKind: Hashable, Sendable {
         throw Self.noneOf(names)
       }
       return name
-    // There may be others, of which the cluster knows.
+    // Pass an unknown name through, because the cluster may have other keyspaces than the standard ones.
     case .keyspace: return Self.word(trimmed, of: ClusterDescription.standardKeyspaces) ?? text
     case .service: return try Self.service(trimmed)
     case .organisation: return try Self.organisation(trimmed)
@@ -108,7 +110,7 @@ public enum ValueKind: Hashable, Sendable {
     }
   }
 
-  /// Why a word cannot be read.
+  /// Why a value is invalid.
   package struct Problem: Error, Hashable {
     package let text: String
     init(_ text: String) { self.text = text }
@@ -124,7 +126,7 @@ public enum ValueKind: Hashable, Sendable {
     return words.first { $0 == text } ?? words.first { folded($0) == folded(text) }
   }
 
-  /// With or without commas between thousands. How large it may be the command says.
+  /// Parses an integer with optional commas between thousands. The command checks its range.
   private static func number(_ text: String) throws(Problem) -> String {
     let hasSign = text.hasPrefix("-") || text.hasPrefix("+")
     let groups = text.dropFirst(hasSign ? 1 : 0).split(separator: ",", omittingEmptySubsequences: false)
@@ -162,8 +164,8 @@ public enum ValueKind: Hashable, Sendable {
       "takes a nation's code, as C2 in England or red in Wales, or one of \(urgencies.joined(separator: ", "))")
   }
 
-  /// Forms of postcodes, with `A` for a letter and `9` for a digit: whole ones of the United Kingdom, their first halves, and
-  /// those of Ireland. Of other countries those that begin with a digit are taken.
+  /// The patterns of full UK postcodes and of their first halves, with `A` for a letter and `9` for a digit.
+  /// `postcode(_:)` also accepts Irish and forces postcodes, and foreign ones that begin with a digit.
   private static let postcodes: Set<String> = [
     "A99AA", "A999AA", "AA99AA", "AA999AA", "A9A9AA", "AA9A9AA", "AAA9AA",
     "A9", "A99", "AA9", "AA99", "A9A", "AA9A",
@@ -173,7 +175,7 @@ public enum ValueKind: Hashable, Sendable {
     let code = text.uppercased().filter { !$0.isWhitespace }
     let form = String(code.map { $0.isASCII && $0.isLetter ? "A" : $0.isASCII && $0.isNumber ? "9" : $0 })
     if postcodes.contains(form) {
-      // The second half of a whole one has three characters.
+      // Insert the space into a full postcode, whose second half has three characters.
       return code.count > 4 ? "\(code.dropLast(3)) \(code.suffix(3))" : code
     }
     let isPlain = form.allSatisfy { "A9-".contains($0) }
@@ -187,7 +189,7 @@ public enum ValueKind: Hashable, Sendable {
 }
 
 extension String {
-  /// Without blanks of any kind at both ends, which come along when something is copied.
+  /// The string without leading and trailing whitespace, which often comes along when text is pasted.
   package var trimmed: String {
     var rest = self[...].drop { $0.isWhitespace }
     while rest.last?.isWhitespace == true { rest.removeLast() }

@@ -1,7 +1,7 @@
 import QuartetBase
 
-/// A day as people in the four nations write it: the day before the month, the year in four digits. Also a month or a year, where
-/// no more is known.
+/// A date as people in the UK type it: the day before the month, and the year in four digits. It may also be only a
+/// month or a year.
 struct WrittenDay: Hashable, CustomStringConvertible {
   var year: Int
   var month: Int?
@@ -14,7 +14,8 @@ struct WrittenDay: Hashable, CustomStringConvertible {
     "december",
   ]
 
-  /// One run of digits or letters: `y` a number of four digits, `n` one of one or two, `m` a month's name.
+  /// One run of digits or letters. Its kind is `y` for four digits, `n` for one or two digits, and `m` for a month's
+  /// name.
   private struct Part {
     var kind: Character
     var number: Int
@@ -47,7 +48,7 @@ struct WrittenDay: Hashable, CustomStringConvertible {
     }
   }
 
-  /// Whatever stands between the parts makes no difference.
+  /// Splits the text into numbers and month names, ignoring the separators between them.
   private static func parts(_ text: String) throws(ValueKind.Problem) -> [Part] {
     var runs: [String] = []
     var wasNumber: Bool?
@@ -80,11 +81,11 @@ struct WrittenDay: Hashable, CustomStringConvertible {
     switch run.utf8.count {
     case 1, 2: return [Part(kind: "n", number: number)]
     case 4: return [Part(kind: "y", number: number)]
-    // A year and a month; where it can be a day with a short year, nobody knows which is meant.
+    // Six digits are read as YYYYMM, unless they could also be DDMMYY. That is ambiguous, and the next case refuses it.
     case 6 where !isMonth && (1...12).contains(lower):
       return [Part(kind: "y", number: number / 100), Part(kind: "n", number: lower)]
     case 6: throw Problem("takes a year of four digits, \(form)")
-    // A whole day. Which end has the year is plain, for no month is 18, 19 or 20.
+    // Eight digits are YYYYMMDD or DDMMYYYY. They cannot be confused, because a century (18, 19 or 20) is not a month.
     case 8 where (1800...2099).contains(upper) && isMonth:
       return [Part(kind: "y", number: upper), Part(kind: "n", number: middle), Part(kind: "n", number: lower)]
     case 8:
@@ -96,7 +97,7 @@ struct WrittenDay: Hashable, CustomStringConvertible {
     }
   }
 
-  /// As FHIR has it: `1961-04-12`, `1961-04` or `1961`.
+  /// The date in FHIR's format: `1961-04-12`, `1961-04` or `1961`.
   var description: String {
     func two(_ number: Int) -> String { number < 10 ? "-0\(number)" : "-\(number)" }
     return "\(year)" + (month.map(two) ?? "") + (day.map(two) ?? "")

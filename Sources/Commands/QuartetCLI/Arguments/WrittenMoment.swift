@@ -6,11 +6,11 @@ enum WrittenMoment {
   private typealias Problem = ValueKind.Problem
   private static let form = "such as 10/1/2026 09:30 or 2026-01-10T09:30:00Z"
 
-  /// The moment as FHIR has it.
+  /// Parses a typed time, and returns it as a FHIR instant.
   static func reading(_ text: String) throws(ValueKind.Problem) -> String {
     if let moment = Instant(text) { return "\(moment)" }
     var words = text.uppercased().split(whereSeparator: { $0.isWhitespace }).map(String.init)
-    // 2026-01-10T09:30
+    // Split the form 2026-01-10T09:30 into a date and a time.
     if let first = words.first, let cut = first.firstIndex(of: "T"), first[..<cut].last?.isNumber == true,
       first[first.index(after: cut)...].first?.isNumber == true
     {
@@ -79,7 +79,7 @@ enum WrittenMoment {
     return zone
   }
 
-  /// `09:30:00`, with a fraction if there is one.
+  /// Normalises a time of day to the form `09:30:00`, keeping any fraction. `half` is AM, PM or nil.
   private static func time(_ text: String, _ half: String?) -> String? {
     var (text, half) = (text, half)
     for name in ["AM", "PM"] where half == nil && text.hasSuffix(name) {

@@ -1,7 +1,7 @@
 /// A heading of `quartet help`, with the commands that stand under it.
 struct HelpHeading {
   let title: String
-  /// The words of each command. A command of a group is listed too if people need it in a hurry.
+  /// The commands, as they are typed. Subcommands that people need in an emergency are listed too.
   let commands: [String]
 
   static let all: [HelpHeading] = [

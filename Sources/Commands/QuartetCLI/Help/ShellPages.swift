@@ -28,7 +28,7 @@ struct ShellPages {
     }
     for topic in topics {
       lines.append(".SH \(topic.name.uppercased())")
-      // Prose is filled. An indented line belongs to a table: it stays apart, and is wrapped if the page is narrow.
+      // roff reflows prose. An indented line is a table row, so surround it with line breaks.
       for line in topic.text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init) {
         lines += line.isEmpty ? [".PP"] : line.hasPrefix(" ") ? [".br", Self.roff(line), ".br"] : [Self.roff(line)]
       }
