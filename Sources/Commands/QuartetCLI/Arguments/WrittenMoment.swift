@@ -56,7 +56,7 @@ enum WrittenMoment {
     return words.joined(separator: " ")
   }
 
-  /// `0930` behind the day.
+  /// Returns the index of the last word if that is a time without a colon, such as `0930`, after a whole date.
   private static func fourDigits(_ words: [String]) -> Int? {
     guard words.count > 1, let last = words.last, last.utf8.count == 4,
       last.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
@@ -65,7 +65,7 @@ enum WrittenMoment {
     return words.count - 1
   }
 
-  /// Cuts the zone off the end, and gives it as FHIR has it.
+  /// Removes a time zone from the end of `text`, and returns it in FHIR's format.
   private static func takeZone(_ text: inout String) -> String? {
     for (name, zone) in [("UTC", "Z"), ("GMT", "Z"), ("BST", "+01:00"), ("Z", "Z")] where text.hasSuffix(name) {
       text.removeLast(name.count)
