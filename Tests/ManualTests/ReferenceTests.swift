@@ -1,3 +1,5 @@
+import QuartetSystem
+import QuartetTestSupport
 import QuartetTopology
 import Testing
 
@@ -59,6 +61,18 @@ struct ReferenceTests {
       }
       try compare(Set(names), with: "cluster/README.md", heading)
     }
+  }
+
+  @Test("A page that lists folders has them all")
+  func folders() throws {
+    func folders(in path: String) throws -> Set<String> {
+      let whole = "\(ProjectFiles.root)/\(path)"
+      return Set(
+        try LocalFiles.names(in: whole).filter { !$0.contains(".") && LocalFiles.isDirectory("\(whole)/\($0)") })
+    }
+    try compare(folders(in: encounters), with: "Sources/README.md", "## Encounters")
+    let listed = try Page("Tests/README.md").tableNames(under: "# Tests")
+    #expect(try folders(in: "Tests").subtracting(folders(in: "Sources")).subtracting(listed) == [])
   }
 
   /// Status has no codes for its warnings, so this checks only that the listed ones exist.

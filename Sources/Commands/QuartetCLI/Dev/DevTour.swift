@@ -32,9 +32,10 @@ struct DevTour {
     lines += [
       "\(program) encounter allocate $task --unit A1", "\(program) encounter show $call", "\(program) cluster status",
     ]
-    lines += [supplier == nil ? "# Free the ambulance." : "# Bring the supplier back, and free the ambulance."]
-    if let supplier { lines += ["\(program) dev restart --supplier \(supplier)"] }
-    return lines + ["\(program) encounter allocate $task --unit A1 --status clear"] + plainKeys
+    if let supplier { lines += ["# Bring the supplier back.", "\(program) dev restart --supplier \(supplier)"] }
+    lines += ["# The ambulance arrives, and is then free again."]
+    lines += ["on-scene", "clear"].map { "\(program) encounter allocate $task --unit A1 --status \($0)" }
+    return lines + plainKeys
   }
 
   /// A FHIR server that the tour does not kill, so that its pages can be opened during the outage.
