@@ -65,6 +65,10 @@ public final class EphemeralStore: Sendable {
   /// The named map: `england`, `scotland`, `wales`, `northern-ireland` or `system`.
   public func keyspace(_ name: String) -> Keyspace { client.keyspace(name) }
 
+  /// Returns a nation's keyspace, as in `keyspace(.wales)`.
+  @_disfavoredOverload
+  public func keyspace(_ nation: Nation) -> Keyspace { client.keyspace(nation) }
+
   /// Ends client and node.
   public func stop() {
     client.close()

@@ -7,7 +7,7 @@ struct Rota: Codable {
 func firstSteps(nodes: [String], station: String) async throws -> Rota? {
   let quartet = try QuartetClient(nodes: nodes)  // such as ["127.0.0.1:7400"]
   defer { quartet.close() }
-  let wales = quartet.keyspace("wales")
+  let wales = quartet.keyspace(.wales)
 
   try await wales.put("on-call", station)
   print(try await wales.get("on-call").string ?? "nobody")

@@ -23,6 +23,11 @@ public struct LinkPatient: EncounterOperation {
     self.reason = reason
   }
 
+  /// Prefer this form. Both ids have the same type, so the forms without labels also compile with the two swapped.
+  public init(encounter: ResourceID, patient: ResourceID, reason: String? = nil) {
+    self.init(patient, to: encounter, reason: reason)
+  }
+
   public var home: Nation? { encounter.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {

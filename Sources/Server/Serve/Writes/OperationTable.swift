@@ -127,7 +127,7 @@ extension Operation {
       )
       try await order.writer.call.permitLifting(
         from: .encounter(order.id, near: .england), to: .patient(patient, near: .england), reason: reason)
-      return try LinkPatient(patient, to: order.id, reason: reason)
+      return try LinkPatient(encounter: order.id, patient: patient, reason: reason)
     },
     Operation(on: "Encounter", "Gives the resources of a linked call its patient.", []) { try FinishLink(of: $0.id) },
   ]
