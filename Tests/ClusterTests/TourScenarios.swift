@@ -28,6 +28,8 @@ extension ClusterScenarios {
       ] {
         rest = rest[try #require(rest.firstRange(of: expected), "'\(expected)' is missing in: \(rest)").upperBound...]
       }
+      let lastSteps = LabFiles.text(of: log).split(separator: "node england-2 runs").last ?? ""
+      #expect(!lastSteps.contains("warning"))
       _ = try await eventually("all are loaded", within: .seconds(150), every: .milliseconds(200)) {
         dev.output.contains("1000 of 1000 encounters loaded") ? true : nil
       }

@@ -10,7 +10,7 @@ extension ClientMachine {
   /// Once a call has waited this long, the client asks every connected node who leads.
   private static let askAllAfter = Interval.milliseconds(500)
   /// How long a call waits before it may fail because of a partition. This leaves time for two elections.
-  private static let cutOffAfter = Interval.milliseconds(1_500)
+  static let cutOffAfter = Interval.milliseconds(1_500)
   /// Calls with a longer timeout than this default never fail early, because their callers evidently prefer to wait.
   private static let cutOffTimeoutMax = Interval.seconds(10)
 
@@ -65,7 +65,7 @@ extension ClientMachine {
 }
 
 extension PendingCall {
-  fileprivate var needsMajority: Bool {
+  var needsMajority: Bool {
     switch body {
     case .write: true
     case .read(_, let request, _): request.consistency == .linearizable

@@ -125,14 +125,7 @@ public struct ClientMachine: Sendable {
     case .deadline(let id):
       guard let call = calls[id] else { return }
       noteLate(call, at: now)
-      // A write that waits for a session has heard nothing itself.
-      let opening = call.place == .queued ? call.slot.flatMap { routes[$0].opening }.flatMap { calls[$0] } : nil
-      let last = (call.lastRefusal ?? opening?.lastRefusal).map { "; last heard from '\($0.node)': \($0.message)" } ?? "; \(whyNobody(for: call))"
-      var failure = CallFailure(
-        code: .deadlineExceeded, outcome: call.outcome, message: "no answer within \(call.timeout)\(last)")
-      if let node = wantedNode(of: call), nodes[node].isTurningAway { failure.turnedAway = nodes[node].problem }
-      if wantedNode(of: call) == nil { addLastingCause(to: &failure) }
-      finish(id, failure, at: now, into: &effects)
+      finish(id, timeoutFailure(of: call), at: now, into: &effects)
     case .retry(let id):
       guard case .backingOff? = calls[id]?.place else { return }
       calls[id]!.place = .out
@@ -155,31 +148,6 @@ public struct ClientMachine: Sendable {
       !routes[slot].isDoubted(at: now, after: configuration.doubtAfter)
     else { return }
     routes[slot].writeTook = max(routes[slot].writeTook, now - request.sentAt)
-  }
-
-  private func wantedNode(of call: PendingCall) -> Int? {
-    switch call.body {
-    case .read(_, _, let name?), .ask(_, .named(let name)): node(named: name)
-    case .ask(_, .address(let address)): nodes.firstIndex { $0.address == address }
-    default: nil
-    }
-  }
-
-  /// For a deadline that was met with nobody to send to.
-  private func whyNobody(for call: PendingCall) -> String {
-    if let wanted = wantedNode(of: call), nodes[wanted].state != .ready {
-      return "it cannot be reached: \(nodes[wanted].problem)"
-    }
-    guard !nodes.contains(where: \.isUsable) else {
-      guard let slot = call.slot, let teller = routes[slot].leaderlessAt else { return "no node answered" }
-      return "\(teller) knows no leader of '\(routes[slot].keyspace)': it may be cut off from the majority"
-    }
-    // A refused certificate must not be among the reasons that are left out.
-    let known = nodes.filter { !$0.isRetired }
-    let reasons = (known.filter(\.wasRefused) + known.filter { !$0.wasRefused }).prefix(4).map { node in
-      "\(node.name.isEmpty ? node.address : node.name): \(node.isForeign ? "another cluster" : node.problem)"
-    }
-    return "no node can be reached (\(reasons.joined(separator: "; ")))"
   }
 
   // MARK: Calls

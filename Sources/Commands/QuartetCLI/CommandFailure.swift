@@ -106,6 +106,13 @@ public struct CommandFailure: Error, Hashable, Sendable {
     }
   }
 
+  /// Adds where to find the cause, if the cluster timed out or was unavailable.
+  var pointingToStatus: CommandFailure {
+    let codes = [QuartetError.Code.deadlineExceeded.name, QuartetError.Code.unavailable.name, EncounterError.Code.deadline.name]
+    guard codes.contains(code) else { return self }
+    return CommandFailure(exit, code, message + ". See 'quartet cluster status'", outcome: outcome)
+  }
+
   /// The shape of errors under --json.
   var json: JSONValue {
     [

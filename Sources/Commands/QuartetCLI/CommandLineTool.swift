@@ -55,7 +55,7 @@ public enum CommandLineTool {
       let queue = BlockingQueue<Result<ExitCode, any Error>>()
       Task.detached {
         do {
-          queue.put(.success(try await action(invocation)))
+          queue.put(.success(try await action(invocation.fetchingCluster())))
         } catch {
           queue.put(.failure(error))
         }

@@ -2,8 +2,8 @@
 enum CommandTree {
   static let clusterOption = OptionSpec(
     "--cluster", "FILE",
-    "A cluster.json or topology file. Default: $QUARTET_CLUSTER, or .quartet/cluster.json here or in a parent "
-      + "directory.")
+    "A cluster.json, a topology file or a node's HOST:PORT. Default: $QUARTET_CLUSTER, or .quartet/cluster.json here or "
+      + "in a parent directory.")
   static let timeoutOption = OptionSpec("--timeout", "TIME", "Timeout for each request. Default 10s.", .duration)
 
   static let root: CommandSpec = CommandSpec(

@@ -37,6 +37,6 @@ extension Invocation {
   }
 
   func client(of found: ClusterDiscovery.Found, timeout: Interval) throws -> QuartetClient {
-    try client(nodes: found.cluster.nodes.map(\.client), tls: try tlsFiles(for: found), timeout: timeout)
+    try client(nodes: found.addresses, tls: try tlsFiles(for: found), timeout: timeout)
   }
 }

@@ -12,6 +12,8 @@ public struct Invocation: Sendable {
   public var command: ParsedCommand
   public var console: Console
   public var engine: Engine
+  /// The cluster's nodes as one of them listed them. Nil unless the cluster was given as HOST:PORT.
+  var fetchedCluster: Result<ClusterDiscovery.Found, CommandFailure>?
 
   public init(command: ParsedCommand, console: Console, engine: Engine) {
     self.command = command
@@ -72,7 +74,10 @@ public struct Invocation: Sendable {
     }
   }
 
-  func findCluster() throws(CommandFailure) -> ClusterDiscovery.Found { try discovery().find() }
+  func findCluster() throws(CommandFailure) -> ClusterDiscovery.Found {
+    if let fetchedCluster { return try fetchedCluster.get() }
+    return try discovery().find()
+  }
 
   /// How long one call may take.
   func timeout() throws(CommandFailure) -> Interval { try interval("--timeout") ?? .seconds(10) }
@@ -108,8 +113,8 @@ public struct Invocation: Sendable {
       let failure = CommandFailure(error)
       guard failure.exit == .unavailable else { throw failure }
       let (isAnswered, problems) = TCPProbe.dial(
-        found.cluster.nodes.map(\.client), within: .seconds(1), loopbackOnly: (try? tlsFiles(for: found)) == nil)
-      if isAnswered { throw failure }
+        found.addresses, within: .seconds(1), loopbackOnly: (try? tlsFiles(for: found)) == nil)
+      if isAnswered { throw failure.pointingToStatus }
       throw CommandFailure(
         .unreachable, "unreachable",
         "none of the \(found.cluster.nodes.count) nodes of '\(found.path)' can be connected to: "

@@ -31,13 +31,13 @@ package struct Signals: Sendable {
   /// Those that were not to be ignored when the program began: 'nohup' means it, and a blocked signal would be waited for
   /// all the same.
   package static func heard(among numbers: [Int32]) -> Signals {
-    Signals(
-      numbers.filter { number in
-        // The one way to ask for it here: a handler is given back by the call that sets another.
-        let before = signal(number, SIG_DFL)
-        signal(number, before)
-        return unsafeBitCast(before, to: Int.self) != unsafeBitCast(SIG_IGN, to: Int.self)
-      })
+    Signals(numbers.filter { !isIgnored($0) })
+  }
+
+  static func isIgnored(_ number: Int32) -> Bool {
+    var current = sigaction()
+    sigaction(number, nil, &current)
+    return unsafeBitCast(current.__sigaction_handler.sa_handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
   }
 
   package static func ignore(_ number: Int32) { signal(number, SIG_IGN) }

@@ -328,6 +328,16 @@ struct ClientMachineTests {
     #expect(cluster.failure(2)?.message.contains("knows no leader") == true)
   }
 
+  @Test("A timeout names quorum loss only if no node knows a leader", arguments: [false, true])
+  func quorumLoss(hasLeader: Bool) {
+    let cluster = warm()
+    cluster.hang(0)
+    for server in cluster.servers.indices.dropFirst() where !hasLeader { cluster.servers[server].leader = nil }
+    cluster.put(1, timeout: .milliseconds(2_999))
+    cluster.run(for: .seconds(4))
+    #expect(cluster.failure(1)?.message.contains(hasLeader ? "no answer within 3 s" : "has no quorum (waited 3 s)") == true)
+  }
+
   @Test("A leader cut off from its peers is left for the next one, though it still answers clients")
   func isolatedLeader() {
     let cluster = warm()

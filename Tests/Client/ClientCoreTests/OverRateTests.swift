@@ -33,7 +33,7 @@ struct OverRateTests {
     cluster.isOverRate = true
     cluster.put(1, timeout: .seconds(2))
     cluster.run(for: .seconds(3))
-    #expect(cluster.failure(1)?.message.contains("last heard from") == true)
+    #expect(cluster.failure(1)?.message.contains("last error, from") == true)
     #expect(cluster.failure(1)?.outcome == .notApplied)
   }
 }

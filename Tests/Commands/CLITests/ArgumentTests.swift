@@ -15,7 +15,7 @@ import Testing
     "Options may stand anywhere, also before the command, as two words or with an equals sign",
     arguments: [
       "kv get a --keyspace wales --json", "--json kv --keyspace wales get a", "kv get --keyspace=wales a --json",
-      "--keyspace=wales --json kv get a",
+      "--keyspace=wales --json kv get a", "kv get a --nation Wales --json",
     ])
   func optionsAnywhere(line: String) throws {
     let command = try parse(line)
@@ -41,7 +41,8 @@ import Testing
     arguments: [
       ("kv get a --keyspce wales", "did you mean --keyspace?"), ("kv gte a", "did you mean 'get'?"),
       ("clutser status", "did you mean 'cluster'?"), ("kv get a --jsn", "did you mean --json?"),
-      ("dev --encounter 5", "did you mean --encounters?"),
+      ("dev --encounter 5", "did you mean --encounters?"), ("--endpoints=x kv get a", "did you mean --cluster?"),
+      ("kv delete a --dry-run", "did you mean --plan?"), ("kv put a b --dry-run", ""),
     ])
   func suggestions(line: String, hint: String) {
     #expect {
@@ -54,9 +55,11 @@ import Testing
   @Test(
     "Refused: a missing word, one too many, an option twice, without its value, with one too many, of another command",
     arguments: [
-      ("kv get", "KEY is missing"), ("kv get a b", "there are 2 words where at most 1 is taken"),
+      ("kv get", "KEY is missing"), ("kv get a b", "too many arguments: got 2, but this command takes at most 1"),
       ("kv get a --keyspace x --keyspace y", "--keyspace is given twice"),
       ("kv get a --keyspace", "--keyspace needs a value"), ("kv get a --hex=yes", "--hex takes no value"),
+      ("dispatch list z17k2", "'Z17K2' needs its nation, as in england/Z17K2"),
+      ("dispatch list Smith", "NATION/ODS must be a nation and an ODS code, such as england/X26 or northern-ireland/ZT001"),
       ("kv get a --encounters 5", "'quartet kv get' has no option --encounters"),
       ("kv", "which command? There are get, put, delete, range, txn, history, watch, outcome, revert, compact"),
     ])

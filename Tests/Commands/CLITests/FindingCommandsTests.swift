@@ -6,6 +6,7 @@ import Testing
 @Suite("Finding a command")
 struct FindingCommandsTests {
   private func exists(_ command: String) -> Bool {
+    if command.hasPrefix("-") { return CommandTree.root.optionsOfTree.contains { $0.name == command } }
     let words = command.split(separator: " ").filter { !$0.hasPrefix("--") }
     return CommandTree.root.descendant(at: words.map(String.init)) != nil
   }
@@ -19,7 +20,7 @@ struct FindingCommandsTests {
 
   @Test("A synonym is no command itself, and leads to commands that exist")
   func synonyms() {
-    #expect(CommandSearch.synonyms.keys.filter(exists) == [])
+    #expect(CommandSearch.synonyms.keys.filter { !$0.hasPrefix("-") && exists($0) } == [])
     #expect(CommandSearch.synonyms.values.joined().filter { !exists($0) } == [])
   }
 
@@ -35,6 +36,10 @@ struct FindingCommandsTests {
       ("CLUSTER", "did you mean 'cluster'?"),
       ("cert remove", "did you mean 'quartet cert revoke'?"),
       ("fhir delete", "'; there are import, export"),
+      ("kv del a", "did you mean 'delete'?"),
+      ("member list", "did you mean 'quartet cluster status'?"),
+      ("member remove x", "did you mean 'quartet cluster remove'?"),
+      ("snapshot save file", "did you mean 'quartet backup create'?"),
       ("kv set", "did you mean 'quartet kv put'?"),
     ])
   func wrongGroup(line: String, hint: String) async throws {

@@ -33,7 +33,7 @@ enum GrantCommand {
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     let (words, isUndo) = (invocation.command.arguments, invocation.has("--undo"))
-    guard !words.isEmpty || isUndo else { return try await list(invocation) }
+    if !isUndo, words.isEmpty || words == ["list"] { return try await list(invocation) }
     guard !words.isEmpty, words.count.isMultiple(of: 2) else {
       throw CommandFailure.usage(
         "give a principal and a role, as in 'quartet grant b/service/booking booking'; add --undo to take the role back"

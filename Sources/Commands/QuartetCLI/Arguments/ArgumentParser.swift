@@ -1,5 +1,3 @@
-import QuartetBase
-
 /// A command line that fits its command.
 public struct ParsedCommand: Sendable {
   /// The words that name the command, without the tool's own.
@@ -49,7 +47,7 @@ public struct ArgumentParser: Sendable {
       if word.utf8.count > 1, word.utf8.first == UInt8(ascii: "-") {
         try takeOption(word, words, &position, &line)
       } else if !line.spec.children.isEmpty {
-        guard let child = line.spec.child(word) else { throw unknownCommand(word, line) }
+        guard let child = line.spec.child(word) else { throw unknownCommand(word, next: words[position...].first, line) }
         line.spec = child
         line.path.append(word)
       } else {
@@ -83,7 +81,7 @@ public struct ArgumentParser: Sendable {
     }
     // The option may stand before the words that name its command, so every command's options are looked at; a name
     // takes a value with all commands or with none. `--restored` does not, so it must follow its command.
-    guard let option = line.spec.optionsOfTree.first(where: { $0.name == name }) else {
+    guard let option = Self.option(name, among: line.spec.optionsOfTree) else {
       throw unknownOption(name, line)
     }
     if option.value == nil {
@@ -100,13 +98,19 @@ public struct ArgumentParser: Sendable {
     }
   }
 
+  /// Each nation has a keyspace of its name, so `--nation` stands for `--keyspace` in commands that have only that.
+  private static func option(_ name: String, among options: [OptionSpec]) -> OptionSpec? {
+    options.first { $0.name == name } ?? options.first { name == "--nation" && $0.name == "--keyspace" }
+  }
+
   private func finish(_ line: Line) throws(UsageError) -> Outcome {
     if line.wantsHelp { return .help(path: line.path, line.spec) }
     var options: [String: String] = [:]
     var repeated: [String: [String]] = [:]
-    for (name, value) in line.options {
-      guard let option = line.spec.allOptions.first(where: { $0.name == name }) else { throw unknownOption(name, line) }
-      let value = try reading(value, option.kind, of: name, line)
+    for (typed, value) in line.options {
+      guard let option = Self.option(typed, among: line.spec.allOptions) else { throw unknownOption(typed, line) }
+      let name = option.name
+      let value = try reading(value, option.kind, of: typed, line)
       if option.mayRepeat { repeated[name, default: []].append(value) }
       guard options.updateValue(value, forKey: name) == nil || option.mayRepeat else {
         throw line.error("\(name) is given twice")
@@ -127,8 +131,8 @@ public struct ArgumentParser: Sendable {
       // The word itself may be somebody's data.
       let most = line.spec.arguments.count
       throw line.error(
-        "there are \(line.arguments.count) words where at most \(most) \(most == 1 ? "is" : "are") taken",
-        hint: "quote a word that has blanks in it")
+        "too many arguments: got \(line.arguments.count), but this command takes \(most == 0 ? "only options" : "at most \(most)")",
+        hint: "put quotes around a value that has spaces")
     }
     var arguments: [String] = []
     for (place, word) in line.arguments.enumerated() {
@@ -143,14 +147,14 @@ public struct ArgumentParser: Sendable {
     do {
       return try kind.reading(value)
     } catch {
-      throw line.error("\(name) \(error.text)")
+      throw line.error("\(error.subject ?? name) \(error.text)")
     }
   }
 
   private func unknownOption(_ name: String, _ line: Line) -> UsageError {
     let shown = ([root.name] + line.path).joined(separator: " ")
     let candidates = line.path.isEmpty ? root.optionsOfTree : line.spec.optionsOfTree
-    let nearest = Spelling.nearest(to: name, in: candidates.map(\.name))
+    let nearest = CommandSearch.option(meantBy: name, among: candidates.map(\.name))
     if nearest == name {
       let owners = line.spec.children.filter { child in child.optionsOfTree.contains { $0.name == name } }
       let commands = owners.map { "'\(shown) \($0.name)'" }.joined(separator: ", ")
@@ -165,8 +169,8 @@ public struct ArgumentParser: Sendable {
     return looksLikeGroup && CommandSearch(root: root).hint(for: word, after: line.path) != nil
   }
 
-  private func unknownCommand(_ word: String, _ line: Line) -> UsageError {
-    let guess = CommandSearch(root: root).hint(for: word, after: line.path)
+  private func unknownCommand(_ word: String, next: String? = nil, _ line: Line) -> UsageError {
+    let guess = CommandSearch(root: root).hint(for: word, after: line.path, next: next)
     let names = line.spec.children.map(\.name).joined(separator: ", ")
     return line.error(
       "there is no command '\(([root.name] + line.path + [word]).joined(separator: " "))'",

@@ -1,6 +1,6 @@
 import QuartetBase
 
-/// Finds the command that was meant when a group has no command of the typed name.
+/// Suggests the command or option that was meant by an unknown one.
 struct CommandSearch {
   let root: CommandSpec
 
@@ -10,49 +10,106 @@ struct CommandSearch {
   /// These commands destroy something different in each group, so one group's is never suggested for another group.
   private static let destructiveNames: Set<String> = ["cancel", "delete", "remove", "revoke"]
 
-  /// What people type for commands that have another name.
+  /// Maps names that people try, including those of etcdctl, to Quartet's commands and options.
   static let synonyms: [String: [String]] = [
+    "--cacert": ["--tls-root"],
+    "--cert": ["--tls-certificate"],
+    "--command-timeout": ["--timeout"],
+    "--count-only": ["--count"],
+    "--dry-run": ["--plan"],
+    "--endpoint": ["--cluster"],
+    "--endpoints": ["--cluster"],
+    "--host": ["--cluster"],
+    "--key": ["--tls-key"],
+    "--keyspace": ["--nation"],
+    "--output": ["--out", "--json"],
+    "--prev-kv": ["--prev", "--previous"],
+    "--rev": ["--revision", "--after"],
+    "--write-out": ["--json"],
+    "-o": ["--out", "--json"],
+    "-w": ["--json"],
+    "-y": ["--yes"],
+    "alarm": ["cluster status"],
     "ambulance": ["encounter dispatch", "encounter allocate"],
     "appointment book": ["encounter book"],
-    "encounter correct": ["encounter amend", "patient link"],
+    "auth": ["grant", "role list"],
     "backup check": ["backup verify"],
     "cert delete": ["cert revoke"],
     "cert remove": ["cert revoke"],
     "check": ["cluster verify", "encounters check", "cert check"],
     "cluster check": ["cluster verify", "cluster status"],
     "cluster delete": ["cluster remove"],
+    "cluster health": ["cluster status"],
+    "cluster list": ["cluster status"],
+    "cluster members": ["cluster status"],
+    "compaction": ["kv compact"],
+    "defrag": ["kv compact"],
+    "del": ["kv delete"],
     "dispatch cancel": ["dispatch stand-down"],
     "dispatch request": ["encounter dispatch"],
     "dispatch send": ["encounter allocate", "encounter dispatch"],
+    "encounter correct": ["encounter amend", "patient link"],
     "encounter send": ["encounter allocate", "encounter dispatch"],
     "encounter verify": ["encounters check"],
     "encounters verify": ["encounters check"],
+    "endpoint": ["cluster status"],
+    "endpoint hashkv": ["cluster verify"],
+    "health": ["cluster status"],
     "kv list": ["kv range"],
     "kv ls": ["kv range"],
+    "kv remove": ["kv delete"],
     "kv restore": ["kv revert"],
+    "kv rm": ["kv delete"],
     "kv set": ["kv put"],
     "ls": ["kv range"],
+    "member": ["cluster status", "cluster add", "cluster remove"],
+    "member add": ["cluster add"],
+    "member list": ["cluster status"],
+    "member remove": ["cluster remove"],
+    "member update": ["cluster apply"],
+    "move-leader": ["cluster transfer"],
+    "node list": ["cluster status"],
     "node remove": ["cluster remove"],
     "patient search": ["patient find", "patient match"],
     "prescription issue": ["encounter prescribe"],
     "recover": ["restore", "kv revert", "cluster replace"],
     "role revoke": ["grant --undo"],
     "rollback": ["kv revert", "restore"],
+    "snapshot": ["backup", "restore"],
+    "snapshot restore": ["restore"],
+    "snapshot save": ["backup create"],
+    "snapshot status": ["backup list", "backup verify"],
     "supplier": ["cluster isolate", "cluster readmit"],
     "token delete": ["token revoke"],
     "undo": ["kv revert"],
+    "user": ["cert person", "grant", "token create"],
     "verify": ["cluster verify", "backup verify", "encounters check"],
   ]
 
+  /// Returns the one of a command's options that an unknown option probably means, or nil.
+  static func option(meantBy typed: String, among options: [String]) -> String? {
+    if options.contains(typed) { return typed }
+    return synonyms[typed]?.first(where: options.contains) ?? closest(to: typed, in: options)
+  }
+
+  /// Prefers the only name that `typed` abbreviates: by spelling alone, 'del' is closer to 'get' than to 'delete'.
+  private static func closest(to typed: String, in names: [String]) -> String? {
+    let completions: [String] = names.filter { $0.hasPrefix(typed) }
+    return completions.count == 1 ? completions[0] : Spelling.nearest(to: typed, in: names)
+  }
+
   /// Returns a hint that names the commands which a word may mean, or nil if there is no good guess.
-  /// - Parameter group: the words before it. They name a command or a group.
-  func hint(for typedWord: String, after group: [String]) -> String? {
+  /// - Parameters:
+  ///   - group: the words before it. They name a command or a group.
+  ///   - next: the word after it, which tells 'member list' from 'member add'.
+  func hint(for typedWord: String, after group: [String], next: String? = nil) -> String? {
     let word = typedWord.lowercased()
     let siblings = root.descendant(at: group)?.children.map(\.name) ?? []
     let typed = (group + [word]).joined(separator: " ")
-    if let meant = Self.synonyms[typed], root.name == CommandTree.root.name { return self.question(about: meant) }
+    let meant: [String]? = next.flatMap { Self.synonyms["\(typed) \($0.lowercased())"] } ?? Self.synonyms[typed]
+    if let meant, root.name == CommandTree.root.name { return self.question(about: meant) }
 
-    let misspelt = Spelling.nearest(to: word, in: siblings)
+    let misspelt = Self.closest(to: word, in: siblings)
     if misspelt == word { return "did you mean '\(word)'?" }
 
     let elsewhere = commands(named: word, soughtIn: group)

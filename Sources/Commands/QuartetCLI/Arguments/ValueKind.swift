@@ -113,7 +113,13 @@ public enum ValueKind: Hashable, Sendable {
   /// Why a value is invalid.
   package struct Problem: Error, Hashable {
     package let text: String
-    init(_ text: String) { self.text = text }
+    /// What the message begins with, if not the option's name.
+    let subject: String?
+
+    init(_ text: String, subject: String? = nil) {
+      self.text = text
+      self.subject = subject
+    }
   }
 
   private static func noneOf(_ words: [String]) -> Problem {
@@ -140,10 +146,15 @@ public enum ValueKind: Hashable, Sendable {
 
   private static func service(_ text: String) throws(Problem) -> String {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map { String($0).trimmed }
+    // Quote only what looks like an ODS code. Letters alone may be a patient's name, and digits alone their number.
+    let isLettersAndDigits: Bool = text.contains(where: \.isLetter) && text.contains(where: \.isNumber)
+    if isLettersAndDigits, text.count <= 6, let example = Service(.england, text.uppercased()) {
+      throw Problem("needs its nation, as in \(example)", subject: "'\(example.code)'")
+    }
     guard parts.count == 2, let name = word(parts[0], of: Nation.allCases.map(\.description)),
       let nation = Nation(name),
       let service = Service(nation, parts[1].uppercased())
-    else { throw Problem("takes NATION/ODS, such as england/X26 or northern-ireland/ZT001") }
+    else { throw Problem("must be a nation and an ODS code, such as england/X26 or northern-ireland/ZT001") }
     return "\(service)"
   }
 

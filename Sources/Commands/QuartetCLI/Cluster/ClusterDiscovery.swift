@@ -14,11 +14,23 @@ struct ClusterDiscovery {
   struct Found: Hashable, Sendable {
     var path: String
     var cluster: ClusterFile
+    /// Addresses that were given in place of a file. They may differ from the nodes' own, as with a tunnel.
+    var seeds: [String] = []
+
+    var addresses: [String] { seeds + cluster.nodes.map(\.client).filter { !seeds.contains($0) } }
+  }
+
+  /// The comma-separated HOST:PORT addresses that the option or the variable holds. Nil if it names a file.
+  var seeds: [String]? {
+    guard let text = option ?? variable, !LocalFiles.exists(text) else { return nil }
+    let addresses = text.split(separator: ",").map { String($0).trimmed }
+    return !addresses.isEmpty && addresses.allSatisfy { HostAndPort($0) != nil } ? addresses : nil
   }
 
   /// `--cluster`, else `$QUARTET_CLUSTER`, else `.quartet/cluster.json` here or in the nearest directory above that has
   /// one. What is named must be there; nothing is tried in its place.
   func find() throws(CommandFailure) -> Found {
+    guard seeds == nil else { throw .usage("this command needs a cluster.json or topology file as --cluster, not an address") }
     if let option { return try read(option, "--cluster") }
     if let variable, !variable.isEmpty { return try read(variable, "$QUARTET_CLUSTER") }
     var tried: [String] = []
@@ -42,7 +54,7 @@ struct ClusterDiscovery {
     do {
       bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
     } catch {
-      let hint = error.isMissing ? ". Start a cluster with 'quartet dev', or name another file" : ""
+      let hint = error.isMissing ? ". Start a cluster with 'quartet dev', or give another file, or a node's HOST:PORT" : ""
       throw CommandFailure(.unreachable, "noCluster", "\(error) (from \(source))\(hint)")
     }
     do {

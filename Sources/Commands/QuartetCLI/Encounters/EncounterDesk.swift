@@ -58,6 +58,7 @@ struct EncounterDesk: Sendable {
       expecting: version)
     request.isNew = !invocation.has("--request-id")
     request.isFromPaper = invocation.has("--at")
+    invocation.printIfInterrupted(request: requestID)
     return request
   }
 

@@ -43,6 +43,12 @@ extension EncounterDesk {
         ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))
     }
     console.write(table.text)
+    if items.isEmpty { hintAtMistypedService() }
+  }
+
+  /// Services are not registered anywhere, so a mistyped code looks just like a service with nothing to list.
+  func hintAtMistypedService() {
+    console.say("nothing to list. If you expected something, check the service's code with 'quartet dispatch queues'")
   }
 
   func json(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]?) -> JSONValue {

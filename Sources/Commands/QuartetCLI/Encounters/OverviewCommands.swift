@@ -73,6 +73,7 @@ extension DispatchCommands {
           ])
         }
         desk.console.write(table.text)
+        if units.isEmpty { desk.hintAtMistypedService() }
       }
       return .ok
     })

@@ -80,7 +80,7 @@ enum PatientCommands {
       guard let encounter = try await desk.resource(R4.Encounter.type, option: "--encounter") else {
         throw CommandFailure.usage("--encounter is needed: which encounter it is about")
       }
-      return LinkPatient(patient, to: encounter, reason: desk.invocation.text("--reason"))
+      return LinkPatient(encounter: encounter, patient: patient, reason: desk.invocation.text("--reason"))
     },
     answer: { _, result in EncounterDesk.answer(result) })
 
@@ -120,6 +120,9 @@ enum PatientCommands {
 
 extension EncounterDesk {
   func patientNumber(_ text: String, called name: String) throws(CommandFailure) -> PatientNumber {
+    guard text.contains(where: \.isNumber) else {
+      throw .usage("\(name) must be a ten-digit NHS, CHI or H&C number. To search by name, use 'quartet patient match'")
+    }
     do throws(IdentifierFault) {
       return try PatientNumber(text)
     } catch {

@@ -50,7 +50,7 @@ enum HelpCommand {
         guard let child = spec.child(word) else {
           throw UsageError(
             path: ["help"], message: "there is no command or topic '\(words.joined(separator: " "))'",
-            hint: hint(for: word, after: Array(words.prefix(position))))
+            hint: hint(for: word, after: Array(words.prefix(position)), next: words.dropFirst(position + 1).first))
         }
         spec = child
       }
@@ -59,13 +59,13 @@ enum HelpCommand {
     })
 
   /// Names the topic or the commands that an unknown word may mean.
-  private static func hint(for word: String, after group: [String]) -> String {
+  private static func hint(for word: String, after group: [String], next: String?) -> String {
     let topicNames = topics.map(\.name)
     if group.isEmpty {
       let nearest = Spelling.nearest(to: word, in: CommandTree.root.children.map(\.name) + topicNames)
       if let nearest, topicNames.contains(nearest) { return "did you mean '\(nearest)'?" }
     }
-    let guess = CommandSearch(root: CommandTree.root).hint(for: word, after: group)
+    let guess = CommandSearch(root: CommandTree.root).hint(for: word, after: group, next: next)
     if let guess { return guess }
     let commands = CommandTree.root.descendant(at: group)?.children.map(\.name) ?? []
     if !group.isEmpty, !commands.isEmpty { return "there are \(commands.joined(separator: ", "))" }
@@ -105,12 +105,13 @@ enum HelpCommand {
 
       kv get        {"header", "found", "row"}
       kv put        {"header", "previous"}
-      kv delete     {"header", "deleted", "previous": [row…]}
+      kv delete     {"header", "deleted", "previous": [row…]}, and after a range "revert", the command that undoes it;
+                    with --plan {"header", "plan", "count", "keys": [row…]}
       kv range      {"header", "count", "more", "rows": [row…]}
       kv history    {"header", "more", "rows": [row…]}; a deletion has "deleted": true and version 0
       kv txn        {"header", "succeeded", "responses": [{"put"|"delete"|"range": …}…]}
       kv outcome    {"header", "remembered", "revision", "succeeded", "log_time_ms", "refused"}
-      kv compact    {"header", "compacted"}
+      kv compact    {"header", "compacted"}; with --plan {"header", "plan", "through", "overwritten", "deleted"}
     "previous", "row" are null where there is none.
 
       cluster status    {"summary", "cluster", "margin", "writes_possible", "goals": […], "warnings": […],
@@ -198,6 +199,9 @@ enum HelpCommand {
     'quartet dev' writes it and keeps it current as nodes stop and restart; pid 0 is a node that
     is not running. It is replaced atomically, so a reader always sees a whole file. A topology file (see
     cluster/five-nodes.topology) can be given instead. For the field "tls" see 'quartet help tls'.
+
+    Instead of a file, give a node's client address as HOST:PORT, or several with commas between. The command asks there
+    for the other nodes. 'quartet serve', 'quartet dev' and quartet-bench need a file.
 
     """
 

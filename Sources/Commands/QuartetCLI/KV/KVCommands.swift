@@ -16,7 +16,7 @@ enum KVCommands {
     ],
     children: [get, put, delete, range, txn, history, WatchCommand.spec, outcome, RevertCommand.spec, compact])
 
-  private static let keyspace = OptionSpec("--keyspace", "NAME", "The keyspace. Default england.", .keyspace)
+  private static let keyspace = OptionSpec("--keyspace", "NAME", "The keyspace; --nation means the same. Default england.", .keyspace)
   static let hexKeys = OptionSpec("--hex-keys", nil, "Keys on the command line are hexadecimal.")
   static let base = [keyspace, CommandTree.timeoutOption, CommandTree.clusterOption]
   private static let reading =
@@ -148,6 +148,7 @@ enum KVCommands {
       OptionSpec("--prefix", nil, "KEY is a prefix."),
       OptionSpec("--all", nil, "Allow an empty prefix: every key of the keyspace."),
       OptionSpec("--prev", nil, "With --json: print the deleted rows."),
+      OptionSpec("--plan", nil, "List the keys that would be deleted, and change nothing."),
       hexKeys,
     ] + writing,
     examples: [.init("quartet kv delete draft/ --prefix --keyspace wales", "All drafts.")],
@@ -171,7 +172,7 @@ enum KVCommands {
       revert', so revert unwanted writes first.
       """,
     arguments: [ArgumentSpec("REVISION", "The revision to compact through, or 'newest'.")],
-    options: writing,
+    options: [OptionSpec("--plan", nil, "Count the values that would be discarded, and change nothing.")] + writing,
     examples: [.init("quartet kv compact 12000 --keyspace england", "Keep only later history.")],
     action: .asynchronous { try await KVWrites(invocation: $0).compact() })
 }

@@ -26,6 +26,7 @@ struct KVWrites {
   private func write<Result>(
     _ options: WriteOptions, _ body: (Keyspace) async throws -> Result
   ) async throws -> Result {
+    invocation.printIfInterrupted(request: options.request)
     do { return try await invocation.withKeyspace(body) } catch {
       var failure = CommandFailure(error)
       if failure.exit == .unknown {
@@ -94,20 +95,34 @@ struct KVWrites {
       range = KeyRange(only: start)
     }
     let options = try options()
+    if invocation.has("--plan") { return try await KVPlans(invocation: invocation).showDeletion(of: range) }
     let reply = try await write(options) { store in
       try await store.delete(range, wantsPrevious: invocation.has("--prev"), options: options)
     }
+    let isRange = range != KeyRange(only: start) && reply.value.count > 0
+    let revert = isRange ? Self.revertCommand(for: reply.origin) : nil
     if invocation.isJSON {
       let output = RowOutput(form: .automatic)
       console.json(
         .object([
           header(reply.origin), JSONMember("deleted", .integer(reply.value.count)),
           JSONMember("previous", .array(reply.value.previous.map { output.json($0) })),
-        ]))
+        ] + (revert.map { [JSONMember("revert", .string($0))] } ?? [])))
     } else {
       confirm("deleted \(reply.value.count) key\(reply.value.count == 1 ? "" : "s")", reply.origin)
+      if isRange {
+        let extent = invocation.has("--prefix") ? "with that prefix" : "from the first argument up to, but not including, the second"
+        console.say("That was every key \(extent).")
+      }
+      if let revert { console.say("To undo it before the history is compacted: \(revert)") }
     }
     return .ok
+  }
+
+  /// The command that undoes the write of one revision. Nil in `system`, which cannot be reverted.
+  private static func revertCommand(for write: Origin) -> String? {
+    guard write.keyspace != "system" else { return nil }
+    return "quartet kv revert --keyspace \(write.keyspace) --after \(write.revision.rawValue - 1) --through \(write.revision)"
   }
 
   func transaction() async throws -> ExitCode {
@@ -162,6 +177,7 @@ struct KVWrites {
   func compact() async throws -> ExitCode {
     let number = try await compactionTarget()
     let options = try options()
+    if invocation.has("--plan") { return try await KVPlans(invocation: invocation).showCompaction(through: Revision(number)) }
     let reply = try await write(options) { store in
       try await store.compact(Revision(number), options: options)
     }

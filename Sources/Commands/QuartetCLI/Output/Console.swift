@@ -8,6 +8,8 @@ public import QuartetJSON
 public struct Console: Sendable {
   private let output: @Sendable ([UInt8]) -> Void
   private let errors: @Sendable ([UInt8]) -> Void
+  /// Sets the message for the case that a signal ends the process.
+  let setInterruptNotice: @Sendable ([UInt8]) -> Void
   /// The error that kept results from being written whole; 0: none did.
   public let lostOutput: @Sendable () -> Int32
   /// Whether somebody watches standard error, so that progress may redraw its line.
@@ -17,8 +19,10 @@ public struct Console: Sendable {
 
   public init(
     isInteractive: Bool = false, outputIsTerminal: Bool = false, output: @escaping @Sendable ([UInt8]) -> Void,
-    errors: @escaping @Sendable ([UInt8]) -> Void, lostOutput: @escaping @Sendable () -> Int32 = { 0 }
+    errors: @escaping @Sendable ([UInt8]) -> Void, lostOutput: @escaping @Sendable () -> Int32 = { 0 },
+    setInterruptNotice: @escaping @Sendable ([UInt8]) -> Void = { _ in }
   ) {
+    self.setInterruptNotice = setInterruptNotice
     self.lostOutput = lostOutput
     self.output = output
     self.errors = errors
@@ -37,7 +41,8 @@ public struct Console: Sendable {
       if code != 0 { hasWriteFailed.store(true, ordering: .relaxed) }
       // Whoever reads only the first lines has all that was wanted.
       if code != 0, code != EPIPE { lost.store(code, ordering: .relaxed) }
-    }, errors: { LocalFiles.writeAll($0, to: 2) }, lostOutput: { lost.load(ordering: .relaxed) })
+    }, errors: { LocalFiles.writeAll($0, to: 2) }, lostOutput: { lost.load(ordering: .relaxed) },
+    setInterruptNotice: InterruptNotice.set)
 
   /// Results, byte for byte.
   public func write(_ bytes: [UInt8]) { output(bytes) }

@@ -1,0 +1,97 @@
+import Glibc
+import QuartetBase
+import QuartetJSON
+import Testing
+
+extension ClusterScenarios {
+  @Suite("Ordinary mistakes at the command line", .serialized)
+  struct Mistakes {
+    @Test("Plans change nothing, and each message leads to a step that works", .timeLimit(.minutes(3)))
+    func nextSteps() async throws {
+      try await LabCluster.with { lab in
+        try await deleteAndRevert(lab)
+        try await planCompaction(lab)
+        try await connectByAddress(lab)
+        #expect(try await run("grant list", lab).text.contains("no grant"))
+        #expect(try await run("patient find Smith", lab, exit: 64).errors.contains("'quartet patient match'"))
+        for list in ["dispatch list", "dispatch units", "callback list"] {
+          #expect(try await run("\(list) wales/ZZ9", lab).errors.contains("'quartet dispatch queues'"))
+        }
+        try await loseQuorum(lab)
+      }
+    }
+
+    @discardableResult
+    private func run(_ line: some StringProtocol, _ lab: LabCluster, exit: Int32 = 0) async throws
+      -> LabCluster.CommandResult
+    {
+      let result = try await lab.quartet(words: String(line).split(separator: " ").map(String.init))
+      try #require(result.code == exit, "\(String(line)): \(result.errors)")
+      return result
+    }
+
+    private func deleteAndRevert(_ lab: LabCluster) async throws {
+      for key in ["apple", "mango", "zebra"] { try await run("kv put \(key) 1", lab) }
+      #expect(try await run("kv delete apple zebra --plan", lab).text == "apple\nmango\n")
+      let deletion = "kv delete apple zebra --request-id 8f14e45fceea467fa0d66f1a2b3c4d5e"
+      let message = try await run(deletion, lab).errors
+      #expect(message.contains("deleted 2 keys"))
+      // A retry must name the deletion's revision, and not that of this later write.
+      try await run("kv put zebra 2", lab)
+      #expect(try await run(deletion, lab).errors == message)
+      let revert = try #require(message.firstMatch(of: /quartet (kv revert .*)/)).1
+      try await run("\(revert) --yes", lab)
+      #expect(try await run("kv range", lab).text == "apple\t1\nmango\t1\nzebra\t2\n")
+    }
+
+    private func planCompaction(_ lab: LabCluster) async throws {
+      for _ in 0..<2 {
+        #expect(try await run("kv compact newest --plan", lab).text.contains("1 overwritten and 2 deleted"))
+      }
+      try await run("kv compact newest", lab)
+      #expect(try await !run("kv delete mango", lab).errors.contains("revert"))
+      #expect(try await run("kv compact newest --plan", lab).text.contains("0 overwritten and 1 deleted"))
+      for refused in ["1", "999999"] {
+        for plan in ["--plan", ""] { try await run("kv compact \(refused) \(plan)", lab, exit: 2) }
+      }
+    }
+
+    private func connectByAddress(_ lab: LabCluster) async throws {
+      let node = lab.node("wales-1")
+      #expect(try await run("kv get zebra --nation england --cluster \(node.client)", lab).text == "2")
+      #expect(try await lab.quartet("cluster", "status", "--cluster", node.client).text.contains("scotland-1"))
+      #expect(
+        try await run("kv get a --timeout 300ms --cluster \(node.http)", lab, exit: 69).errors.contains("client port"))
+      #expect(try await run("serve --cluster \(node.client)", lab, exit: 64).errors.contains("not an address"))
+    }
+
+    private func loseQuorum(_ lab: LabCluster) async throws {
+      try await lab.kill("england-1", "england-2", "wales-1")
+      _ = try await eventually("a read reports the quorum loss") { () -> Bool? in
+        let errors = try await lab.quartet("kv", "get", "zebra", "--timeout", "2s").errors
+        return errors.contains("england has no quorum (waited 2 s). See 'quartet cluster status'") ? true : nil
+      }
+      let text = try await interrupt("kv put a b", lab)
+      #expect(text.contains(/--request-id [0-9a-f]{32}/), "\(text)")
+      let json = try JSONValue(
+        parsing: Array(try await interrupt("encounter open --service wales/X26 --json", lab).utf8))
+      #expect(json["outcome"] == "unknown" && json["request"]?.string.flatMap { Identifier($0) } != nil)
+    }
+
+    /// Ends a command as soon as it has a handler for the signal, and returns its standard error. This sends SIGTERM,
+    /// because tests that run in a shell's background inherit an ignored SIGINT.
+    private func interrupt(_ line: String, _ lab: LabCluster) async throws -> String {
+      let words = line.split(separator: " ").map(String.init) + ["--timeout", "60s", "--cluster", lab.clusterFile]
+      let log = "\(lab.directory)/interrupted-\(words[0])"
+      let process = try LabProcess([try #require(Lab.binary)] + words, output: log + ".out", errors: log)
+      defer { process.destroy() }
+      _ = try await eventually("the command handles SIGTERM") { () -> Bool? in
+        let caught = LabFiles.text(of: "/proc/\(process.pid)/status").firstMatch(of: /SigCgt:\s*(\w+)/)?.1 ?? "0"
+        return (UInt64(caught, radix: 16) ?? 0) & (1 << UInt64(SIGTERM - 1)) != 0 ? true : nil
+      }
+      process.signal(SIGTERM)
+      #expect(try await process.end() == 128 + SIGTERM)
+      return LabFiles.text(of: log)
+    }
+  }
+}
