@@ -216,7 +216,7 @@ extension ClientMachine {
     nodes[node].silence = silence
     if silence >= configuration.deadAfter {
       noteUnreachable(nodes[node].link)
-      return drop(node, "silent for \(silence)", at: now, into: &effects)
+      return drop(node, "no response for \(silence)", at: now, into: &effects)
     }
     // Asks for a sign of life: a request may wait for a majority on a node that is well.
     if silence >= configuration.doubtAfter { askForMap(node, at: now, into: &effects) }

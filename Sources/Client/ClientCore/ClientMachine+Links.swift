@@ -194,7 +194,7 @@ extension ClientMachine {
   ) {
     guard nodes[node].state == .greeting else { return }
     guard case .hello(let version) = reply.body else {
-      var reason = "it answered a greeting with something else"
+      var reason = "it did not answer in Quartet's client protocol"
       if case .failed(let failure) = reply.body { reason = failure.message }
       // What the two programs disagree about will not change soon.
       nodes[node].failures = max(nodes[node].failures, 5)
@@ -205,7 +205,7 @@ extension ClientMachine {
     }
     // Addresses are given out again: the node has left this one, and whoever is here now has an entry or gets one.
     if !nodes[node].name.isEmpty, nodes[node].name != reply.header.node, nodes[node].leaveAddress() {
-      return drop(node, "another node answers where it was", at: now, into: &effects)
+      return drop(node, "another node now answers at its address", at: now, into: &effects)
     }
     nodes[node].state = .ready
     nodes[node].version = version
@@ -241,7 +241,7 @@ extension ClientMachine {
       let leaving = nodes[other].state == .ready ? node : other
       nodes[leaving].isRetired = true
       if nodes[leaving].state != .down, !nodes[leaving].wantsConnection {
-        drop(leaving, "the same node as another", at: now, into: &effects)
+        drop(leaving, "another address leads to the same node", at: now, into: &effects)
       }
       if leaving == node { return }
     }

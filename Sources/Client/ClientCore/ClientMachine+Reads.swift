@@ -142,7 +142,7 @@ extension ClientMachine {
     {
       let age = staleness.age + (now - request.sentAt)
       guard age <= maxAge else {
-        let message = "the answer was \(age) old when it was here: allow a greater age, or ask a nearer node"
+        let message = "the answer was \(age) old when it arrived: allow a greater age, or ask a nearer node"
         let failure = Failure(code: .tooStale, outcome: .notApplied, message: message)
         return readTooOld(id, read, isPinned: isPinned, request, failure, reply, at: now, into: &effects)
       }

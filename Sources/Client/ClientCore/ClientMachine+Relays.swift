@@ -32,7 +32,7 @@ extension ClientMachine {
     let isAwaited = !routes[slot].stalled.isEmpty || routes[slot].waitingWrites > 0 || nodes[path].holdsTooLong
     guard isAwaited, isUnresponsive(path, at: now), !isLeaderBusy(slot, at: now) else { return }
     let entry = relayedEntry(of: direct)
-    if nodes[entry].state == .ready { drop(entry, "the relay is silent", at: now, into: &effects) }
+    if nodes[entry].state == .ready { drop(entry, "the relay does not respond", at: now, into: &effects) }
     guard nodes[entry].state == .down, now >= nodes[entry].avoidUntil else { return }
     nodes[entry].name = leader
     let unpromising = unpromisingRelays(for: entry, map)

@@ -18,7 +18,7 @@ extension ClientMachine {
   mutating func enqueue(_ id: CallID, at now: Moment, into effects: inout [ClientEffect]) {
     let slot = calls[id]!.slot!
     guard routes[slot].queue.waiting < configuration.queueMax, routes[slot].queuedBytes < Self.queuedBytesMax else {
-      return finish(id, overloaded("writes wait in keyspace '\(routes[slot].keyspace)'"), at: now, into: &effects)
+      return finish(id, overloaded("writes are waiting in keyspace '\(routes[slot].keyspace)'"), at: now, into: &effects)
     }
     calls[id]!.place = .queued
     routes[slot].queuedBytes += calls[id]!.weight
@@ -49,7 +49,7 @@ extension ClientMachine {
       // Its answer would come too late. To send it all the same is how a cluster that has too much to do comes to do it all in
       // vain: the oldest are always about to give up.
       if session.isCrowded, calls[id]!.deadline - now < routes[slot].writeTook * 5 / 4 {
-        finish(id, overloaded("writes before it: each takes \(routes[slot].writeTook) now"), at: now, into: &effects)
+        finish(id, overloaded("writes are queued, and each takes \(routes[slot].writeTook)"), at: now, into: &effects)
         continue
       }
       guard case .write(_, let write) = calls[id]!.body else { preconditionFailure("\(id) is no write") }
@@ -96,7 +96,7 @@ extension ClientMachine {
       routes[slot].openingRequest = .zero
       guard let id = sessionID(in: reply) else {
         let failure = CallFailure(
-          code: .internal, outcome: .notApplied, message: "a session was asked for and something else given",
+          code: .internal, outcome: .notApplied, message: "a node sent an unexpected response to a request for a session",
           node: reply.header.node)
         return failQueue(slot, failure, at: now, into: &effects)
       }

@@ -168,7 +168,7 @@ public struct ClientMachine: Sendable {
     // Whatever names callers think up, so many are remembered.
     if let keyspace, slots[keyspace] == nil, routes.count >= Self.routesMax {
       add(id, call.body, timeout, nil, naming, at: now)
-      let message = "this client was asked for \(Self.routesMax) keyspaces; there is none of so many"
+      let message = "a client can use at most \(Self.routesMax) keyspace names: check where the names come from"
       return end(id, .unknownKeyspace, message, at: now, into: &effects)
     }
     add(id, call.body, timeout, keyspace.map { route($0) }, naming, at: now)

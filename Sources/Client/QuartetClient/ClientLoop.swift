@@ -71,7 +71,7 @@ final class ClientLoop: ReactorHandler {
       // Where the next frame begins is not known any more.
       bytes.removeAll()
       reactor.close(connection)
-      forget(connection, "it sent what is no answer: \(error)")
+      forget(connection, "it sent a malformed response: \(error)")
     }
   }
 

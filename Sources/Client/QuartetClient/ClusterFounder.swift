@@ -54,7 +54,7 @@ public struct ClusterFounder: Sendable {
     for node in nodes {
       let identity = try await client.identity(at: node.client)
       guard identity.genesis == genesis.encoded else {
-        throw .refused("node '\(node.name)' confirmed the record and does not show it")
+        throw .refused("node '\(node.name)' accepted the genesis record, but does not report it: run the command again")
       }
     }
     return genesis
@@ -66,8 +66,8 @@ public struct ClusterFounder: Sendable {
     }
     guard identity.nation == node.nation, identity.supplier == node.supplier else {
       throw .refused(
-        "node '\(node.name)' says that it stands in \(identity.nation) and is run by '\(identity.supplier)', "
-          + "described are \(node.nation) and '\(node.supplier)'")
+        "node '\(node.name)' is configured for \(identity.nation) and is run by '\(identity.supplier)', "
+          + "but the topology has \(node.nation) and '\(node.supplier)'")
     }
   }
 
@@ -123,17 +123,17 @@ public struct ClusterFounder: Sendable {
     do {
       try genesis.validate()
     } catch {
-      throw .refused("the record would not be legal: \(error)")
+      throw .refused("the genesis record would be invalid: \(error)")
     }
     for identity in identities {
       for group in genesis.groups {
         guard let member = group.configuration.members.first(where: { $0.node.name == identity.node }) else {
           throw .refused(
-            "cluster \(genesis.cluster) was founded without node '\(identity.node)': add it to the running cluster")
+            "cluster \(genesis.cluster) was bootstrapped without node '\(identity.node)': add it to the running cluster")
         }
         guard member.store == identity.store else {
           throw .refused(
-            "cluster \(genesis.cluster) was founded with store \(member.store) of node '\(identity.node)', which now "
+            "cluster \(genesis.cluster) was bootstrapped with data directory \(member.store) of node '\(identity.node)', which now "
               + "has \(identity.store): it was wiped or replaced, and joins only as a new member")
         }
       }

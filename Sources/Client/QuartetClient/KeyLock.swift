@@ -157,7 +157,7 @@ extension ChangeSource {
 
 extension QuartetError {
   fileprivate static func lockLost(_ reason: String) -> QuartetError {
-    QuartetError(code: .lockLost, outcome: .unknown, message: "another may hold the lock now, because \(reason)")
+    QuartetError(code: .lockLost, outcome: .unknown, message: "the lock may have been lost, because \(reason)")
   }
 }
 

@@ -102,13 +102,13 @@ extension KeyValueStore {
     case .transaction(let result):
       guard let missing = result.missingLease else { return reply.map { _ in result } }
       throw QuartetError(
-        code: .leaseNotFound, outcome: .notApplied, message: "lease \(missing) has ended or is another's: ask for a new one",
+        code: .leaseNotFound, outcome: .notApplied, message: "lease \(missing) has expired, was revoked or belongs to another caller: grant a new one",
         node: reply.origin.node)
     case .appliedBefore(let revision, let succeeded):
       let branch = succeeded ? "compares held" : "compares did not hold"
       throw QuartetError(
         code: .resultNotKept, outcome: .applied,
-        message: "applied before (\(branch)); its result was too long to be remembered", node: reply.origin.node,
+        message: "applied before (\(branch)); its result was too large to be kept for retries", node: reply.origin.node,
         revision: revision)
     case .compacted, .session, .sessionClosed, .refused: throw .mismatch(reply)
     }
@@ -217,7 +217,7 @@ public enum RememberedOutcome: Hashable, Sendable {
       do {
         result = try CommandResult(bytes: bytes)
       } catch {
-        throw .malformed("the remembered result cannot be read: \(error)", outcome: .notApplied, node: node)
+        throw .malformed("the stored result of the request cannot be read: \(error)", outcome: .notApplied, node: node)
       }
     }
     if case .refused(let refusal)? = result {

@@ -35,7 +35,7 @@ extension JSONValue {
       let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
       let line = String(decoding: lines.dropFirst(error.line - 1).first ?? [], as: UTF8.self)
       let odd = TypedText.oddCharacter(in: line.unicodeScalars).map { "; that line has \($0)" } ?? ""
-      throw ClusterFileError(description: "it is no JSON: \(error)\(odd)")
+      throw ClusterFileError(description: "it is not valid JSON: \(error)\(odd)")
     }
   }
 }

@@ -127,7 +127,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     let message = message.unicodeScalars.map { $0 == "\n" ? "\n  " : String($0) }.joined()
     return switch exit {
     case .unknown:
-      "quartet: \(message)\nThe outcome is unknown (\(code)): it may have been done, or may be yet.\n"
+      "quartet: \(message)\nThe outcome is unknown (\(code)): the change may have been applied, or may still be.\n"
     case .usage, .badData: "quartet: \(message)\n"
     default: "quartet: \(message) [\(code)]\n"
     }

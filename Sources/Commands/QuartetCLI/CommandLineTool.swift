@@ -11,7 +11,7 @@ public enum CommandLineTool {
     let exit = carryOut(words, engine, console)
     let lost = console.lostOutput()
     guard lost != 0, exit == .ok || exit == .no else { return exit }
-    console.say("quartet: the output is not whole: \(SystemText.error(lost))")
+    console.say("quartet: the output is incomplete: \(SystemText.error(lost))")
     return .storage
   }
 
@@ -79,6 +79,6 @@ public enum CommandLineTool {
   private static func usage(after error: UsageError) -> String {
     let spec = CommandTree.root.descendant(at: error.path) ?? CommandTree.root
     let help = (["quartet"] + error.path + ["--help"]).joined(separator: " ")
-    return "Usage: \(HelpPage(path: error.path, spec: spec).usage)\n'\(help)' tells more.\n"
+    return "Usage: \(HelpPage(path: error.path, spec: spec).usage)\nSee '\(help)'.\n"
   }
 }

@@ -25,7 +25,7 @@ public struct Engine: Sendable {
   /// Refuses what only ``DrillProgram`` can do.
   func allowDrill(_ what: String?) throws(CommandFailure) {
     guard let what, !hasDrills else { return }
-    throw .usage("\(what) is for drills, and '\(DrillProgram.name)' takes it: run that program with the same words")
+    throw .usage("\(what) is only for fault drills: run '\(DrillProgram.name)' with the same arguments")
   }
 }
 

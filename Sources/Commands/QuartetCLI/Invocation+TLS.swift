@@ -19,7 +19,7 @@ extension Invocation {
     guard var files = given ?? TLSFiles.environment ?? found.flatMap({ $0.cluster.tls?.relative(toFile: $0.path) })
     else {
       guard has("--tls-key") || has("--tls-root") else { return nil }
-      throw .usage("--tls-key and --tls-root go with --tls-certificate")
+      throw .usage("--tls-key and --tls-root need --tls-certificate")
     }
     files.key = text("--tls-key") ?? files.key
     files.root = text("--tls-root") ?? files.root

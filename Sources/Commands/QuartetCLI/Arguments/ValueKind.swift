@@ -172,7 +172,7 @@ public enum ValueKind: Hashable, Sendable {
     for word in ["CATEGORY", "CAT"] where code.hasPrefix(word) { code = "C" + code.dropFirst(word.count) }
     if let priority = Nation.allCases.lazy.compactMap({ Priority($0, code) }).first { return priority.code }
     throw Problem(
-      "takes a nation's code, as C2 in England or red in Wales, or one of \(urgencies.joined(separator: ", "))")
+      "takes a priority such as C2 (England) or red (Wales), or one of \(urgencies.joined(separator: ", "))")
   }
 
   /// The patterns of full UK postcodes and of their first halves, with `A` for a letter and `9` for a digit.

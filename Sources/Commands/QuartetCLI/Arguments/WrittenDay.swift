@@ -44,7 +44,7 @@ struct WrittenDay: Hashable, CustomStringConvertible {
     }
     guard let day else { return }
     guard CivilDate(year: year, month: month, day: day) != nil else {
-      throw Problem("takes a day that its month has, \(Self.form)")
+      throw Problem("takes a date that exists, \(Self.form)")
     }
   }
 

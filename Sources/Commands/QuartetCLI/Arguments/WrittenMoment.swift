@@ -101,12 +101,12 @@ enum WrittenMoment {
   /// Returns the British zone of a time. It refuses the hour that clocks skip in March, and the one they repeat in October.
   private static func offset(_ day: WrittenDay, _ time: String) throws(ValueKind.Problem) -> String {
     guard !(1970..<1996).contains(day.year) else {
-      throw Problem("names a time before 1996, when summer time had other dates: write GMT or BST behind it")
+      throw Problem("names a time before 1996, when summer time had other dates: write GMT or BST after it")
     }
     guard let summer = Instant.summerTime(in: day.year), let shown = Instant("\(day)T\(time)Z") else { return "Z" }
     switch (shown.seconds(since: summer.lowerBound), shown.seconds(since: summer.upperBound)) {
-    case (0..<3_600, _): throw Problem("names a time that clocks leave out that night: write GMT or BST behind it")
-    case (_, 0..<3_600): throw Problem("names a time that clocks show twice that night: write GMT or BST behind it")
+    case (0..<3_600, _): throw Problem("names a time that clocks leave out that night: write GMT or BST after it")
+    case (_, 0..<3_600): throw Problem("names a time that clocks show twice that night: write GMT or BST after it")
     case (let since, let until): return since > 0 && until < 0 ? "+01:00" : "Z"
     }
   }

@@ -40,7 +40,7 @@ struct KVReads {
   private func freshness() throws(CommandFailure) -> Freshness {
     let how = try invocation.choice("--consistency", of: ["linearizable", "stale"], default: "linearizable")
     let maxAge = try invocation.interval("--max-age")
-    if how == "linearizable", maxAge != nil { throw .usage("--max-age goes with --consistency stale") }
+    if how == "linearizable", maxAge != nil { throw .usage("--max-age needs --consistency stale") }
     return Freshness(
       bound: how == "stale" ? StaleBound(maxAge: maxAge ?? .seconds(10)) : nil,
       options: ReadOptions(timeout: try invocation.timeout(), node: invocation.text("--node")))
@@ -90,7 +90,7 @@ struct KVReads {
         .object(answer.members + [JSONMember("found", .bool(row != nil)), JSONMember("row", output.json(row))]))
     } else if let row {
       guard let content = output.content(of: row) else {
-        let advice = output.cipher == nil ? "give --index-keys, or --hex for its stored bytes" : "these keys do not open it"
+        let advice = output.cipher == nil ? "give --index-keys, or --hex for its stored bytes" : "these keys do not decrypt it"
         throw CommandFailure(.badData, "encrypted", "the value is encrypted: \(advice)")
       }
       console.write(output.bytes(content))
@@ -131,7 +131,7 @@ struct KVReads {
     let end = try invocation.argument(1).map { (word) throws(CommandFailure) in try invocation.key(word) }
     let range: KeyRange
     if invocation.has("--prefix") {
-      guard let start, end == nil else { throw .usage("--prefix goes with START and without END") }
+      guard let start, end == nil else { throw .usage("--prefix needs exactly one argument, the prefix") }
       range = KeyRange(prefix: start)
     } else {
       range = KeyRange(start: start ?? Key([]), end: end)
@@ -210,7 +210,7 @@ struct KVReads {
         ])
       }
       console.write(table.text)
-      if more { console.say("older changes are left: --before \(items.last?.item.modRevision ?? .zero)") }
+      if more { console.say("for older changes, add --before \(items.last?.item.modRevision ?? .zero)") }
     }
     return items.isEmpty ? .no : .ok
   }
@@ -254,8 +254,8 @@ struct KVReads {
     case .notApplied(let reason, let revision, _):
       "refused in \(keyspace) at revision \(revision) (\(reason)): it changed nothing"
     case .notRemembered:
-      "not remembered in \(names.joined(separator: ", ")): "
-        + "it was not applied up to now, or its time to be remembered is over"
+      "no record of this request in \(names.joined(separator: ", ")): "
+        + "it has not been applied so far, or its idempotency key has expired"
     }
   }
 

@@ -12,7 +12,7 @@ struct KVWrites {
   private func options() throws(CommandFailure) -> WriteOptions {
     var options = WriteOptions(timeout: try invocation.timeout())
     let keepFor = try invocation.interval("--keep-for")
-    if keepFor != nil, !invocation.has("--request-id") { throw .usage("--keep-for goes with --request-id") }
+    if keepFor != nil, !invocation.has("--request-id") { throw .usage("--keep-for needs --request-id") }
     // It has a name in any case: whoever is told that the outcome is unknown can ask for it.
     options.request = try invocation.text("--request-id").map { (text) throws(CommandFailure) in
       try invocation.requestID(text)
@@ -30,7 +30,7 @@ struct KVWrites {
     do { return try await invocation.withKeyspace(body) } catch {
       var failure = CommandFailure(error)
       if failure.exit == .unknown {
-        failure.message += "\nAsk: quartet kv outcome \(options.request) --keyspace \(invocation.keyspaceName)"
+        failure.message += "\nTo find out whether it was applied: quartet kv outcome \(options.request) --keyspace \(invocation.keyspaceName)"
       }
       throw failure
     }
@@ -74,8 +74,8 @@ struct KVWrites {
     case (nil, let path?): return try LocalFiles.contents(of: path, limit: limit)
     case ("-", nil): return try LocalFiles.standardInput(limit: limit)
     case (let word?, nil): return Array(word.utf8)
-    case (nil, nil): throw CommandFailure.usage("give the value as a word, with --file PATH, or '-' for standard input")
-    case (.some, .some): throw CommandFailure.usage("give the value once: as a word or with --file")
+    case (nil, nil): throw CommandFailure.usage("give the value as an argument, with --file PATH, or '-' for standard input")
+    case (.some, .some): throw CommandFailure.usage("give the value once: as an argument or with --file")
     }
   }
 
@@ -83,7 +83,7 @@ struct KVWrites {
     let start = try invocation.key(invocation.required(0))
     let range: KeyRange
     if invocation.has("--prefix") {
-      guard invocation.argument(1) == nil else { throw CommandFailure.usage("--prefix goes without END") }
+      guard invocation.argument(1) == nil else { throw CommandFailure.usage("--prefix cannot be combined with END") }
       guard !start.bytes.isEmpty || invocation.has("--all") else {
         throw CommandFailure.usage(
           "an empty prefix means every key of \(invocation.keyspaceName): add --all if you mean it")
@@ -184,7 +184,7 @@ struct KVWrites {
     if invocation.isJSON {
       console.json(.object([header(reply.origin), JSONMember("compacted", .integer(number))]))
     } else {
-      confirm("forgot what was superseded at or below \(number)", reply.origin)
+      confirm("compacted the history through revision \(number)", reply.origin)
     }
     return .ok
   }

@@ -9,7 +9,7 @@ enum TransactionFile {
     do {
       value = try JSONValue(parsing: bytes, limits: .input)
     } catch {
-      throw .badData("the transaction is no JSON: \(error)")
+      throw .badData("the transaction is not valid JSON: \(error)")
     }
     try check(value, "the transaction", ["compare", "success", "failure"])
     let transaction = Transaction(
@@ -25,7 +25,7 @@ enum TransactionFile {
     _ value: JSONValue, _ name: String, _ read: (JSONValue, String) throws(CommandFailure) -> Item
   ) throws(CommandFailure) -> [Item] {
     guard let member = value[name] else { return [] }
-    guard let elements = member.array else { throw .badData("\"\(name)\" is no list") }
+    guard let elements = member.array else { throw .badData("\"\(name)\" must be an array") }
     var items: [Item] = []
     for (position, element) in elements.enumerated() { items.append(try read(element, "\(name)[\(position)]")) }
     return items
@@ -33,9 +33,9 @@ enum TransactionFile {
 
   /// That it is an object of members that are known: a misspelt one must not change what a transaction means.
   private static func check(_ value: JSONValue, _ place: String, _ known: [String]) throws(CommandFailure) {
-    guard let members = value.members else { throw .badData("\(place) is no object") }
+    guard let members = value.members else { throw .badData("\(place) must be an object") }
     for member in members where !known.contains(member.name) {
-      throw .badData("\(place) has an unknown member; there are \(known.joined(separator: ", "))")
+      throw .badData("\(place) has an unknown field; the fields are \(known.joined(separator: ", "))")
     }
   }
 
@@ -57,7 +57,7 @@ enum TransactionFile {
       }
       target = .value(Digest(of: try bytes(operand, "\(place).value")))
     } else {
-      guard let number = operand.uint64 else { throw .badData("\(place).\(name) is no whole number") }
+      guard let number = operand.uint64 else { throw .badData("\(place).\(name) must be a whole number") }
       switch name {
       case "version": target = .version(number)
       case "create_revision": target = .createRevision(Revision(number))

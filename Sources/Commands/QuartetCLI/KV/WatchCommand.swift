@@ -32,7 +32,7 @@ enum WatchCommand {
     let (console, output) = (invocation.console, try invocation.rowOutput())
     let start = try invocation.key(invocation.required(0))
     let end = try invocation.argument(1).map { try invocation.key($0) }
-    if invocation.has("--prefix"), end != nil { throw CommandFailure.usage("--prefix goes without END") }
+    if invocation.has("--prefix"), end != nil { throw CommandFailure.usage("--prefix cannot be combined with END") }
     if let end, end <= start { throw CommandFailure.usage("END must come after KEY") }
     let range =
       invocation.has("--prefix") ? KeyRange(prefix: start) : KeyRange(start: start, end: end ?? start.successor)
