@@ -16,7 +16,7 @@ struct KVPlans {
     let count: Int = reply.value.count
     guard count <= Limits.rangeDeleteKeysMax else {
       throw CommandFailure(
-        .notApplied, QuartetError.Code.tooManyKeys.name,
+        .notApplied, QuartetError.Code.tooLarge.name,
         "the range has \(count) keys, and one delete takes at most \(Limits.rangeDeleteKeysMax): narrow the range")
     }
     let output = RowOutput(form: .automatic)
