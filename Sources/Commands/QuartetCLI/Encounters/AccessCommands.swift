@@ -11,13 +11,13 @@ extension DeskWords {
 }
 
 extension EncounterDesk {
-  /// Notes that the command shows this patient's data.
+  /// Queues an access log entry saying that the command shows this patient's data.
   func noteAccess(to patient: ResourceID?, near nation: Nation? = nil) throws(CommandFailure) {
     guard let patient else { return }
     accesses.note(try invocation.access(to: .patient(patient, near: nation ?? .england)))
   }
 
-  /// Notes that the command shows a list, unless it has noted a patient.
+  /// Queues an access log entry for a list of many patients, unless the command has already queued an entry.
   func noteList() throws(CommandFailure) {
     guard accesses.waitingCount == 0 else { return }
     let words =
@@ -28,7 +28,8 @@ extension EncounterDesk {
 }
 
 extension Invocation {
-  /// Without a key file there are no real patients, and scripts rely on a read that adds no rows.
+  /// True if reads are written to the access log, which needs `--purpose` or an index key file. A cluster without a key
+  /// file has no real patients, and scripts that use one rely on reads adding no rows.
   var recordsReads: Bool { has("--purpose") || IndexKeyFile.path(in: self) != nil }
 
   func access(to subject: Access.Subject) throws(CommandFailure) -> Access {
@@ -38,7 +39,8 @@ extension Invocation {
     return access
   }
 
-  /// Stores what a command has noted. The answer is printed already, so a failure only warns.
+  /// Writes the queued access log entries to the cluster. The command has already printed its answer, so a failure is
+  /// only a warning.
   func store(_ accesses: AccessLog<some KeyValueStore>) async {
     guard recordsReads else { return }
     do { try await accesses.flush(timeout: .seconds(1)) } catch {

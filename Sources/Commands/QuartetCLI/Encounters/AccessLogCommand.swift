@@ -43,7 +43,7 @@ extension EncounterDesk {
     var query = AccessQuery()
     query.reader = invocation.text("--by").map(Invocation.principalText)
     query.from = try AuditCommand.time("--since", invocation).flatMap { Instant(milliseconds: $0.milliseconds) }
-    // The last second counts whole.
+    // `--until` is inclusive, so the exclusive bound is the start of the next second.
     query.before = try AuditCommand.time("--until", invocation).flatMap {
       Instant(milliseconds: ($0.milliseconds / 1_000 + 1) * 1_000)
     }
@@ -146,7 +146,7 @@ extension EncounterDesk {
   }
 }
 
-/// Counts the entries of each patient, reader or user.
+/// Counts access log entries by patient, reader or user, for `--group`.
 private struct AccessTally {
   struct Counts {
     var reads: Int = 0
@@ -162,7 +162,8 @@ private struct AccessTally {
   var groups: [String: Counts] = [:]
 
   mutating func add(_ access: RecordedAccess) {
-    // A list names no patient, and its name tells which calls were exposed.
+    // A read of a list, such as a queue, is not logged under one patient. Group it by the list's name, which shows
+    // which calls were exposed.
     let subject = access.patient.text == Access.everybody ? access.subjects.first : nil
     let name =
       switch grouping {
@@ -201,7 +202,8 @@ private struct AccessTally {
 }
 
 extension RecordedAccess {
-  /// A server records its caller's authenticated name as the software.
+  /// The token or certificate that made the access. A FHIR server records its authenticated caller in `agent.software`,
+  /// so that field takes precedence if it parses as a principal.
   fileprivate var credential: String {
     Principal(agent.software) == nil ? certificate ?? agent.software : agent.software
   }

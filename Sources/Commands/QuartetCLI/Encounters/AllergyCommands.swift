@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// `quartet allergy …`: what a patient reacts to.
+/// `quartet allergy …`: records, lists and ends a patient's allergies.
 enum AllergyCommands {
   static let group: DeskGroup = DeskGroup(
     "allergy", "Record, list and end a patient's allergies",

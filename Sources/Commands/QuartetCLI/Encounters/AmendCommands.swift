@@ -22,7 +22,7 @@ extension PatientCommands {
         throw CommandFailure.usage("--patient-file is needed: the record as it shall be")
       }
       let id = try await desk.subject(R4.Patient.type, "PATIENT")
-      // Two files of two patients are easily mixed up.
+      // Refuse a file whose id differs from the named patient's, since it is easy to pass the wrong patient's file.
       guard record.id == nil || record.id?.text == id.text else {
         throw CommandFailure.badData("the file has the id of another patient: name that one, or take its 'id' out")
       }
@@ -50,7 +50,8 @@ extension PatientCommands {
         let before = try await desk.store.read(R4.Patient.self, id, version: done.result.version - 1, timeout: timeout)
         for (old, isVerified) in before.resource.numbers
         where isVerified && old.scheme == number.scheme && old != number {
-          // After a repeat, the number may be its owner's by now.
+          // Release the wrong number only if this patient still holds it. If the command is a retry, the number's real
+          // owner may have claimed it since the first run.
           guard try await desk.store.holder(of: old, timeout: timeout) == id else { continue }
           _ = try await desk.store.releaseClaim(on: old, timeout: timeout)
         }

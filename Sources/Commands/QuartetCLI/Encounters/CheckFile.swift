@@ -4,19 +4,19 @@ import QuartetEncounters
 import QuartetNetwork
 import QuartetSystem
 
-/// A file with the progress of a check that is not at its end.
+/// The progress file of `quartet encounters check --record`, from which an interrupted check resumes.
 final class CheckFile {
   private let path: String
-  /// From where the check goes on.
+  /// The position at which the check resumes.
   let mark: CheckMark
-  /// Nil of a new check.
+  /// A description of `mark` for the progress line, or nil if the check starts from the beginning.
   let start: String?
   private var lastWrite: Moment?
-  /// The latest mark, if it is not in the file.
+  /// The latest position, if it has not been saved to the file yet.
   private var unwritten: CheckMark?
   private var hasFailed = false
 
-  /// What is done again at most when a check is broken off.
+  /// The minimum time between saves. A killed check repeats about this much work.
   private static let spacing = Interval.seconds(1)
 
   init(_ path: String) throws {
@@ -31,7 +31,7 @@ final class CheckFile {
       throw Self.failure(error, path)
     }
     start = bytes.isEmpty ? nil : mark.description
-    // That it cannot be written is told before hours of work.
+    // Create the file at once, so that an unwritable path fails before hours of work.
     if bytes.isEmpty { try LocalFiles.replace(path, with: mark.bytes) }
   }
 
@@ -41,7 +41,7 @@ final class CheckFile {
     write(console)
   }
 
-  /// Of a check that has ended before its time.
+  /// Saves the latest position immediately, for example when the check fails. A write error is only a warning.
   func write(_ console: Console) {
     guard let mark = unwritten else { return }
     do {
@@ -58,7 +58,7 @@ final class CheckFile {
     guard unlink(path) == 0 || errno == ENOENT else { throw FileProblem("delete", path) }
   }
 
-  /// A check that cannot go on from here names the file.
+  /// Converts a check's error to a command failure. If the saved position is invalid, the message names this file.
   func failure(_ error: EncounterError) -> CommandFailure { Self.failure(error, path) }
 
   private static func failure(_ error: EncounterError, _ path: String) -> CommandFailure {

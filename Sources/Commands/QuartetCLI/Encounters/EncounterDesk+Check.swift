@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// Commands over all that is stored.
+/// `quartet encounters check` and `rebuild`, which scan all stored encounters.
 extension EncounterCommands {
   static let check = DeskCommand(
     "check", "Check the invariants of all encounters",
@@ -51,7 +51,8 @@ extension EncounterDesk {
       throw file?.failure(error) ?? CommandFailure(error)
     }
     console.clearProgress()
-    // Without a FHIR server, nothing else repairs a task that already has its unit.
+    // Rule 19 reports handed-over tasks that lack a change to their call. Repair them here: if no FHIR server is
+    // running, nothing else updates a task that already has a unit.
     var synchronised: Int = 0
     for nation in Nation.allCases where report.faults.contains(where: { $0.rule == 19 }) {
       var reconciler = TaskReconciler(store, in: nation, as: agent)

@@ -4,9 +4,10 @@ import QuartetEncounters
 import QuartetJSON
 import Synchronization
 
-/// What a desk does when nations or the majority do not answer.
+/// Stale and partial reads, for when a keyspace has lost its quorum or a nation is unreachable.
 extension EncounterDesk {
-  /// Runs a command on the own state of single nodes. Its output is held back, because the age comes first.
+  /// Runs a command with stale reads (`--max-age`), which single nodes answer without a quorum. The output is buffered,
+  /// because the data's age is printed first but is known only at the end.
   func lastKnown(maxAge: Interval, _ work: DeskCommand.Work) async throws -> ExitCode {
     let output = Mutex<[UInt8]>([])
     var desk = self
@@ -25,7 +26,7 @@ extension EncounterDesk {
       console.write(printed)
       return known.staleValue
     }
-    // A resource is printed as it is stored.
+    // Do not add the age fields to a FHIR resource. Print it unchanged, and report the age on standard error.
     guard !members.contains(where: { $0.name == "resourceType" }) else {
       console.say(line)
       console.write(printed)
@@ -39,14 +40,14 @@ extension EncounterDesk {
     return known.staleValue
   }
 
-  /// Reads from the nations that answer. `report(silent:)` must follow.
+  /// Runs `read` on the reachable nations only. The caller must pass the others to `report(silent:)`.
   func despiteSilence<Value>(
     _ read: (EncounterStore<AnsweringKeyspace<AnyKeyspace>>) async throws -> Value
   ) async throws -> PartialAnswer<Value> {
     try await store.despiteSilence(timeout: try invocation.timeout(), read)
   }
 
-  /// Says so if a nation may lack index rows that the answer needs.
+  /// Warns about each nation whose indexes need a rebuild. `missing` describes what the answer may lack as a result.
   func warnIfNotRebuilt(_ missing: String) async {
     do {
       for nation in try await store.nationsToRebuild(timeout: .seconds(1)) {
@@ -57,7 +58,7 @@ extension EncounterDesk {
     }
   }
 
-  /// Names the nations that are missing from an answer, and returns the exit code.
+  /// Reports the unreachable nations that an answer omits. Returns `.partly` if there are any, and otherwise `.ok`.
   func report(silent: [Nation]) -> ExitCode {
     guard !silent.isEmpty else { return .ok }
     let names = silent.map(\.description).joined(separator: " and ")
@@ -72,7 +73,7 @@ extension [Nation] {
 }
 
 extension CommandFailure {
-  /// Adds what a desk can do instead, if the cluster does not answer.
+  /// If the cluster was unavailable, appends a fallback to the message: paper for a write, or `--max-age` for a read.
   func advising(on command: CommandSpec, _ invocation: Invocation) -> CommandFailure {
     guard [.unavailable, .unknown, .unreachable].contains(exit), code != "noCluster" else { return self }
     var failure = self
@@ -88,6 +89,7 @@ extension CommandFailure {
 }
 
 extension Performed {
-  /// A request that did not get where it was sent must not look like a success to a script.
+  /// `.partly` if the request ended up in another service's queue, or if some resources were not withdrawn. A script
+  /// must not mistake either for success.
   var exit: ExitCode { warnings.contains { [.inAnotherQueue, .notWithdrawn].contains($0.code) } ? .partly : .ok }
 }

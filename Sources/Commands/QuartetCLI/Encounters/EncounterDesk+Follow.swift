@@ -8,7 +8,8 @@ extension DeskWords {
 }
 
 extension EncounterDesk {
-  /// - Parameter service: whose tasks' places are shown. Callbacks have none.
+  /// Prints the queue each time it changes, for `--follow`.
+  /// - Parameter service: the ambulance service whose tasks' locations are shown. Nil for callbacks, which have none.
   func follow(_ feed: QueueFeed<AnyKeyspace>, placesOf service: Service? = nil) async throws {
     for option in ["--at", "--breaching-in", "--max-age"] where invocation.has(option) {
       throw CommandFailure.usage("--follow shows the whole queue as it is now: leave \(option) out")
@@ -22,17 +23,18 @@ extension EncounterDesk {
     for try await update in feed {
       let (items, now) = (Array(update.items.prefix(limit)), try update.clusterTime ?? time())
       let free = items.map { $0.isFree(at: now) }
-      // A terminal is drawn anew each time, so that the time left runs down.
+      // Redraw a terminal on every update, even without changes, so that the time to each deadline counts down.
       let redraws = console.outputIsTerminal && !invocation.isJSON
       let isDue = redraws || update.hasChanges || shown?.free != free || shown?.isBehind != update.isBehind
       let placesBefore = places
       if let service, !update.isBehind {
         for item in update.changed + update.left { places[item.task] = nil }
-        // A place in another nation can change without its task, if a cut keeps the news from it.
+        // Read the locations that are not cached, and those of calls in another nation. The latter can change while the
+        // task does not, if a network partition stops the change from reaching the task.
         let wanted = items.filter {
           ($0.encounter?.home ?? service.nation) != service.nation || (isDue && places[$0.task] == nil)
         }.map(\.task)
-        // A call must not stay off the screen because its place cannot be read.
+        // Ignore a failed read: a call must be shown even if its location is unknown.
         let found = wanted.isEmpty ? nil : try? await store.places(of: wanted, in: service.nation, timeout: .seconds(1))
         places.merge(found ?? [:]) { $1 }
       }

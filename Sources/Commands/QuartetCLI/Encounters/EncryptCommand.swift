@@ -22,7 +22,8 @@ enum EncryptCommand {
     examples: [.init("quartet encounters encrypt --index-keys index-keys.json", "Once every service has this file.")],
     work: { try await run($0) })
 
-  /// A leader of an older version would store encrypted values, and its nodes would show them as empty queues.
+  /// Throws if the cluster's feature level is known and too low for encryption. A leader of an older version would
+  /// accept encrypted values, and nodes of that version would then show the queues as empty.
   static func requireLevel(_ level: UInt16?) throws(CommandFailure) {
     guard let level, level < Value.levelOfEncryption else { return }
     throw CommandFailure(

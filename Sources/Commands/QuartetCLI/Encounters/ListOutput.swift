@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// What the lists of several commands share.
+/// Limits and formatting that the list commands share.
 extension EncounterDesk {
   func limit() throws(CommandFailure) -> Int { try invocation.integer("--limit", in: 1...100_000) ?? 100 }
 
@@ -20,10 +20,11 @@ extension EncounterDesk {
     console.say(json: ["warning": "more", "message": .string(message)])
   }
 
-  /// In a table, for a time or rank that the record does not tell.
+  /// The table cell for a value that is not known, such as a time or rank that the record lacks.
   static let unknown = "unknown"
 
-  /// - Parameter places: where the patients are, by task. Nil for callbacks.
+  /// Prints a queue as a table or as JSON.
+  /// - Parameter places: each patient's location, by task id. Nil for a callback queue.
   func printQueue(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]? = nil) {
     if invocation.isJSON { return console.json(["queue": json(items, at: now, places: places)]) }
     var table = TextTable(
@@ -82,7 +83,7 @@ extension EncounterDesk {
 }
 
 extension Invocation {
-  /// Returns what warns once of each damaged row.
+  /// Returns a callback that prints one warning for each corrupt row, however often the row is read.
   func damageWarning() -> @Sendable (DamagedRow) -> Void {
     let log = DamageLog()
     return { [console, isJSON] row in
@@ -98,7 +99,8 @@ extension Invocation {
 }
 
 extension Quantities {
-  /// Two instants may lie 8,000 years apart, and an ``Interval`` holds 292.
+  /// Formats a duration, in whole days from two days up. It takes seconds because two instants can be 8,000 years
+  /// apart, which overflows the 292 years of an ``Interval``.
   static func text(seconds: Int64) -> String {
     let day: Int64 = 86_400
     return abs(seconds) < 2 * day ? text(.seconds(seconds)) : "\(seconds / day)d"
@@ -106,16 +108,16 @@ extension Quantities {
 }
 
 extension JSONValue {
-  /// A time as a list shows it: exact, or as far as the record tells it, or null.
+  /// Returns the exact time if it is known, else the record's partial time (such as a date alone), else null.
   static func time(_ instant: Instant, isKnown: Bool, _ partial: String?) -> JSONValue {
     isKnown ? .string("\(instant)") : partial.map { .string($0) } ?? .null
   }
 }
 
 extension Instant {
-  /// UK time, for people. JSON keeps UTC.
+  /// This instant in UK local time, for text output. JSON output uses UTC.
   var shown: String { WrittenMoment.ukText(self) }
 
-  /// A time of a list for people: exact, or as far as the record tells it.
+  /// Returns the UK local time if it is known exactly, else the record's partial time, else "unknown".
   func shown(isKnown: Bool, _ partial: String?) -> String { isKnown ? shown : partial ?? EncounterDesk.unknown }
 }

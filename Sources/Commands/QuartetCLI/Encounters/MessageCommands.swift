@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// `quartet outbox …`: messages that are owed to other organisations.
+/// `quartet outbox …`: manages the messages that are waiting to be sent to other organisations.
 enum MessageCommands {
   static let group = DeskGroup(
     "outbox", "List, claim and acknowledge outgoing messages",

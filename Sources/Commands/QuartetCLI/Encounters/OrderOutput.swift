@@ -2,7 +2,8 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// What a list shows of a patient, so that staff can confirm who it is. A restricted record shows nothing.
+/// A patient's name and date of birth, shown in lists so that staff can confirm the patient's identity. Both are nil
+/// for a restricted record.
 struct PatientLabel {
   private(set) var name: String?
   private(set) var born: String?
@@ -14,7 +15,7 @@ struct PatientLabel {
   }
 }
 
-/// The columns of a pharmacy's or clinic's list, by their names in JSON.
+/// One row of a pharmacy's or clinic's list: each column's JSON key and its text.
 typealias OrderColumns = [(name: String, text: String?)]
 
 extension ListedOrder {
@@ -39,7 +40,8 @@ extension ListedOrder {
     ]
   }
 
-  /// The cells of a pharmacy's table. The allergies are never shortened, and a hint marks none as the graver one.
+  /// This item's row in a pharmacy's table. The allergies are never truncated. An allergy that appears to match the
+  /// item is labelled like any other, because the match is only a hint and must not make the others seem less serious.
   var itemCells: [String] {
     var plain: ListedOrder = self
     for place in warnings.indices where warnings[place].code == .allergyToItem { plain.warnings[place].code = .allergy }
@@ -56,7 +58,7 @@ extension ListedOrder {
 extension OrderColumns {
   var cells: [String] { map { $0.text?.shortened(to: TextLimit.name) ?? "-" } }
 
-  /// Returns a row of JSON with these columns, and the order's patient and warnings.
+  /// Returns the JSON object `row` with these columns added, and the order's patient, allergies and warnings.
   func added(to row: JSONValue, of order: ListedOrder?) -> JSONValue {
     var row = row
     row.setMember("patient", to: .text(order?.patientID.map { "Patient/\($0)" }) ?? .null)
@@ -71,7 +73,7 @@ extension OrderColumns {
 }
 
 extension EncounterDesk {
-  /// Reads the orders of a list, and notes that their patients are shown.
+  /// Reads the prescription items or appointments of a list, and queues access log entries for their patients.
   func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
     let orders = try await store.orders(type, ids, timeout: try invocation.timeout())
     try noteList()

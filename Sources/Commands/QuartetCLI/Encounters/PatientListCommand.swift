@@ -33,7 +33,7 @@ extension EncounterDesk {
     let patient = try await subject(R4.Patient.type, "PATIENT")
     let timeout = try invocation.timeout()
     let found = try await despiteSilence { store in
-      // An empty list for a mistyped id would say that the patient has no allergies.
+      // Check that the patient exists. Otherwise a mistyped id would give an empty list, which reads as "no allergies".
       _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
       return try await store.record(of: patient, only: type, timeout: timeout)
     }

@@ -2,14 +2,17 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 
-/// How a command line names a resource: `ID` or `Type/ID`; with whose id it is before it, `SOURCE/ID` or a server's whole
-/// address; or with the nation where it is, `NATION/ID`. An open task's radio reference names it and its encounter.
+/// A command-line argument that names a resource, in one of these forms:
+/// - `ID` or `Type/ID`.
+/// - `SOURCE/ID` or a server's full URL, for an id that another system assigned.
+/// - `NATION/ID`, for a resource stored in that nation.
+/// - An open task's radio reference, which stands for the task or for its encounter.
 struct ResourceWord {
   var id: String
   var source: String?
   var nation: Nation?
 
-  /// Nil when the word names no resource of `type`.
+  /// Returns nil if the last path component of `word` is not a valid resource id.
   init?(_ word: String, type: String) {
     var parts = word.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     guard let id = parts.popLast(), ResourceID(id) != nil else { return nil }

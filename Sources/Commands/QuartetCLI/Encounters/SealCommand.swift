@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// `quartet encounters seal`
+/// `quartet encounters seal`: stores the index keys' fingerprint in each nation, so that other keys are refused.
 enum SealCommand {
   static let command = DeskCommand(
     "seal", "Bind a new cluster to your index keys",
@@ -31,7 +31,8 @@ enum SealCommand {
     if ["--replace", "--nation", "--force"].contains(where: desk.invocation.has) { return try await replace(desk) }
 
     let data = desk.indexKeys.keys.data
-    // A role that may seal need not be one that may see the level. A leader of this version refuses by itself.
+    // Skip the check if the feature level cannot be read: a role that may store the fingerprint may lack permission to
+    // read the level. A leader of this version enforces the level itself.
     if !data.acceptsClear { try EncryptCommand.requireLevel(try? await desk.featureLevel?()) }
     let sealed = try await desk.store.sealIndexKeys(timeout: try desk.invocation.timeout())
     if desk.invocation.isJSON {

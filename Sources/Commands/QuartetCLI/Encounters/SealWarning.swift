@@ -6,14 +6,14 @@ import Synchronization
 
 /// Warns, once, before a command binds a real cluster to the public development keys.
 ///
-/// It watches the writes themselves, so no command can seal without it.
+/// The warning is triggered by the write that stores the key fingerprint, so no command can bypass it.
 final class SealWarning: Sendable {
   private let invocation: Invocation
   private let isGiven = Atomic(false)
 
-  /// Returns nil if there is nothing to warn of.
+  /// Returns nil if no warning is needed: a key file was given, or the cluster is a development cluster.
   init?(_ keys: IndexKeyFile, cluster: ClusterFile?, _ invocation: Invocation) {
-    // Only `quartet dev` records its nodes' processes.
+    // Process ids in the cluster file identify a development cluster, since only `quartet dev` records them.
     guard keys.path == nil, cluster?.nodes.contains(where: { $0.pid != 0 }) != true else { return nil }
     self.invocation = invocation
   }

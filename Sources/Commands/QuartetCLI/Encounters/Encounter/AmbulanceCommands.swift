@@ -126,16 +126,18 @@ extension EncounterDesk {
         return (lease, try await perform(AllocateUnit(unit, to: task, lease: lease)))
       } catch {
         guard error.exit == .notApplied else { throw error }
-        // Nobody else would know of this claim, and it would keep every desk from the task for two minutes.
+        // The allocation was refused, so release the claim. Nobody else knows its number, and it would lock all
+        // dispatchers out of the task for two minutes.
         let release = try? await perform(ReleaseTask(task, lease: lease), step: "release" + attempt)
         guard release?.isRepeat == true else { throw error }
-        // An earlier run under this request id was refused and gave that claim up, so this run needs a new one.
+        // The release was a replay: an earlier run with this request id was refused and released the same claim. Claim
+        // again under a new step name.
         attempt = " after \(lease)"
       }
     }
   }
 
-  /// Of the service that has the task, unless the command line names another.
+  /// Returns the unit that `--unit` names. Its service is `--service`, or by default the service that owns the task.
   func unit(of task: ResourceID) async throws -> Unit {
     let callsign = try need("--unit", "its callsign")
     var service = try service("--service")

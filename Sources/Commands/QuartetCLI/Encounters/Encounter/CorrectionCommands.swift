@@ -8,7 +8,8 @@ extension EncounterCommands {
   private static let complaint: OptionSpec = OptionSpec("--complaint", "TEXT", "What is wrong.")
   private static let telephone: OptionSpec = OptionSpec("--telephone", "NUMBER", "The number to ring about this call.")
 
-  // The patient's details have no kind of value, because a kind would refuse a slip.
+  // The options for the patient's details deliberately have no `ValueKind`. The parser would validate them, and a
+  // typing mistake would then stop the call from being taken.
   static let take: DeskCommand = .operation(
     "take", "Open an encounter from what the caller says",
     discussion: """
@@ -67,7 +68,7 @@ extension EncounterCommands {
 }
 
 extension EncounterDesk {
-  /// Returns nil if the command line gives no place.
+  /// Returns the location given by `--to` and `--postcode`, or nil if there is none.
   func location() throws(CommandFailure) -> R4.Location? {
     if let text = invocation.text("--to"), !text.isEmpty {
       return R4.Location(text, postcode: invocation.text("--postcode"))

@@ -78,7 +78,7 @@ extension EncounterDesk {
     return .ok
   }
 
-  /// A code of SNOMED CT, unless the command line names another system, whose codes are not known here.
+  /// Parses `--outcome` as a SNOMED CT code. With `--outcome-system`, the code is accepted without validation.
   private func outcome() throws(CommandFailure) -> Coding {
     let code = try need("--outcome", "the code of how it ended").trimmed
     if let system = invocation.text("--outcome-system") { return Coding(system: system, code: code) }

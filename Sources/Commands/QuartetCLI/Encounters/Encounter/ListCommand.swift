@@ -36,7 +36,7 @@ extension EncounterDesk {
       let service = try neededService("--open", "whose encounters")
       async let absent = try? store.silentNations(within: min(timeout, .seconds(1)))
       let open = try await store.openEncounters(at: service, limit: limit, timeout: timeout)
-      // The question fails if no nation answers it in time.
+      // `silentNations` fails if no nation answers in time. In that case, treat all other nations as unreachable.
       let silent = (await absent ?? Nation.allCases).filter { $0 != service.nation }
       listEncounters(try limited(open), silent: silent)
       for nation in silent {

@@ -69,7 +69,8 @@ extension EncounterDesk {
 
   static var openings: [String] { ["planned", "arrived", "in-progress"] }
 
-  /// An encounter that was opened, or whose patient is another now, and what is known of the caller.
+  /// Builds the output for an encounter that was opened or linked to another patient: its id, its patient and the
+  /// result of the repeat-caller check.
   static func answer(_ opened: Opened) -> DeskAnswer {
     let caller = opened.repeatCaller
     let unheard = caller.unheard.map(\.description)
@@ -95,8 +96,10 @@ extension EncounterDesk {
     ]
   }
 
-  /// Whom it is about. What the command line says decides alone whether a record is made, never whether one is found, so
-  /// that a repeat means the same.
+  /// Returns the patient for the new encounter: an existing record, or one to create.
+  ///
+  /// Only the options decide whether a record is created, never the result of a search. A retry therefore sends the
+  /// same operation, even if the first attempt has created the record.
   private func subject(at nation: Nation) async throws -> OpenEncounter.Subject {
     let ways = ["--patient", "--number", "--patient-file"].filter { invocation.text($0) != nil }
     guard ways.count <= 1 else { throw CommandFailure.usage("give one of \(ways.joined(separator: " and "))") }

@@ -89,7 +89,7 @@ extension EncounterDesk {
     return (number, unit.unlessBlank)
   }
 
-  /// A number that follows from the request, so that a repeat has the same.
+  /// Derives a prescription number from the request id, so that a retry gets the same number.
   private func newNumber() throws -> String {
     let organisation = try need(
       "--organisation", "a new number carries the code of the prescriber's organisation; or give --number")

@@ -62,7 +62,7 @@ extension EncounterDesk {
     }
   }
 
-  /// The patient's alerts. After a merge they include those of the record that stayed, if its nation answers.
+  /// Returns the patient's alerts. For a merged record, returns those of the surviving record, if that can be read.
   private func alerts(of parts: [StoredJSON], _ timeout: Interval) async throws -> [PatientAlert] {
     guard let part = parts.first(where: { $0.type == R4.Patient.type }), let patient = R4.Patient(json: part.json)
     else {
@@ -114,7 +114,8 @@ extension EncounterDesk {
       ])
   }
 
-  /// No word about the patient without --details: the resources themselves are for --json.
+  /// Prints the encounter's summary as text. The complaint, address, telephone and notes need `--details`, and only
+  /// `--json` prints the resources themselves.
   private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON], _ alerts: [PatientAlert]) {
     let encounter = found.resource
     var rows: [(String, String?)] = [

@@ -73,7 +73,7 @@ extension EncounterDesk {
     return .ok
   }
 
-  /// A code of NHS Pathways, unless the command line names another system, whose codes are not known here.
+  /// Parses `--disposition` as an NHS Pathways code. With `--disposition-system`, the code is not validated.
   private func disposition() throws(CommandFailure) -> Coding? {
     guard let code = invocation.text("--disposition")?.trimmed else { return nil }
     if let system = invocation.text("--disposition-system") { return Coding(system: system, code: code) }
