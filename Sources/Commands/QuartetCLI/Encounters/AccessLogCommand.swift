@@ -119,7 +119,8 @@ extension EncounterDesk {
       show(warnings)
       if let next { console.say("There may be more: add --all, or --after \(next)") }
       if count == 0 {
-        console.say("No entry fits." + (query.reader == nil ? "" : " --group user without --by lists the names."))
+        console.say(
+          "No entry matches." + (query.reader == nil ? "" : " To list the names, replace --by with --group user."))
       }
     }
     return report(silent: silent)

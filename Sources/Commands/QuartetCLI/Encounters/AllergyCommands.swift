@@ -55,7 +55,7 @@ enum AllergyCommands {
       guard let ending = try desk.member("--as", of: EndAllergy.Ending.self) else {
         throw CommandFailure.usage("--as is needed: resolved, refuted or entered-in-error")
       }
-      let reason = try desk.need("--reason", "why it has ended")
+      let reason = try desk.need("--reason", "why the allergy has ended")
       return EndAllergy(try await desk.subject(R4.AllergyIntolerance.type, "ALLERGY"), as: ending, reason: reason)
     },
     answer: { operation, allergy in DeskAnswer("allergy", allergy, operation.ending.rawValue) })

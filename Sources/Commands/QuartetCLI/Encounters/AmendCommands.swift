@@ -19,12 +19,12 @@ extension PatientCommands {
     examples: [.init("quartet patient amend ID --patient-file patient.json --expect-version 2", "A new address.")],
     make: { desk in
       guard let record = try desk.document("--patient-file", as: R4.Patient.self) else {
-        throw CommandFailure.usage("--patient-file is needed: the record as it shall be")
+        throw CommandFailure.usage("--patient-file is needed: the complete new Patient resource")
       }
       let id = try await desk.subject(R4.Patient.type, "PATIENT")
       // Refuse a file whose id differs from the named patient's, since it is easy to pass the wrong patient's file.
       guard record.id == nil || record.id?.text == id.text else {
-        throw CommandFailure.badData("the file has the id of another patient: name that one, or take its 'id' out")
+        throw CommandFailure.badData("the file has the id of another patient: check PATIENT, or remove the file's 'id'")
       }
       return AmendPatient(id, to: record)
     },
@@ -38,7 +38,7 @@ extension PatientCommands {
       person's.
       """,
     arguments: [patient, ArgumentSpec("NUMBER", "The correct NHS, CHI or H&C number.")],
-    options: [OptionSpec("--verified", nil, "It was traced to the person.")] + DeskWords.writing,
+    options: [OptionSpec("--verified", nil, "The number was verified by a trace.")] + DeskWords.writing,
     examples: [.init("quartet patient correct-number ID 9434765919 --verified", "After a trace.")],
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(1), called: "NUMBER")

@@ -85,7 +85,7 @@ enum AppointmentCommands {
 
   private static let list = DeskCommand(
     "list", "List who is booked with a healthcare service",
-    discussion: "It begins six hours ago, so that it has the patients who are late or still waiting.",
+    discussion: "The list starts six hours ago, to include the patients who are late or still waiting.",
     arguments: [ArgumentSpec("DOS-ID", "The service, as for 'quartet appointment search'.")],
     options: [
       OptionSpec("--nation", "NATION", "The keyspace.", .nation), OptionSpec("--at", "TIME", "Begin at this time instead.", .moment),
@@ -186,7 +186,7 @@ extension EncounterDesk {
   }
 
   fileprivate func publishing() async throws -> PublishSlots {
-    let nation = try neededNation("whose keyspace has the slots")
+    let nation = try neededNation("the nation that stores the slots")
     guard let from = try moment("--from") else {
       throw CommandFailure.usage("--from is needed: when the first slot begins, as 2026-01-10T09:00:00Z")
     }

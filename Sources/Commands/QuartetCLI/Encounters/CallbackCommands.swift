@@ -41,7 +41,7 @@ enum CallbackCommands {
       .init("quartet callback request ID --service england/X26 --priority callback-20m", "Within twenty minutes.")
     ],
     make: { desk in
-      let service = try desk.neededService("--service", "whose queue it joins")
+      let service = try desk.neededService("--service", "the service that will call back")
       let priority = try desk.neededPriority(service.nation)
       let due = try desk.moment("--due")
       return RequestCallback(
@@ -99,13 +99,13 @@ enum CallbackCommands {
     make: { desk in
       let lease = try desk.neededLease()
       guard let due = try desk.moment("--due") else {
-        throw CommandFailure.usage("--due is needed: when it is tried again, as 2026-01-10T09:30:00Z")
+        throw CommandFailure.usage("--due is needed: when to retry, such as 2026-01-10T09:30:00Z")
       }
-      let reason = try desk.need("--reason", "why it goes back")
+      let reason = try desk.need("--reason", "why the callback is requeued")
       return PutBackCallback(
         try await desk.subject(R4.Task.type, "CALLBACK"), lease: lease, due: due, reason: reason)
     },
-    answer: { operation, callback in DeskAnswer("callback", callback, "waits again, due \(operation.due)") })
+    answer: { operation, callback in DeskAnswer("callback", callback, "back in the queue, due \(operation.due)") })
 
   private static let move = DeskCommand.operation(
     "move", "Move a waiting callback to another service of the same nation",

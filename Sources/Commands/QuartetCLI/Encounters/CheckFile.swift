@@ -48,7 +48,7 @@ final class CheckFile {
       try LocalFiles.replace(path, with: mark.bytes)
       (unwritten, hasFailed) = (nil, false)
     } catch {
-      if !hasFailed { console.say("the progress of the check is not kept: \(error)") }
+      if !hasFailed { console.say("the check's progress could not be saved: \(error)") }
       hasFailed = true
     }
     lastWrite = Clock.now()
@@ -63,6 +63,6 @@ final class CheckFile {
 
   private static func failure(_ error: EncounterError, _ path: String) -> CommandFailure {
     guard error.code == .invalid, error.path == "mark" else { return CommandFailure(error) }
-    return .usage("'\(path)': \(error.message). Name another file, or delete this one to begin anew")
+    return .usage("'\(path)': \(error.message). Name another file, or delete this one to start again")
   }
 }

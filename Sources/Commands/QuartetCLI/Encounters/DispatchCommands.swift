@@ -226,7 +226,7 @@ extension EncounterDesk {
 
   func neededLease() throws(CommandFailure) -> UInt64 {
     guard let lease = try invocation.integer("--lease", in: 1...UInt64.max) else {
-      throw .usage("--lease is needed: the number that the claim gave")
+      throw .usage("--lease is needed: the claim number that the 'claim' command printed")
     }
     return lease
   }
@@ -234,7 +234,7 @@ extension EncounterDesk {
   fileprivate func reprioritising() async throws(CommandFailure) -> (ResourceID, Priority, String) {
     let reason = try need("--reason", "why its priority changes")
     guard invocation.text("--priority") != nil else {
-      throw .usage("--priority is needed, as C2 in England or red in Wales")
+      throw .usage("--priority is needed, such as C2 in England or red in Wales")
     }
     let task = try await subject(R4.Task.type, "TASK")
     return (task, try neededPriority(task.home), reason)

@@ -38,7 +38,7 @@ extension EncounterDesk {
   func check() async throws -> ExitCode {
     let file = try invocation.text("--record").map { try CheckFile($0) }
     let (timeout, agent, console) = (try invocation.timeout(), try agent(), console)
-    if let start = file?.start { console.progress("going on after \(start)", isMilestone: true) }
+    if let start = file?.start { console.progress("resuming after \(start)", isMilestone: true) }
     let report: CheckReport
     do throws(EncounterError) {
       report = try await store.check(from: file?.mark ?? CheckMark(), settlingAs: agent, timeout: timeout) { step in
@@ -62,7 +62,7 @@ extension EncounterDesk {
       console.json(.object((json(report).members ?? []) + [JSONMember("synchronised", .integer(synchronised))]))
     } else {
       show(report)
-      if synchronised > 0 { console.line("handed-over tasks brought up to date since: \(synchronised)") }
+      if synchronised > 0 { console.line("handed-over tasks brought up to date after the check: \(synchronised)") }
     }
     // The report is printed, so the progress file is not needed any more.
     try file?.remove()
@@ -72,12 +72,13 @@ extension EncounterDesk {
   private func show(_ report: CheckReport) {
     if report.completed + report.takenBack > 0 {
       console.line(
-        "of requests between nations that were half done \(report.completed) were completed and \(report.takenBack) "
-          + "taken back")
+        "interrupted cross-border requests: \(report.completed) completed, \(report.takenBack) rolled back")
     }
     if indexKeys.path == nil { console.say(IndexKeyFile.notice) }
     for fault in report.faults { console.line("\(fault)") }
-    if report.faultCount + report.noteCount > report.faults.count { console.line("and more, which are counted only") }
+    if report.faultCount + report.noteCount > report.faults.count {
+      console.line("and more, which are counted but not listed")
+    }
     let places = report.revisions.map { "\($0.nation) \($0.revision)" }.joined(separator: ", ")
     console.line(
       "\(report.faultCount) faults and \(report.noteCount) notes in \(report.resources) resources, \(report.versions) "
@@ -113,11 +114,14 @@ extension EncounterDesk {
         "mended": .integer(rebuilt.mended), "passed_over": .integer(rebuilt.passedOver), "left": .integer(rebuilt.left),
       ])
     } else {
-      console.line("\(rebuilt.mended) rows mended")
-      if rebuilt.passedOver > 0 { console.line("\(rebuilt.passedOver) changed meanwhile and left alone: run it again") }
+      console.line("\(rebuilt.mended) rows repaired")
+      if rebuilt.passedOver > 0 {
+        console.line("\(rebuilt.passedOver) rows changed during the rebuild and were skipped: run it again")
+      }
       if rebuilt.left > 0 {
         console.line(
-          "\(rebuilt.left) are claimed by two resources: 'quartet encounters check' names them, a human decides")
+          "\(rebuilt.left) index rows are claimed by two resources: list them with 'quartet encounters check', and resolve them by hand"
+        )
       }
     }
     return rebuilt.passedOver + rebuilt.left == 0 ? .ok : .partly

@@ -63,7 +63,7 @@ extension EncounterDesk {
     guard !silent.isEmpty else { return .ok }
     let names = silent.map(\.description).joined(separator: " and ")
     let hint = invocation.has("--max-age") ? "" : "; --max-age TIME shows what one node last knew"
-    console.say("This is not all: \(names) did not answer\(hint)")
+    console.say("This answer is incomplete: \(names) did not answer\(hint)")
     return .partly
   }
 }

@@ -50,7 +50,7 @@ struct EncounterDesk: Sendable {
     }
     let version = step == nil ? try invocation.integer("--expect-version", in: 1...UInt64.max) : nil
     let correlation = try invocation.text("--correlation").map { (text) throws(CommandFailure) in
-      guard let id = Identifier(text) else { throw .usage("--correlation takes 32 hexadecimal digits, hyphens aside") }
+      guard let id = Identifier(text) else { throw .usage("--correlation takes 32 hexadecimal digits; hyphens are ignored") }
       return id
     }
     var request = Request(
@@ -84,7 +84,7 @@ struct EncounterDesk: Sendable {
       var failure = CommandFailure(error)
       if error.code == .deceased { failure.message += "; --despite-death overrides it" }
       if failure.exit == .unknown || failure.exit == .unavailable {
-        failure.message += "; the same command with --request-id \(requestID) goes on with this one"
+        failure.message += "; to resume this request, repeat the command with --request-id \(requestID)"
       }
       throw failure
     }
@@ -138,7 +138,7 @@ struct EncounterDesk: Sendable {
   /// The resource that a word names, as ``ResourceWord`` has it, with its home.
   func resource(_ type: String, _ word: String, called name: String) async throws(CommandFailure) -> ResourceID {
     guard let called = ResourceWord(word, type: type) else {
-      throw .usage("\(name) takes the id of one \(type): 1 to 64 of A-Z, a-z, 0-9, '-' and '.', or SOURCE/ID")
+      throw .usage("\(name) takes the id of one \(type): 1 to 64 characters from A-Z, a-z, 0-9, '-' and '.', or SOURCE/ID")
     }
     let timeout = try invocation.timeout()
     return try await reading { () async throws(EncounterError) in try await called.find(type, in: store, timeout: timeout) }
@@ -211,7 +211,7 @@ struct EncounterDesk: Sendable {
 
   func neededPriority(_ nation: Nation?, or other: Nation? = nil) throws(CommandFailure) -> Priority {
     guard let nation, let priority = try priority(nation, or: other) else {
-      throw .usage("--priority is needed, as C2 in England or red in Wales")
+      throw .usage("--priority is needed, such as C2 in England or red in Wales")
     }
     return priority
   }
@@ -223,7 +223,7 @@ struct EncounterDesk: Sendable {
       let bytes = try path == "-" ? LocalFiles.standardInput() : LocalFiles.contents(of: path)
       return try JSONValue(parsing: bytes, limits: .input)
     } catch let error as JSONError {
-      throw .badData("\(path): line \(error.line) is no JSON: \(error.problem)")
+      throw .badData("\(path): line \(error.line) is not valid JSON: \(error.problem)")
     } catch {
       throw CommandFailure(error)
     }
@@ -310,12 +310,12 @@ struct EncounterDesk: Sendable {
       show(warnings)
       // The other statuses come with warnings.
       if let status = performed.allergyStatus, ![.active, .possible, .unread].contains(status) { console.line(status.text) }
-      if performed.isRepeat { console.say("this request had been carried out before; that is what it gave then") }
+      if performed.isRepeat { console.say("this request had been carried out before, so its original result is shown") }
       if let time = performed.clusterTime, let stated = performed.statedTime, !invocation.has("--at") {
         let seconds = stated.seconds(since: time)
         console.say(
           "this machine's clock is \(Quantities.text(seconds: abs(seconds))) \(seconds > 0 ? "fast" : "slow"): the cluster's time "
-            + "counts, \(time); set the clock")
+            + "is used instead (\(time)); set the clock")
       }
     }
   }

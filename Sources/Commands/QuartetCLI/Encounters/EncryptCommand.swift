@@ -39,7 +39,7 @@ enum EncryptCommand {
     do { try requireLevel(try await desk.featureLevel?()) } catch {
       var failure = CommandFailure(error)
       if failure.code == QuartetError.Code.unauthorised.name {
-        failure.message = "only an administrator may encrypt the store"
+        failure.message = "only an administrator may encrypt the cluster's data"
       }
       throw failure
     }
@@ -57,7 +57,7 @@ enum EncryptCommand {
       }
     } catch {
       var failure = CommandFailure(error)
-      if failure.exit == .unavailable { failure.message += "; run the command again, and it goes on" }
+      if failure.exit == .unavailable { failure.message += "; run the command again to resume" }
       throw failure
     }
     desk.console.clearProgress()
@@ -84,8 +84,8 @@ enum EncryptCommand {
     let key = "the data key \(DataKeys.text(ofKeyID: keyID))"
     guard left == 0 else {
       return [
-        "New values are encrypted under \(key), but \(left) rows do not open with this file, and stay as they are.",
-        "Add the key that they need, or mend them. Then run the command again.",
+        "New values are encrypted under \(key), but \(left) rows cannot be decrypted with this key file, and were skipped.",
+        "Add the key that they need, or repair them. Then run the command again.",
       ]
     }
     var lines = ["Every live row of the encounters is encrypted under \(key)."]

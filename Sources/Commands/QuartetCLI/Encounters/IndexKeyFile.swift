@@ -17,7 +17,7 @@ struct IndexKeyFile: Sendable {
 
   /// Said where the rows of a whole store are judged or made, so that nobody takes development's keys for secret ones.
   static let notice =
-    "the index keys are those for development, which everybody knows: see 'quartet help index-keys' before real patients"
+    "the public development index keys are in use: see 'quartet help index-keys' before storing real patients"
 
   static func path(in invocation: Invocation) -> String? {
     let variable = getenv("QUARTET_INDEX_KEYS").map { String(cString: $0) } ?? ""

@@ -15,7 +15,7 @@ extension EncounterDesk {
   }
 
   func warnOfMore() {
-    let message = "there are more: raise --limit"
+    let message = "there are more results: raise --limit"
     guard invocation.isJSON else { return console.say("warning: \(message)") }
     console.say(json: ["warning": "more", "message": .string(message)])
   }

@@ -25,7 +25,7 @@ enum MessageCommands {
     ] + DeskWords.asking,
     examples: [.init("quartet outbox list --nation wales --channel eps", "Unsent prescriptions.")],
     work: { desk in
-      let nation = try desk.neededNation("whose outbox")
+      let nation = try desk.neededNation("the nation whose outbox to list")
       let channels = try desk.member("--channel", of: OutboxChannel.self).map { [$0] } ?? OutboxChannel.allCases
       let (limit, timeout) = (try desk.readLimit(), try desk.invocation.timeout())
       let within = try desk.invocation.interval("--within") ?? .zero
@@ -84,11 +84,11 @@ enum MessageCommands {
     make: { desk in
       let lease = try desk.neededLease()
       guard let due = try desk.moment("--due") else {
-        throw CommandFailure.usage("--due is needed: when it is tried again")
+        throw CommandFailure.usage("--due is needed: when to retry")
       }
       return PutBackMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), lease: lease, due: due)
     },
-    answer: { operation, message in DeskAnswer("message", message, "waits again, due \(operation.due.shown)") })
+    answer: { operation, message in DeskAnswer("message", message, "back in the outbox, due \(operation.due.shown)") })
 
   private static let giveUp = DeskCommand.operation(
     "give-up", "Remove a message from the outbox for manual delivery",

@@ -112,7 +112,7 @@ enum PatientCommands {
       if desk.invocation.isJSON {
         desk.console.json(["released": .bool(wasTaken)])
       } else {
-        desk.console.line(wasTaken ? "released" : "nobody has it")
+        desk.console.line(wasTaken ? "released" : "no record has this number")
       }
       return wasTaken ? .ok : .no
     })
@@ -149,7 +149,7 @@ extension EncounterDesk {
         "former_holders": .array(found.formerHolders.map { .string("Patient/\($0)") }),
       ])
     } else if found.patients.isEmpty {
-      console.say("nobody is on record with that")
+      console.say("no matching patient was found")
     } else {
       var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">AGREE", "ALERTS", "BORN", "NAME"])
       for match in found.patients {
@@ -166,7 +166,7 @@ extension EncounterDesk {
       for nation in found.silent {
         let isShown = found.patients.contains { $0.patient.home == nation }
         console.say(
-          "'\(nation)' did not answer: others may be on record there"
+          "'\(nation)' did not answer: other matching patients may be recorded there"
             + (isShown ? ". Its records here are from an old copy, and may lack new alerts" : ""))
       }
     }
@@ -181,7 +181,7 @@ extension EncounterDesk {
     if let birthDate = invocation.text("--birth-date"), birthDate > "\(try time())",
       let now = try? await clusterTime(.england), birthDate > "\(now)"
     {
-      throw CommandFailure.usage("--birth-date is a day to come: mend its year")
+      throw CommandFailure.usage("--birth-date is in the future: check the year")
     }
     let demographics = Demographics(
       given: invocation.text("--given"), family: invocation.text("--family"),
@@ -191,7 +191,7 @@ extension EncounterDesk {
     let found = try await reading { () async throws(EncounterError) in
       try await store.matchPatients(demographics, timeout: timeout)
     }
-    await warnIfNotRebuilt("people may be missing who have these details as former ones")
+    await warnIfNotRebuilt("patients who match only by their former details may be missing")
     return try print(found)
   }
 
@@ -206,13 +206,13 @@ extension EncounterDesk {
   }
 
   fileprivate func registering() throws -> RegisterPatient {
-    let nation = try neededNation("where the record is at home")
+    let nation = try neededNation("the record's home nation")
     switch (invocation.text("--number"), try document("--patient-file", as: R4.Patient.self)) {
     case (let text?, nil):
       let number = try patientNumber(text, called: "--number")
       return RegisterPatient(at: nation, R4.Patient(number, isVerified: invocation.has("--verified"), tracedIn: nation))
     case (nil, let patient?): return RegisterPatient(at: nation, patient)
-    default: throw CommandFailure.usage("give --patient-file or --number: who it is")
+    default: throw CommandFailure.usage("give --patient-file or --number to identify the patient")
     }
   }
 }

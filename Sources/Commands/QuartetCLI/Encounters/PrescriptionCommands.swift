@@ -50,7 +50,7 @@ enum PrescriptionCommands {
     ] + DeskWords.writing,
     examples: [.init("quartet prescription dispense ITEM --pharmacy FH123", "Dispensed in full.")],
     make: { desk in
-      let pharmacy = try desk.need("--pharmacy", "who gave it out")
+      let pharmacy = try desk.need("--pharmacy", "the dispensing pharmacy's ODS code")
       let quantity = try desk.quantity()
       var dispense = RecordDispense(
         try await desk.subject(R4.MedicationRequest.type, "ITEM"), by: pharmacy,
@@ -86,7 +86,7 @@ enum PrescriptionCommands {
     arguments: [item], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet prescription cancel ITEM --reason 'wrong dose'", "All its items are cancelled.")],
     make: { desk in
-      let reason = try desk.need("--reason", "why it is taken back")
+      let reason = try desk.need("--reason", "why the prescription is cancelled")
       return CancelPrescription(try await desk.subject(R4.MedicationRequest.type, "ITEM"), reason: reason)
     },
     answer: { _, written in
@@ -169,7 +169,7 @@ extension EncounterDesk {
         _ = try PrescriptionNumber(number)
       } catch {
         throw CommandFailure.usage(
-          "NUMBER takes an electronic prescription's number, as 24F5DA-A83008-7EFE6Z; this one \(error). Of a paper form add "
+          "NUMBER takes an electronic prescription's number, as 24F5DA-A83008-7EFE6Z; this one \(error). For a paper form, add "
             + "--form paper")
       }
     }

@@ -43,7 +43,7 @@ enum SealCommand {
     if !sealed.isEmpty, data.acceptsClear {
       let cause = data.newestKeyID == nil ? "has no key in 'data'" : "lists \"clear\" in 'data'"
       let message =
-        "the key file \(cause), so every node's supplier can read what is stored. Encrypt the store before its first "
+        "the key file \(cause), so every node's supplier can read what is stored. Encrypt the cluster before its first "
         + "patient: see 'quartet encounters encrypt --help'"
       if desk.invocation.isJSON {
         desk.console.say(json: ["warning": "not-encrypted", "message": .string(message)])
@@ -57,7 +57,7 @@ enum SealCommand {
   private static func replace(_ desk: EncounterDesk) async throws -> ExitCode {
     let invocation = desk.invocation
     guard invocation.has("--replace"), let nation = try FHIRCommands.nation(invocation) else {
-      throw CommandFailure.usage("to replace a false seal, give both --replace and --nation NATION")
+      throw CommandFailure.usage("to replace a mismatched key fingerprint, give both --replace and --nation NATION")
     }
     let isReplaced = try await desk.store.replaceSeal(
       of: nation, isForced: invocation.has("--force"), timeout: try invocation.timeout())

@@ -22,7 +22,7 @@ final class SealWarning: Sendable {
     guard IndexKeys.areSealed(by: command), !isGiven.exchange(true, ordering: .relaxed) else { return }
     let message =
       "no --index-keys were given, so this command binds the cluster to the development index keys for ever. "
-      + "Everybody knows them: store no real patients here, and see 'quartet help index-keys'"
+      + "Those keys are public: store no real patients here, and see 'quartet help index-keys'"
     if invocation.isJSON {
       invocation.console.say(json: ["warning": "development-index-keys", "message": .string(message)])
     } else {

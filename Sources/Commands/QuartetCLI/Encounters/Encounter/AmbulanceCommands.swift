@@ -16,12 +16,12 @@ extension EncounterCommands {
     options: [
       OptionSpec("--service", "NATION/ODS", "The ambulance service.", .service),
       DeskWords.priority,
-      OptionSpec("--to", "TEXT", "The patient's location. Default: where the call has the patient."),
+      OptionSpec("--to", "TEXT", "The patient's location. Default: the call's address."),
       OptionSpec("--postcode", "POSTCODE", "The location's postcode.", .postcode),
       OptionSpec(
         "--need", "NEED",
-        "The need. Each has at most one open task. Default ambulance. It is stored unencrypted, so put nothing about "
-          + "the patient in it."),
+        "What is needed, such as backup. A call has at most one open task for each need. Default ambulance. It is "
+          + "stored unencrypted, so put nothing about the patient in it."),
     ] + DeskWords.writing,
     examples: [
       .init(
@@ -57,7 +57,7 @@ extension EncounterCommands {
 extension EncounterDesk {
   fileprivate func dispatch() async throws -> ExitCode {
     let encounter = try await resource(R4.Encounter.type, invocation.required(0), called: "ENCOUNTER")
-    let service = try neededService("--service", "whose queue it joins")
+    let service = try neededService("--service", "the ambulance service")
     let priority = try neededPriority(service.nation, or: encounter.home)
     let location = try location() ?? R4.Location.unstated
     let asked = try await perform(
@@ -76,9 +76,10 @@ extension EncounterDesk {
   }
 
   private static func merged(_ asked: Performed<Arranged>) -> String {
-    let news = asked.warnings.contains { $0.code == .notPassedOn } ? "NOT told" : "told"
-    let place = asked.result.made["location"].map { "; the desk is \(news) of the new place, \($0.reference)" } ?? ""
-    return "merged into the open request for the same" + place
+    let news = asked.warnings.contains { $0.code == .notPassedOn } ? "NOT notified" : "notified"
+    let place =
+      asked.result.made["location"].map { "; the dispatcher is \(news) of the new location, \($0.reference)" } ?? ""
+    return "merged into the open request for the same need" + place
   }
 
   fileprivate func allocate() async throws -> ExitCode {
@@ -86,7 +87,7 @@ extension EncounterDesk {
     if invocation.has("--stand-down") {
       guard invocation.text("--unit") == nil else {
         throw CommandFailure.usage(
-          "--stand-down goes without --unit, and frees all units. To free one, use --status clear")
+          "--stand-down frees all units, so it cannot be used with --unit. To free one, use --status clear")
       }
       let done = try await perform(StandDown(task, reason: try need("--reason", "why no ambulance is needed any more")))
       report(done, DispatchCommands.stoodDown(done.result))
@@ -148,12 +149,14 @@ extension EncounterDesk {
       }
       service = found.resource.service.flatMap { Service(nation, $0) }
     }
-    guard let service else { throw CommandFailure.usage("the task does not tell its service: name it with --service") }
+    guard let service else { throw CommandFailure.usage("the task's service is unknown: name it with --service") }
     return try unit(callsign, of: service, called: "--unit")
   }
 
   func unit(_ callsign: String, of service: Service, called name: String) throws(CommandFailure) -> Unit {
-    guard let unit = Unit(callsign, of: service) else { throw .usage("\(name) takes 1 to 16 of A-Z, 0-9 and '-'") }
+    guard let unit = Unit(callsign, of: service) else {
+      throw .usage("\(name) takes 1 to 16 characters from A-Z, 0-9 and '-'")
+    }
     return unit
   }
 }

@@ -5,7 +5,7 @@ import QuartetIdentifiers
 import QuartetJSON
 
 extension EncounterCommands {
-  private static let complaint: OptionSpec = OptionSpec("--complaint", "TEXT", "What is wrong.")
+  private static let complaint: OptionSpec = OptionSpec("--complaint", "TEXT", "The patient's presenting complaint.")
   private static let telephone: OptionSpec = OptionSpec("--telephone", "NUMBER", "The number to ring about this call.")
 
   // The options for the patient's details deliberately have no `ValueKind`. The parser would validate them, and a
@@ -50,16 +50,16 @@ extension EncounterCommands {
       OptionSpec("--safe", nil, "The scene is safe: this ends all dangers."),
     ] + DeskWords.writing,
     examples: [
-      .init("quartet encounter amend ID --to '71 Mill Lane' --danger 'loose dog'", "Every open task learns it.")
+      .init("quartet encounter amend ID --to '71 Mill Lane' --danger 'loose dog'", "Updates all open tasks.")
     ],
     make: { try await $0.amending() }, answer: { _, result in DeskAnswer("encounter", result.encounter, "amended") })
 
   static let finishLinks: DeskCommand = DeskCommand(
-    "finish-links", "Give the resources of linked calls their right patient",
+    "finish-links", "Move the remaining resources of linked calls to the correct patient",
     discussion: """
-      A link leaves the resources that its caller's roles may not change, and earlier releases left all. \
-      'quartet encounters check' reports them. The role 'records' may change all. Exit code 75: warnings name something \
-      that is left.
+      'quartet patient link' skips the resources that its caller's roles may not change, and earlier releases skipped \
+      all of them. 'quartet encounters check' reports such resources. The role 'records' may change all of them. Exit \
+      code 75: some remain, and warnings name them.
       """,
     options: [OptionSpec("--encounter", "ID", "Only this call. Default: search all requests for links.")]
       + DeskWords.making,
@@ -95,14 +95,15 @@ extension EncounterDesk {
     if let complaint = said("--complaint") {
       encounter.json.setMember("reasonCode", to: [["text": .string(complaint)]])
     }
-    var taking = TakeCall(at: try neededService("--service", "whose service takes the call"), about: patient, encounter)
+    var taking = TakeCall(
+      at: try neededService("--service", "the service that takes the call"), about: patient, encounter)
     taking.isValid = { ResourceValidator(form: .partial).validate($0).errors.isEmpty }
     return taking
   }
 
   fileprivate func amending() async throws -> AmendEncounter {
     guard said("--danger") == nil || !invocation.has("--safe") else {
-      throw CommandFailure.usage("give --danger or --safe")
+      throw CommandFailure.usage("give --danger or --safe, not both")
     }
     let (location, texts) = (try location(), ["--complaint", "--to", "--telephone", "--note", "--danger"])
     guard invocation.has("--safe") || texts.contains(where: { said($0) != nil }) else {

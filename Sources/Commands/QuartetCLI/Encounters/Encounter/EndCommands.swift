@@ -60,7 +60,7 @@ extension EncounterCommands {
 extension EncounterDesk {
   fileprivate func close() async throws -> ExitCode {
     switch (invocation.has("--cancel"), invocation.has("--entered-in-error")) {
-    case (true, true): throw CommandFailure.usage("give --cancel or --entered-in-error")
+    case (true, true): throw CommandFailure.usage("give --cancel or --entered-in-error, not both")
     case (true, false): return try await cancel()
     case (false, true): return try await enterInError()
     case (false, false): break
@@ -80,10 +80,10 @@ extension EncounterDesk {
 
   /// Parses `--outcome` as a SNOMED CT code. With `--outcome-system`, the code is accepted without validation.
   private func outcome() throws(CommandFailure) -> Coding {
-    let code = try need("--outcome", "the code of how it ended").trimmed
+    let code = try need("--outcome", "the code for how the encounter ended").trimmed
     if let system = invocation.text("--outcome-system") { return Coding(system: system, code: code) }
     guard code.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else {
-      throw .usage("--outcome takes a code of SNOMED CT, as 19712007; of other codes name the system: --outcome-system")
+      throw .usage("--outcome takes a SNOMED CT code, such as 19712007; for another code system, add --outcome-system")
     }
     return Coding(system: "http://snomed.info/sct", code: code)
   }
@@ -92,7 +92,7 @@ extension EncounterDesk {
     switch (invocation.text("--tell"), invocation.text("--tell-nobody")) {
     case (let text?, nil): return .send(to: text.split(separator: ",").map(String.init))
     case (nil, let reason?): return .suppressed(reason: reason)
-    default: throw .usage("say who is told: --tell ODS for the patient's practice, or --tell-nobody REASON")
+    default: throw .usage("say who is notified: --tell ODS for the patient's practice, or --tell-nobody REASON")
     }
   }
 
@@ -119,8 +119,8 @@ extension EncounterDesk {
         for warning in left where !invocation.isJSON { console.say("warning: \(warning)") }
         var refusal = error
         refusal.message =
-          "it is entered in error already, and "
-          + (left.isEmpty ? "all that belongs to it is withdrawn now" : "warnings remain")
+          "the encounter is already marked as entered in error, and "
+          + (left.isEmpty ? "all its resources are withdrawn now" : "some of its resources still have warnings")
         refusal.about += left.flatMap(\.about)
         throw refusal
       }

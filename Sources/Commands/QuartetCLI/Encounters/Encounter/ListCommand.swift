@@ -33,7 +33,7 @@ extension EncounterDesk {
     let timeout = try invocation.timeout()
     switch given[0] {
     case "--open":
-      let service = try neededService("--open", "whose encounters")
+      let service = try neededService("--open", "the service whose encounters to list")
       async let absent = try? store.silentNations(within: min(timeout, .seconds(1)))
       let open = try await store.openEncounters(at: service, limit: limit, timeout: timeout)
       // `silentNations` fails if no nation answers in time. In that case, treat all other nations as unreachable.
@@ -45,7 +45,7 @@ extension EncounterDesk {
             + "so calls transferred from there may be missing or out of date")
       }
     case "--patient":
-      let patient = try await resource(R4.Patient.type, try need("--patient", "whose encounters"), called: "--patient")
+      let patient = try await resource(R4.Patient.type, try need("--patient", "the patient's id"), called: "--patient")
       let found = try await despiteSilence { try await $0.encounters(of: patient, limit: limit, timeout: timeout) }
       try noteAccess(to: patient)
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")
@@ -57,10 +57,12 @@ extension EncounterDesk {
         try need("--slots", "the service's id in the directory of services"), in: nation, status: .free)
     case "--pharmacy":
       return try await listPrescriptions(try need("--pharmacy", "its ODS code"))
-    case "--dispatch": try await listDispatch(try neededService("--dispatch", "whose queue"))
+    case "--dispatch": try await listDispatch(try neededService("--dispatch", "the queue's service"))
     default:
-      if invocation.text("--breaching-in") != nil { throw CommandFailure.usage("--breaching-in goes with --dispatch") }
-      try await listCallbacks(try neededService("--callbacks", "whose queue"))
+      if invocation.text("--breaching-in") != nil {
+        throw CommandFailure.usage("--breaching-in can be used only with --dispatch")
+      }
+      try await listCallbacks(try neededService("--callbacks", "the queue's service"))
     }
     return .ok
   }

@@ -55,7 +55,7 @@ extension EncounterCommands {
 
 extension EncounterDesk {
   fileprivate func open() async throws -> ExitCode {
-    let service = try neededService("--service", "whose service takes the call")
+    let service = try neededService("--service", "the service that takes the call")
     let word = try invocation.choice("--class", of: Self.classes.map(\.word), default: "virtual")
     let kind = Self.classes.first { $0.word == word }?.class ?? .virtual
     let status = try invocation.choice("--status", of: Self.openings, default: "in-progress")
@@ -84,7 +84,8 @@ extension EncounterDesk {
       ],
       "\(opened.encounter.id)", "patient \(opened.patient)", "repeat caller: \(caller.answer.text)\(earlier)")
     if !unheard.isEmpty {
-      answer.lines.append("not all earlier calls are known, ask the caller: \(unheard.joined(separator: ", "))")
+      answer.lines.append(
+        "not all earlier calls are known, ask the caller; not checked: \(unheard.joined(separator: ", "))")
     }
     return answer
   }
@@ -132,7 +133,7 @@ extension EncounterDesk {
     default:
       throw CommandFailure(
         .notApplied, "ambiguous",
-        "several patients have it: say which with --patient \(active.map(\.text).joined(separator: " or "))")
+        "several patients have this number: choose one with --patient \(active.map(\.text).joined(separator: " or "))")
     }
   }
 }

@@ -21,7 +21,7 @@ extension EncounterCommands {
       OptionSpec("--display", "TEXT", "With --medicine: its name."),
       OptionSpec("--dosage", "TEXT", "With --medicine: instructions for the patient."),
       OptionSpec("--quantity", "AMOUNT", "With --medicine: how much, as 21 or '100 ml'."),
-      OptionSpec("--prescriber", "NAME", "Who prescribes, unless an item says so."),
+      OptionSpec("--prescriber", "NAME", "The prescriber, for items that name none."),
       OptionSpec("--valid-until", "TIME", "With --medicine: when it expires. Default after six months.", .moment),
       OptionSpec("--items", "FILE", "A MedicationRequest or a list of them instead; '-' for standard input."),
       OptionSpec("--pharmacy", "ODS", "The dispensing pharmacy. Required if electronic.", .organisation),
@@ -45,7 +45,7 @@ extension EncounterDesk {
     }
     let paper = invocation.text("--paper")
     guard paper == nil || invocation.text("--number") == nil else {
-      throw CommandFailure.usage("a paper form has the number that --paper gives: leave --number out")
+      throw CommandFailure.usage("--paper already gives the prescription's number: leave --number out")
     }
     let number = try paper ?? invocation.text("--number") ?? newNumber()
     var issuing = IssuePrescription(
@@ -62,7 +62,7 @@ extension EncounterDesk {
   private func items() throws -> [R4.MedicationRequest] {
     if let items = try documents("--items", as: R4.MedicationRequest.self) {
       for option in ["--medicine", "--quantity", "--valid-until"] where invocation.has(option) {
-        throw CommandFailure.usage("give --items or \(option)")
+        throw CommandFailure.usage("give --items or \(option), not both")
       }
       return items
     }
@@ -73,7 +73,7 @@ extension EncounterDesk {
       throw CommandFailure.usage("--medicine takes a dm+d code; this one \(error)")
     }
     let medicine = Coding(system: "https://dmd.nhs.uk", code: code, display: invocation.text("--display"))
-    var item = R4.MedicationRequest(medicine, dosage: try need("--dosage", "as the patient is to read it"))
+    var item = R4.MedicationRequest(medicine, dosage: try need("--dosage", "the instructions for the patient"))
     if let (number, unit) = try quantity() { item.setQuantity(number, unit: unit) }
     if let end = try moment("--valid-until") { item.setValidity(until: end) }
     return [item]
@@ -92,14 +92,16 @@ extension EncounterDesk {
   /// Derives a prescription number from the request id, so that a retry gets the same number.
   private func newNumber() throws -> String {
     let organisation = try need(
-      "--organisation", "a new number carries the code of the prescriber's organisation; or give --number")
+      "--organisation", "a new prescription number includes the code of the prescriber's organisation; or give --number"
+    )
     let digest = Digest(of: requestID.bytes + Array("prescription number".utf8))
     do throws(IdentifierFault) {
       return try PrescriptionNumber(
         first: UInt32(digest.word0 >> 40), organisation: organisation, last: UInt32(digest.word1 >> 44)
       ).text
     } catch {
-      throw CommandFailure.usage("--organisation: for a number it is at most 6 of A-Z and 0-9")
+      throw CommandFailure.usage(
+        "--organisation is part of the prescription number, so it takes at most 6 characters from A-Z and 0-9")
     }
   }
 }

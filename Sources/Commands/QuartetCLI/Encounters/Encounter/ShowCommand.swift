@@ -53,7 +53,8 @@ extension EncounterDesk {
       if invocation.isJSON { printJSON(found, parts, alerts, withheld) } else { printPage(found, parts.value, alerts) }
       if !invocation.isJSON { show(found.resource.archiveWarnings) }
       if !withheld.isEmpty {
-        console.say("warning: it also has resources that your roles may not read: \(withheld.joined(separator: ", "))")
+        console.say(
+          "warning: the encounter also has resources that your roles may not read: \(withheld.joined(separator: ", "))")
       }
       return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {

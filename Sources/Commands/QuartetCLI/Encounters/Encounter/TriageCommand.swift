@@ -44,7 +44,7 @@ extension EncounterDesk {
         encounter, disposition, priority: priority,
         advice: invocation.text("--advice").map { R4.CarePlan(advice: $0) })
     } else if invocation.text("--priority") != nil || invocation.text("--advice") != nil {
-      throw CommandFailure.usage("--priority and --advice go with --disposition")
+      throw CommandFailure.usage("--priority and --advice can be used only with --disposition")
     }
     var saved: Performed<Arranged>?
     if let answers {
@@ -81,7 +81,7 @@ extension EncounterDesk {
     guard code.lowercased().hasPrefix("dx"), !digits.isEmpty, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) })
     else {
       throw .usage(
-        "--disposition takes a code of NHS Pathways, as Dx06; of other codes name the system: --disposition-system")
+        "--disposition takes an NHS Pathways code, such as Dx06; for another code system, add --disposition-system")
     }
     return Coding(system: Vocabulary.pathwaysDisposition, code: "Dx\(digits)")
   }
