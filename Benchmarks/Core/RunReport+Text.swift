@@ -1,6 +1,6 @@
 import QuartetBase
 
-/// A run's report for people. The HTML report shows the same conditions and notes.
+/// Formats a run's report as text. The HTML report shows the same conditions and notes.
 extension RunReport {
   public var lines: [String] {
     Array([conditions, [""], table.lines, [""], notes, warnings.map { "warning: \($0)" }, ["", conclusion]].joined())

@@ -8,11 +8,14 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetSystem
 
-/// `strain archive` and `strain archive-growth`. The cluster starts in the past, and restarts bring it to the present.
+/// Runs the benchmark scenarios `strain archive` and `strain archive-growth`.
+///
+/// Only old calls are archived. So the cluster starts with its clock set back, and is restarted with a later clock to
+/// age the calls.
 struct ArchiveStrain {
   private typealias Job = (end: Moment, seconds: Double, peakMemory: Int64)
 
-  /// A day more than the least that `--after` takes.
+  /// The age of calls when they are archived: one day more than the minimum of `quartet archive run --after`.
   private static let ageSeconds: Int64 = 8 * 86_400
   private static let callsPerPatient: Int = 4
   private static let loaders: Int = 64
@@ -90,7 +93,8 @@ struct ArchiveStrain {
     }
   }
 
-  /// Takes calls, ages them and compacts. Returns the size of a state file before the compaction.
+  /// Stores calls, ages them by restarting the cluster with a later clock, and compacts the keyspaces. Returns the size
+  /// of one state file before the compaction.
   @discardableResult
   private mutating func addOldCalls() async throws -> Int64 {
     System.say("taking \(grouped(Double(options.keys))) calls")
@@ -99,7 +103,7 @@ struct ArchiveStrain {
     }
     clockBehind = clockBehind - .seconds(Self.ageSeconds)
     try await cluster.restartAll(clockBehind: clockBehind)
-    // The stop has checkpointed the write-ahead log.
+    // Stopping the nodes checkpointed SQLite's write-ahead log, so the state file holds all the data.
     let node: String = "\(cluster.directory)/\(cluster.nodes[0].name)"
     guard let file = System.names(in: node).first(where: { $0.hasPrefix("state-england-") && $0.hasSuffix(".db") })
     else { throw Problem("\(node) has no state file") }
@@ -130,7 +134,8 @@ struct ArchiveStrain {
     }
   }
 
-  /// Nodes delete compacted rows in the background, which would slow the quiet windows.
+  /// Waits until the nodes use little CPU. They delete compacted rows in the background, which would slow the baseline
+  /// measurements.
   private func waitUntilIdle() async throws {
     var before: Int64?
     let isIdle: Bool? = try await Polling.first(until: Clock.now() + .seconds(600), every: .seconds(1)) {
@@ -158,7 +163,7 @@ struct ArchiveStrain {
     let begun: Moment = Clock.now()
     let pid: Int32 = try Children.all.start(command + settings + ["--yes", "--json"], log: log).pid
     var peak: Int64 = 0
-    // A process that has ended tells no memory.
+    // Sample the job's peak memory while it runs, because /proc does not report it once the process has exited.
     while case let memory = ProcessTree.peakMemory(of: pid), memory > 0 {
       peak = memory
       try await Task.sleep(nanoseconds: 50_000_000)

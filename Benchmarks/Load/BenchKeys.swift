@@ -10,16 +10,17 @@ enum BenchKeys {
 
   static func newPrefix(seed: UInt64) -> String { "\(root)\(seed)-\(Clock.now().nanoseconds)/" }
 
-  /// Whether a run has written this key. Somebody else may use `bench/` too.
+  /// Returns true if the key has the form that benchmark runs write. Other applications may use `bench/` too.
   private static func isOfRun(_ key: Key) -> Bool {
     let parts: [Substring] = String(decoding: key.bytes, as: UTF8.self).split(separator: "/")
     guard parts.count > 2 else { return false }
     let numbers: [Substring] = parts[1].split(separator: "-", omittingEmptySubsequences: false)
-    // The second number is the machine's uptime in nanoseconds, which a date such as 2027-01 is not.
+    // A run's second number is an uptime in nanoseconds. The lower bound excludes keys such as `bench/2027-01/…`.
     return numbers.count == 2 && UInt64(numbers[0]) != nil && UInt64(numbers[1]) ?? 0 >= 1_000_000_000
   }
 
-  /// Checks that the caller may write a run's keys, and remove them if asked to. The compare fails, so nothing changes.
+  /// Throws unless the caller may write benchmark keys, and delete them if `cleans` is set. The check is a transaction
+  /// whose condition is false, so it changes nothing.
   static func requirePermission(in keyspace: Keyspace, cleans: Bool) async throws {
     let key = Key(newPrefix(seed: 0) + "probe")
     let change: Operation =

@@ -3,13 +3,14 @@ import QuartetBenchmarking
 import QuartetJSON
 import Synchronization
 
-/// The program that is measured may be of another build than the harness.
+/// Detects unoptimised builds. The `quartet` program under test may have been built differently from quartet-bench.
 enum BuildCheck {
   private static let found: Mutex<Builds> = Mutex(Builds(harness: Build.isOptimised))
 
   static var builds: Builds { found.withLock { $0 } }
 
-  /// Asks the program for its build, and warns at once, so that nobody waits for figures that mean little.
+  /// Asks `program` whether it is optimised. Any warning is printed at once, so that the user does not wait for
+  /// misleading results.
   static func inspect(_ program: String) {
     guard builds.areNodesOptimised == nil,
       let output = try? Children.all.output([program, "version", "--json"], log: "/dev/null")

@@ -1,10 +1,10 @@
 import CQuartetTLS
 import QuartetNetwork
 
-/// The client's end of an HTTPS connection, without a socket: bytes go in and come out through memory.
+/// The client side of a TLS session for HTTPS. It works on memory buffers, and the caller does the socket I/O.
 ///
-/// The reactor's own TLS accepts only the cluster's certificates. A FHIR server has one from a public CA, which is
-/// checked against its host name, as a browser does.
+/// The reactor's built-in TLS cannot be used, because it accepts only the cluster's certificates. A FHIR server has one
+/// from a public CA, which this class verifies against the host name, as a browser does.
 final class ClientTLS {
   /// The CAs that the client trusts, and its own certificate.
   final class Context: @unchecked Sendable {

@@ -2,12 +2,12 @@ import QuartetBase
 import QuartetClient
 import QuartetWire
 
-/// A cluster as its nodes describe it. The cluster file may be out of date.
+/// The cluster's members and versions, queried from its nodes because the cluster file may be out of date.
 struct ClusterSurvey: Sendable {
   let members: [ClusterMap.Node]
   /// The members that do not answer.
   let unreachable: [ClusterMap.Node]
-  /// It is empty if the caller may not see the nodes' status.
+  /// The software versions that the nodes run. Empty if the caller may not read their status.
   let versions: [String]
 
   init(_ client: QuartetClient) async throws {

@@ -4,9 +4,9 @@ import QuartetBenchmarking
 import QuartetNetwork
 import QuartetSystem
 
-/// The tester's shell command. Its output goes to standard error, so that a JSON report stays whole.
+/// Runs the shell command of `--fault-command`. Its output goes to standard error, to keep it out of a JSON report.
 ///
-/// It runs in a session of its own and is never killed, because its last part may be what starts the nodes again. That
+/// The command runs in its own process session and is never killed, because it may end by restarting the nodes. That
 /// session has no terminal, so ssh fails instead of waiting for a password.
 struct FaultCommand {
   /// How long the report waits for a command that outlasts the run.
@@ -35,7 +35,7 @@ struct FaultCommand {
       ? nil : "the fault command ended with exit code \(end.shellCode), so the fault may not have happened"
   }
 
-  /// With `-e`, a stop that fails is not hidden by a later command that succeeds.
+  /// Starts the command under `bash -e`, so that a later step that succeeds cannot hide one that failed.
   private func start(_ flags: [String]) throws -> Int32 {
     try ChildProcess.spawn(
       "bash", flags + ["-e", "-c", text], output: .descriptor(STDERR_FILENO), errors: .descriptor(STDERR_FILENO),

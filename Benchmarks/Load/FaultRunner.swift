@@ -4,7 +4,7 @@ import QuartetClient
 import QuartetNetwork
 import QuartetWire
 
-/// Causes the fault of `--kill` or `--fault-command` beside the load.
+/// Injects the fault of `--kill` or `--fault-command` while the load runs.
 struct FaultRunner: Sendable {
   let options: RunOptions
   let cluster: QuartetCluster
@@ -41,7 +41,8 @@ struct FaultRunner: Sendable {
     }
   }
 
-  /// Looks for what the command did, because its exit code does not show that it reached this cluster.
+  /// Monitors the cluster until `end`, and describes which servers stopped answering and which leaders changed. The
+  /// fault command's exit code alone does not show that it affected this cluster.
   private func watch(until end: Moment, leaders before: [String: String]) async throws -> [String] {
     let members: [ClusterMap.Node] = survey.members.filter { !survey.unreachable.contains($0) }
     var lostServers: Set<String> = []

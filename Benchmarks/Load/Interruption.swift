@@ -19,7 +19,7 @@ enum Interruption {
 
   /// Call this before any other thread exists, because each thread inherits the blocked signals.
   static func listen() throws {
-    // A shell starts background jobs with SIGINT ignored, yet scripts stop them with it.
+    // Restore the default for SIGINT. A shell starts background jobs with it ignored, yet scripts use it to stop them.
     signal(SIGINT, SIG_DFL)
     var signals: Signals = Signals.heard(among: [SIGINT, SIGTERM, SIGHUP])
     signals.block()
@@ -30,7 +30,7 @@ enum Interruption {
       System.say("\ninterrupted")
       if isDeferred.load(ordering: .acquiring) {
         System.say("ending the run; Ctrl-C again skips the clean-up")
-        // timeout(1) and sudo may deliver one interruption twice.
+        // Wait for a second signal, but ignore any within 200 ms: timeout(1) and sudo may deliver the first one twice.
         let first: Moment = Clock.now()
         repeat { _ = signals.wait() } while Clock.now() - first < .milliseconds(200)
       }
@@ -58,7 +58,7 @@ enum Interruption {
     return try await work.value
   }
 
-  /// Sleeps until the moment, or until a signal.
+  /// Sleeps until `moment`, or until the program is interrupted.
   static func sleep(until moment: Moment) async throws {
     while !isRequested, Clock.now() < moment {
       try await Run.sleep(until: min(moment, Clock.now() + .milliseconds(100)))

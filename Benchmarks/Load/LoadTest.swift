@@ -6,15 +6,15 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetWire
 
-/// One workload on one Quartet cluster, from the checks before it to the clean-up after it. `run` measures one window
-/// in between, and `capacity` several.
+/// Runs one workload on one Quartet cluster: checks, set-up, measurement and clean-up. `quartet-bench run` measures one
+/// time window, and `capacity` several.
 ///
-/// Everything that can refuse the test does so before the first key or call is stored.
+/// All checks that can reject the test run before the first key or call is stored.
 struct LoadTest: Sendable {
-  /// The command line's options, with the nodes, TLS and cluster file as they were found.
+  /// The command-line options, updated with the cluster's actual node count, TLS setting and cluster file.
   private(set) var options: RunOptions
   let driver: any QuartetLoad
-  /// What the set-up wrote, with times that count from ``origin``.
+  /// The writes made during set-up, with times relative to ``origin``.
   private(set) var setUpEvents: [HistoryEvent] = []
   let origin: Moment = Clock.now()
   private let cluster: QuartetCluster
@@ -90,7 +90,8 @@ struct LoadTest: Sendable {
     self.observer = observer
   }
 
-  /// Processes can be killed and metered only if those of all running members are on this machine.
+  /// Rejects `--kill` and `--syncs` unless all running members are processes on this machine. Only then can the
+  /// benchmark kill them or measure their resource use.
   private static func checkProcesses(of cluster: inout QuartetCluster, _ survey: ClusterSurvey, _ options: RunOptions)
     throws
   {
@@ -138,7 +139,7 @@ struct LoadTest: Sendable {
     return (report, events)
   }
 
-  // MARK: The end
+  // MARK: Clean-up
 
   /// What would stay in the cluster without any clean-up.
   var leftovers: Leftovers {
@@ -167,7 +168,7 @@ struct LoadTest: Sendable {
   private func closeAndCount(_ load: any ClinicalLoad) async -> Leftovers {
     var problems: [String] = []
     if !cluster.isOwn {
-      // Only ended calls are ever archived.
+      // Close the calls that stay in the cluster, because open calls are never archived.
       if !load.ledger.ids.isEmpty { System.say("closing the open calls, and reading all back") }
       do { try await load.closeCalls() } catch { problems.append("not all calls could be closed: \(error)") }
     }
@@ -186,7 +187,8 @@ struct LoadTest: Sendable {
     return leftovers
   }
 
-  /// Waits until the clients have ended their sessions, which would count against the caller's quota for an hour.
+  /// Closes the clients and waits for their sessions to end. An abandoned session would count against the caller's
+  /// quota for an hour.
   private func close() {
     driver.close()
     for client in driver.clients { client.closeBeforeExit() }

@@ -4,11 +4,13 @@ import QuartetBenchmarking
 import QuartetJSON
 import QuartetNetwork
 
-/// What `strain backup` does to a cluster that was started with backups. These functions block.
+/// Backup and restore steps for `strain backup`. The cluster must have been started with backups. These functions
+/// block.
 extension QuartetCluster {
   private var repository: String { "\(directory)/backups" }
 
-  /// Nodes write nothing while their repository is away. When it is back, they catch up before this returns.
+  /// Pauses backups by renaming their repository, or resumes them by renaming it back. When resuming, it waits for the
+  /// backups to catch up.
   func setBackups(running: Bool) throws {
     let (from, to) = running ? (repository + ".away", repository) : (repository, repository + ".away")
     guard rename(from, to) == 0 else { throw Problem("\(from) cannot be renamed: errno \(errno)") }
@@ -25,7 +27,7 @@ extension QuartetCluster {
     ]
     let (pid, _) = try Children.all.start(words, log: log)
     var kibibytes = 0.0
-    // A process that has ended tells no memory.
+    // Sample the peak memory while the restore runs, because /proc does not report it once the process has exited.
     while let line = System.text("/proc/\(pid)/status")?.split(separator: "\n").first(where: { $0.hasPrefix("VmHWM") })
     {
       kibibytes = Double(line.filter(\.isNumber)) ?? kibibytes

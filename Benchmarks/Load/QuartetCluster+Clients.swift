@@ -3,7 +3,7 @@ import QuartetBenchmarking
 import QuartetClient
 
 extension QuartetCluster {
-  /// How many instances of the library make their handshakes at once.
+  /// The maximum number of clients that connect at the same time.
   private static let connectingMax: Int = 8
 
   func client(named name: String, _ options: RunOptions) throws -> QuartetClient {
@@ -11,7 +11,8 @@ extension QuartetCluster {
       nodes: addresses, options: QuartetClient.Options(name: name, timeout: options.operationTimeout, tls: tls))
   }
 
-  /// Returns clients that have finished their handshakes with every node that answers, so that no run measures those.
+  /// Returns `count` clients that are connected to every reachable node, so that handshakes stay out of the
+  /// measurements.
   func connect(_ count: Int, _ options: RunOptions) async throws -> [QuartetClient] {
     try System.requireOpenFiles(count * (nodes.count + 3))
     var clients: [QuartetClient] = [try client(named: "quartet-bench-0", options)]

@@ -1,12 +1,12 @@
 import QuartetNetwork
 
 extension QuartetCluster {
-  /// From now on clients show a service's certificate. The right that lets them write comes after all those of a
-  /// built-in role, so that each check has a list to go through.
+  /// Makes later clients use a service's certificate. The permission that lets them write is listed after all those of
+  /// a built-in role, so that each permission check has a list to search.
   mutating func becomeService() throws {
     try administer([
       ["cert", "service", "load", "--authority", "\(directory)/tls/a"],
-      // The share is checked, but the load never meets it.
+      // The write quota is so high that the load never exceeds it, although it is still checked.
       ["role", "set", "load", "delete-ranges:*:", "read:system:", "--kib-per-second", "1000000"] + clusterOption,
       [
         "grant", "administrators/person/developer", "administrator", "a/service/load", "call-handling",
@@ -16,12 +16,13 @@ extension QuartetCluster {
     tls = TLSFiles(certificate: "\(directory)/tls/a/load/service.pem")
   }
 
-  /// From now on clients are a control room with the standard share. Returns the key of a booking service.
+  /// Makes later clients act as an ambulance control room with the default quotas. Also creates a booking service, and
+  /// returns its TLS files.
   mutating func becomeControlRoom() throws -> TLSFiles {
     try administer([
       ["cert", "service", "room", "--authority", "\(directory)/tls/a"],
       ["cert", "service", "booking", "--authority", "\(directory)/tls/b"],
-      // The standard share of remembered requests would take ten minutes to fill.
+      // Lower the quota of idempotency keys, because the default would take ten minutes to exhaust.
       ["role", "set", "forgetful", "--remembered", "100"] + clusterOption,
       [
         "grant", "administrators/person/developer", "administrator", "a/service/room", "call-handling",

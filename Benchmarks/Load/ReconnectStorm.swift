@@ -8,18 +8,18 @@ import QuartetWire
 
 /// `strain reconnect`: many instances of the library start together and write, as services do after a network outage.
 struct ReconnectStorm {
-  /// What one instance has experienced.
+  /// The results of one client's writes.
   private struct Writes: Sendable {
     var firstAnswer: Moment = .never
     var longest: Interval = .zero
     var failed: Int = 0
   }
 
-  /// The kernel's counters for this machine. They include the nodes' probes and relays, and see what the library does
-  /// without asking it.
+  /// The kernel's TCP counters for this machine, which count connections independently of the client library. They
+  /// include the nodes' own health probes and relayed connections.
   private struct TCPCounters {
     let opened: Int
-    /// A loopback connection counts twice.
+    /// The number of established sockets. A loopback connection counts twice, once for each end.
     let established: Int
 
     init() throws {
@@ -55,7 +55,7 @@ struct ReconnectStorm {
     try System.requireOpenFiles(count * (cluster.nodes.count + 3))
     let earlier: QuartetClient = try await cluster.connect(1, options)[0]
     defer { earlier.close() }
-    // Loading the files takes long enough to spread the starts out, so it comes first.
+    // Load all TLS files in advance. Loading is slow enough to stagger the clients, which must start together.
     let credentials: [TLSCredentials?] = try (0..<count).map { _ in try cluster.tls.map { try TLSCredentials($0) } }
     try await cluster.waitUntilSettled(earlier, keyspaces: QuartetCluster.keyspaces)
     let termsBefore: UInt64 = try await sumOfTerms(earlier)
@@ -100,7 +100,7 @@ struct ReconnectStorm {
     return report
   }
 
-  /// Each client writes at once, and then at its share of the rate.
+  /// Starts the clients. Each writes immediately and then periodically, for a total rate of `writesPerSecond`.
   private func startClients(with credentials: [TLSCredentials?]) async throws -> [(
     client: QuartetClient, writer: Task<Writes, Never>
   )] {
@@ -119,7 +119,8 @@ struct ReconnectStorm {
     -> Int
   {
     let deadline: Moment = start + Self.timeLimit
-    // A request to a node makes the library connect, so only the last hundredth is hurried by the check below.
+    // Wait passively for 99 % of the connections. The check below sends a request to each node, which forces a
+    // connection, so running it earlier would distort the result.
     let expected: Int = before.established + 2 * clients.count * cluster.nodes.count * 99 / 100
     try await Polling.wait(until: deadline, every: .milliseconds(250)) { try TCPCounters().established >= expected }
     guard Clock.now() < deadline else { return clients.count }

@@ -5,7 +5,7 @@ import QuartetJSON
 import QuartetSystem
 import Synchronization
 
-/// The result of a command that measures.
+/// The result of a benchmark command.
 protocol Report: Sendable {
   var json: JSONValue { get }
   var lines: [String] { get }
@@ -33,9 +33,9 @@ extension StrainReport: Report {
   var verdict: Verdict { holds ? .passed : .failed }
 }
 
-/// Prints the command's one report, and writes its page and chart.
+/// Prints a command's report once, and writes its HTML page and chart.
 ///
-/// Commands hand in their figures as they go, so that a signal or an error does not discard them.
+/// Commands pass partial results to ``keep(_:)`` as they run, so that those can be printed after a signal or an error.
 enum Reporter {
   private struct Destination {
     var isJSON: Bool = false
@@ -46,7 +46,7 @@ enum Reporter {
   private static let destination: Mutex<Destination> = Mutex(Destination())
   private static let state: Mutex<(soFar: (any Report)?, isPrinted: Bool)> = Mutex((nil, false))
 
-  /// Refuses files that cannot be written now, and not after an hour's run.
+  /// Sets the output destinations. Throws if a file is not writable, so that the user learns it before a long run.
   static func prepare(_ options: RunOptions, isJSON: Bool, drawsPage: Bool) throws {
     for case let path? in [options.report, options.chart, options.history] {
       guard !LocalFiles.isDirectory(path) else { throw FileProblem("write", path, code: EISDIR) }

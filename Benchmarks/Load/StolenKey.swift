@@ -5,14 +5,14 @@ import QuartetModel
 import QuartetNetwork
 import QuartetWire
 
-/// For `strain stolen-key`: a key with the role `booking` asks for more of everything than its share allows.
+/// The attacker in `strain stolen-key`: a client with the role `booking` that tries to exceed all its quotas.
 struct StolenKey {
   static let name: String = "b/service/booking"
   private static let week: Interval = Limits.keepForMax
 
   private let clients: [QuartetClient]
 
-  /// Takes all the sessions and leases that it can get.
+  /// Connects, then opens sessions and key leases until the cluster refuses more.
   init(_ cluster: QuartetCluster, tls: TLSFiles) async throws {
     clients = try (0..<4).map { _ in
       try QuartetClient(nodes: cluster.addresses, options: QuartetClient.Options(name: "stolen", tls: tls))
@@ -40,7 +40,7 @@ struct StolenKey {
 
   func close() { for client in clients { client.close() } }
 
-  /// Asks until the task is cancelled, whatever the answers are.
+  /// Floods the cluster with watches and writes, ignoring errors, until the returned task is cancelled.
   func flood() -> Task<Void, Never> {
     let keyspaces = clients.map { $0.keyspace("england") }
     return Task.detached {
@@ -72,7 +72,7 @@ struct StolenKey {
     }
   }
 
-  /// Returns how many of its shares no node has seen it meet. The strain counts only if it has met all.
+  /// Returns how many of the attacker's quotas no node reports as exceeded. The scenario is valid only if this is 0.
   static func sharesNotMet(_ cluster: QuartetCluster, _ client: QuartetClient) async throws -> Int {
     var met: Set<SharedResource> = []
     for address in cluster.addresses {

@@ -2,10 +2,10 @@ import QuartetBase
 import QuartetNetwork
 import Synchronization
 
-/// Begins more large HTTP requests at each gateway than one caller may have, and finishes none. One that is refused is
-/// begun again.
+/// Exhausts a caller's quota at each HTTP gateway, by starting large requests and never finishing their bodies. Refused
+/// requests are started again.
 final class UnfinishedBodies: Sendable {
-  /// A caller may have 32 MiB under way at a gateway.
+  /// One more 1 MiB request than fits in the 32 MiB that a caller may have in flight at a gateway.
   private static let connectionsPerGateway: Int = 33
   private static let bodyBytes: Int = 1 << 20
   private static let pause: Interval = .seconds(1)

@@ -8,7 +8,8 @@ import QuartetOperating
 import QuartetSystem
 import QuartetWire
 
-/// Times what an administrator does to a large store. The cluster was started with backups.
+/// Times maintenance on a large keyspace: replacing a node, verifying, backing up and restoring. The cluster must have
+/// been started with backups.
 struct Upkeep {
   private let cluster: QuartetCluster
   private let client: QuartetClient
@@ -32,7 +33,7 @@ struct Upkeep {
     _ = try await cluster.settledLeader(of: keyspace, client)
   }
 
-  /// One client writes all the time meanwhile.
+  /// Times the replacement of a node, and records the longest wait of a client that writes throughout.
   mutating func replaceNode() async throws {
     let node = try cluster.bystander(of: try await cluster.settledLeader(of: keyspace, client))
     figures.append(("a node's directory, MB", Double(System.blocks(under: "\(cluster.directory)/\(node.name)")) / 1e6))
@@ -89,7 +90,7 @@ extension QuartetCluster {
   /// Kills the node, empties its directory, and returns when it votes again.
   fileprivate func replace(_ node: Node) throws {
     guard Glibc.kill(node.pid, SIGKILL) == 0 else { throw Problem("\(node.name) cannot be killed: errno \(errno)") }
-    // To free gigabytes would stall the disk that all nodes share.
+    // Rename the directory instead of deleting it, because freeing gigabytes would stall the disk that all nodes share.
     let path = "\(directory)/\(node.name)"
     guard rename(path, "\(path).lost") == 0 else { throw Problem("\(path) cannot be renamed: errno \(errno)") }
     try restart(node.name)

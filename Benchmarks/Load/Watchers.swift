@@ -4,7 +4,7 @@ import QuartetClient
 import QuartetModel
 import QuartetNetwork
 
-/// What `strain watchers` puts on a cluster.
+/// The load of the benchmark scenario `strain watchers`.
 enum Watchers {
   static let count = 1_000
 
@@ -18,9 +18,8 @@ enum Watchers {
     }
   }
 
-  /// Returns the times from the sending of each put until each watcher of its range has it.
-  ///
-  /// - Parameter before: runs before each put, and that time counts.
+  /// Measures the delay from sending each put until each watcher receives it.
+  /// - Parameter before: runs before each put. Its duration is included in the delay.
   static func delays(
     of watchers: Int, in keyspace: Keyspace, writer: Keyspace, puts: Int, every pause: Interval,
     before: @escaping @Sendable () async throws -> Void = {}

@@ -15,7 +15,7 @@ public enum BenchCommand: String, Sendable, CaseIterable {
   case micro
   case version
 
-  /// What a command line asks for.
+  /// A parsed command line: either a help page to print, or a command to run.
   public enum Request: Sendable {
     case help(String)
     case perform(BenchCommand, ParsedCommand)
@@ -73,8 +73,11 @@ public enum BenchCommand: String, Sendable, CaseIterable {
     return Array(groups.joined())
   }
 
-  /// Releases let most commands take each other's options, and let a repeated option override the earlier one. Scripts
-  /// may rely on both.
+  /// The options that the command accepts.
+  ///
+  /// In released versions, most commands accept each other's options, and a repeated option overrides the earlier one.
+  /// Scripts may rely on both, so options stay repeatable, and those of other commands are accepted but hidden from
+  /// help.
   var options: [OptionSpec] {
     let json = OptionSpec("--json", nil, "Print the report as JSON.").repeatable
     if self == .faults { return FaultOptions.specs.map(\.repeatable) + [json] }

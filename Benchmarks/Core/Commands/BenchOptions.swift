@@ -2,7 +2,7 @@ import QuartetCLI
 
 /// Describes the options that ``RunOptions`` reads.
 enum BenchOptions {
-  /// Every released command but `faults` accepts these.
+  /// Options that every command accepts, except `faults`, `capacity`, `clean` and `version`.
   static let shared: [OptionSpec] = [
     .init("--target", "SYSTEM", "The system to start and measure: quartet (default), etcd or postgres."),
     .init("--protocol", "NAME", "native (the Swift library; default), http (the etcd JSON API) or fhir."),
@@ -52,7 +52,7 @@ enum BenchOptions {
     .init("--keep", nil, "Write this run's figures there."),
   ]
 
-  /// Only the commands that show these accept them.
+  /// Options that a command accepts only if its help lists them.
   static let specific: [OptionSpec] =
     OptionSpec.tls + [
       .init("--index-keys", "FILE", "The key file, which the workload calls needs. Default: $QUARTET_INDEX_KEYS."),

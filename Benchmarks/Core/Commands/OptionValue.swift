@@ -1,7 +1,7 @@
 import QuartetBase
 import QuartetCLI
 
-/// Reads the value of a command-line option in the spellings that `quartet` takes. The errors name the option.
+/// Parses the values of command-line options, in the same formats as `quartet`. Each error names the option.
 enum OptionValue {
   static func word(_ name: String, _ value: String, of words: [String]) throws(UsageError) -> String {
     try read(name, value, as: .word(words))
@@ -48,7 +48,7 @@ enum OptionValue {
     try count(of: .milliseconds(1), called: "milliseconds", name, value, in: range)
   }
 
-  /// Reads a duration, or a bare number of the unit.
+  /// Parses a duration such as `5m`, or a bare number of `unit`s, and returns it as a whole number of `unit`s.
   private static func count(
     of unit: Interval, called unitName: String, _ name: String, _ value: String, in range: ClosedRange<Int>
   ) throws(UsageError) -> Int {

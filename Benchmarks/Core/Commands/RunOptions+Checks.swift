@@ -1,6 +1,7 @@
 /// Refuses combinations of options that cannot be carried out, before anything is started.
 extension RunOptions {
-  /// An open loop queues every arrival in memory, and one thread must keep up with the schedule.
+  /// The highest rate allowed, in operations a second. An open-loop run queues every scheduled operation in memory, and
+  /// a single thread must keep up with the schedule.
   static let rateMax: Double = 2_000_000
 
   func check(for command: BenchCommand, given: Set<String>) throws(UsageError) {

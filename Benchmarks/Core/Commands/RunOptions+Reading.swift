@@ -18,7 +18,8 @@ extension RunOptions {
     if !given.contains("--protocol"), !fhirServers.isEmpty { transport = .fhir }
     if !given.contains("--workload"), transport == .fhir || command == .capacity { workload = "winter-weekend" }
     if !given.contains("--keys"), allowsSyntheticCalls { keys = 1_000 }
-    // An open loop needs a client for each operation in flight. With too few, overload would stay in the generator.
+    // An open-loop run needs a client for each operation in flight. With too few, operations would queue in the load
+    // generator instead of overloading the cluster.
     if !given.contains("--clients"), command == .capacity || !fhirServers.isEmpty {
       clients = transport == .native ? 8_000 : 1_000
     }
@@ -30,7 +31,8 @@ extension RunOptions {
     }
     guard command == .capacity else { return }
     if !given.contains("--seconds") { seconds = 20 }
-    // A server's first poll of each queue costs far more than later ones, which would fail the first step alone.
+    // Warm up for longer over FHIR. A server's first poll of each queue costs far more than later ones, which would
+    // make the first capacity step fail.
     if !given.contains("--warm-up"), transport == .fhir { warmUp = 20 }
     if connections == nil, transport == .native { connections = 16 }
     if rate == nil, !isWinter { rate = 500 }
@@ -89,7 +91,7 @@ extension RunOptions {
     case "--chart": chart = value
     case "--step": step = try OptionValue.quantity(name, value)
     case "--up-to": upTo = try OptionValue.quantity(name, value)
-    // ClusterAccess reads the files, and the output decides on JSON.
+    // These are handled elsewhere: ClusterAccess reads the files, and Reporter handles --json.
     case "--tls-certificate", "--tls-key", "--tls-root", "--index-keys", "--json": break
     default: preconditionFailure("the option \(name) is described, but not read")
     }

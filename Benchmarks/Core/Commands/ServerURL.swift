@@ -1,13 +1,13 @@
 import QuartetBase
 
-/// Where an HTTP server is reached.
+/// The base URL of an HTTP server.
 public struct ServerURL: Hashable, Sendable, CustomStringConvertible {
   public let usesTLS: Bool
   /// The host, with the port if the URL has one. This is the `Host` header.
   public let authority: String
   /// The host and the port to dial.
   public let address: String
-  /// What a reverse proxy puts before `/fhir/R4`. It has no final slash.
+  /// The path that a reverse proxy puts before `/fhir/R4`, without a trailing slash.
   public let pathPrefix: String
 
   public init(address: String, usesTLS: Bool) {
@@ -19,7 +19,7 @@ public struct ServerURL: Hashable, Sendable, CustomStringConvertible {
 
   /// Reads a FHIR server's URL, with or without `/fhir/R4`.
   public init(_ text: String) throws(UsageError) {
-    // The text is not repeated, because it may hold a password.
+    // The error does not quote the URL, which may contain a password.
     let malformed = UsageError("--fhir takes a URL such as https://fhir-1.example.org")
     let parts: [Substring] = text.split(separator: "/")
     guard parts.count >= 2, ["http:", "https:"].contains(parts[0].lowercased()),

@@ -1,6 +1,7 @@
 public import QuartetBase
 
-/// A row of the table of partial failures. In its title, A stands for the faulty supplier.
+/// A partial failure that `quartet-bench faults` injects. In ``title``, A is the faulty supplier, and B and C are the
+/// other two.
 public enum Fault: String, Hashable, Sendable, CaseIterable {
   case vanishes
   case oneWay = "one-way"
@@ -15,7 +16,7 @@ public enum Fault: String, Hashable, Sendable, CaseIterable {
   case goneAndRestart = "gone-and-restart"
 
   public enum Action: Hashable, Sendable {
-    /// Replaces the filter that is in force.
+    /// Replaces the current packet filter.
     case filter(PacketFilter)
     case delaySyncs(FaultTopology.Supplier, by: Interval)
     case expireLeaderCertificate
@@ -51,10 +52,11 @@ public enum Fault: String, Hashable, Sendable, CaseIterable {
 
   public var isSingle: Bool { self != .goneAndSlowDisk && self != .goneAndRestart }
 
-  /// A certificate is checked only in a handshake, so an open connection would hide its expiry.
+  /// True if each write must open a new connection. A certificate is checked only in the handshake, so a reused
+  /// connection would hide its expiry.
   public var needsNewConnections: Bool { self == .certificate }
 
-  /// What to do, in order of time.
+  /// Returns the steps that inject this fault at `supplier`, in chronological order.
   public func steps(at supplier: FaultTopology.Supplier, lasting duration: Interval) -> [Step] {
     let vanish = Action.filter(.bothWays(at: supplier))
     switch self {

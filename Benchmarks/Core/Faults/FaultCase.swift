@@ -1,4 +1,4 @@
-/// A column of the table of partial failures.
+/// A system that `quartet-bench faults` measures. Each has a column in the table of results.
 public enum FaultSystem: String, Hashable, Sendable, CaseIterable {
   case quartet
   case quartetLibrary = "quartet-library"
@@ -17,7 +17,7 @@ public enum FaultSystem: String, Hashable, Sendable, CaseIterable {
   }
 }
 
-/// What one run measures.
+/// The combination of fault, faulty supplier and system that one run measures.
 public struct FaultCase: Hashable, Sendable, CustomStringConvertible {
   public let fault: Fault
   public let supplier: FaultTopology.Supplier

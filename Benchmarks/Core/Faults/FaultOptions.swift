@@ -8,7 +8,8 @@ public struct FaultOptions: Hashable, Sendable {
   public var suppliers = FaultTopology.Supplier.allCases
   public var runs = 1
   public var duration = Interval.seconds(6)
-  /// The default outlasts the ten seconds for which a restarted Quartet node waits for missing voters.
+  /// How long one write may wait before the run is reported as "no writes". The default exceeds the ten seconds for
+  /// which a restarted Quartet node waits for missing voters.
   public var patience = Interval.seconds(15)
   public var quartet: String?
   public var data: String?
@@ -43,7 +44,7 @@ public struct FaultOptions: Hashable, Sendable {
     }
   }
 
-  /// Every run in order. The systems take turns, so that a busy minute of the machine affects them alike.
+  /// All runs, in order. The systems alternate, so that background load on the machine affects them equally.
   public var cases: [FaultCase] {
     var round: [FaultCase] = []
     for fault in faults {

@@ -24,7 +24,8 @@ public struct FaultReport: Sendable {
 
   public init(_ options: FaultOptions) { self.options = options }
 
-  /// Only Quartet promises that a retried put has one effect, so only its audit counts.
+  /// 1 if Quartet lost or duplicated a write, 69 if a run could not be carried out, and otherwise 0. Etcd's audit is
+  /// ignored, because etcd does not promise to deduplicate a retried put.
   public var exitCode: Int32 {
     if runs.contains(where: { $0.subject.system.isQuartet && !$0.audit.isClean }) { return 1 }
     return failures.isEmpty ? 0 : 69
@@ -67,7 +68,7 @@ public struct FaultReport: Sendable {
 
   // MARK: JSON
 
-  /// A pause is null if writes never resumed.
+  /// The report as JSON. The length of a pause is null if writes never resumed.
   public var json: JSONValue {
     let rows: [JSONValue] = options.faults.map { fault in
       ["fault": .string(fault.rawValue), "title": .string(fault.title), "systems": summaries(for: [fault])]

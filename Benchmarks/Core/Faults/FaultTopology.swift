@@ -10,7 +10,7 @@ public enum FaultTopology {
     /// A keyspace whose preferred leaders all belong to this supplier.
     public var keyspace: String { nodes[0].nation }
 
-    /// The supplier that plays B when this one plays A.
+    /// The next supplier in the cycle A, B, C. When this supplier is faulty, a fault's title calls that one "B".
     public var next: Supplier {
       switch self {
       case .a: .b
@@ -19,7 +19,7 @@ public enum FaultTopology {
       }
     }
 
-    /// The supplier that plays C when this one plays A.
+    /// The previous supplier in the cycle A, B, C. When this supplier is faulty, a fault's title calls that one "C".
     public var previous: Supplier { next.next }
   }
 
@@ -39,7 +39,7 @@ public enum FaultTopology {
   public static let httpPort: UInt16 = 7402
   public static let callersHost = "10.77.0.100"
 
-  /// The probe tries them in this order, so a retry always goes to another supplier.
+  /// The nodes in the order in which the test client tries them. Suppliers alternate, so a retry goes to another one.
   public static let nodes = [
     Node(name: "england-1", nation: "england", supplier: .a, host: "10.77.0.1"),
     Node(name: "scotland-1", nation: "scotland", supplier: .b, host: "10.77.0.3"),
@@ -48,7 +48,7 @@ public enum FaultTopology {
     Node(name: "northern-ireland-1", nation: "northern-ireland", supplier: .c, host: "10.77.0.5"),
   ]
 
-  /// All nodes in the probe's order, beginning with `first`.
+  /// Returns ``nodes``, rotated to begin with `first`.
   public static func rotation(from first: Node) -> [Node] {
     Array(nodes.drop { $0 != first } + nodes.prefix { $0 != first })
   }

@@ -1,6 +1,7 @@
-/// The packets that the bridge between the machines drops. Packets within one supplier always pass.
+/// Rules for dropping packets at the network bridge between the machines. Packets within one supplier always pass.
 ///
-/// A rule on the sender's own machine would report each drop to its TCP stack, which a real network does not.
+/// The rules apply at the bridge because a rule on the sender's machine would report each drop to its TCP stack, which
+/// a real network does not do.
 public struct PacketFilter: Hashable, Sendable {
   /// Expressions of nftables. A packet that matches one of them is dropped.
   public let matches: [String]

@@ -4,7 +4,8 @@ public import QuartetBase
 public struct WriteAudit: Hashable, Sendable {
   public let acknowledged: Int
   public let lost: Int
-  /// A write that was never acknowledged counts too: it may be stored, but only once.
+  /// The number of writes that were applied more than once. This includes unacknowledged writes, which may be applied,
+  /// but at most once.
   public let doubled: Int
 
   public init(acknowledged keys: [Key], storedVersions: [Key: UInt64]) {

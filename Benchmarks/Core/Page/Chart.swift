@@ -4,11 +4,11 @@ struct Chart {
     var name: String
     var colour: String
     var isDashed: Bool = false
-    /// The line is broken where a value is unknown.
+    /// A nil `y` leaves a gap in the line.
     var points: [(x: Double, y: Double?)]
   }
 
-  /// A labelled place on the horizontal axis.
+  /// A labelled position on the horizontal axis.
   struct Mark {
     var x: Double
     var label: String
@@ -17,7 +17,7 @@ struct Chart {
   var title: String
   var xLabel: String
   var isLogarithmic: Bool = false
-  /// Nil gives round numbers.
+  /// The ticks of the horizontal axis. If nil, they are placed at round numbers.
   var ticks: [Mark]?
   /// Vertical lines, such as faults.
   var events: [Mark] = []
@@ -31,7 +31,7 @@ struct Chart {
   private static let legendTop: Double = 345
   private static let lineHeight: Double = 18
 
-  /// Returns colours that colour-blind people tell apart (Okabe and Ito 2008).
+  /// Returns a colour from a palette that is safe for colour-blind readers (Okabe and Ito 2008).
   static func colour(_ number: Int) -> String {
     let colours: [String] = ["#0072B2", "#D55E00", "#009E73", "#CC79A7", "#56B4E9", "#E69F00", "#999999"]
     return colours[number % colours.count]
@@ -51,7 +51,7 @@ struct Chart {
     return escaped
   }
 
-  /// It is nil if there is nothing to draw.
+  /// The chart as SVG, or nil if there is nothing to draw.
   var svg: String? {
     let xs: [Double] = series.flatMap(\.points).map(\.x) + (events + (ticks ?? [])).map(\.x)
     let ys: [Double] = series.flatMap(\.points).compactMap { drawable($0.y) }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// An axis with round marks. It starts at 0, or runs in powers of ten.
+/// A chart axis with ticks at round numbers. A linear axis starts at 0, and a logarithmic one has powers of ten.
 struct ChartAxis {
   private let isLogarithmic: Bool
   private let bottom: Double
@@ -33,7 +33,7 @@ struct ChartAxis {
     }
   }
 
-  /// Returns where a value lies: 0 at the start of the axis, and 1 at its end.
+  /// Returns the relative position of a value: 0 at the start of the axis, and 1 at its end.
   func share(_ value: Double) -> Double {
     guard isLogarithmic else { return value / top }
     return log10(value / bottom) / log10(top / bottom)

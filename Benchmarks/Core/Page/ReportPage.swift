@@ -1,7 +1,7 @@
 public import QuartetJSON
 
-/// The HTML report: one file that loads nothing. It is made from JSON reports alone, so that `quartet-bench report` can
-/// draw it again later.
+/// The HTML report, as one self-contained file. It is built from JSON reports alone, so that `quartet-bench report` can
+/// regenerate it later.
 public struct ReportPage: Sendable {
   private var searches: [SavedRun] = []
   private var runs: [SavedRun] = []

@@ -1,7 +1,7 @@
 import Glibc
 import QuartetJSON
 
-/// The charts of some runs. Each run has one colour.
+/// Builds the charts for a set of runs, with one colour for each run.
 struct RunCharts {
   let runs: [SavedRun]
 
@@ -11,7 +11,8 @@ struct RunCharts {
     return (runs.count > 1 ? "\(number + 1): " : "") + system + run.load
   }
 
-  /// It is nil unless the runs are open loops of one workload on one system.
+  /// A chart of latency against offered rate. It is nil unless all runs are open-loop, have no fault, and use the same
+  /// system, workload and protocol.
   var latencyByRate: Chart? {
     let kinds: Set<[String]> = Set(runs.map { [$0.system, $0.text("workload"), $0.text("protocol")] })
     guard kinds.count == 1, runs.allSatisfy({ $0.rate != nil && $0.fault == nil }) else { return nil }
@@ -55,7 +56,7 @@ struct RunCharts {
   }
 
   var percentiles: Chart {
-    // 90 % is at 1 and 99 % at 2, so that the tail gets the room.
+    // Plot a percentile by its number of nines (90 % at 1, 99 % at 2), so that the tail takes most of the width.
     func nines(_ percent: Double) -> Double { -log10(max(1 - percent / 100, 1e-9)) }
     return Chart(
       title: "Latency by percentile, ms", xLabel: "percentile", isLogarithmic: true,

@@ -22,13 +22,13 @@ struct SavedRun {
     return (peakMultiple.map { "\(shortNumber($0)) × peak, " } ?? "") + "\(grouped(rate))/s"
   }
 
-  /// It has at least one line.
+  /// One or more lines that describe how the run was set up.
   var conditions: [String] {
     if let lines = json["conditions"]?.texts, !lines.isEmpty { return lines }
     return ["\(system) over \(text("protocol")), \(text("workload")), \(load), connections: \(text("connections"))"]
   }
 
-  /// The fault, in seconds from the start of the run.
+  /// A chart mark at the start of the run's fault, in seconds since the run began. Nil if there was no fault.
   var fault: Chart.Mark? {
     guard let fault = json["fault"] ?? json["kill"], let start = fault["at_ms"]?.figure else { return nil }
     return Chart.Mark(x: start / 1e3, label: fault["what"]?.string ?? "fault")
@@ -44,6 +44,7 @@ struct SavedRun {
 }
 
 extension JSONValue {
-  /// The number, unless it is too large to be a measurement. An edited file must not overflow a conversion.
+  /// The value as a number, or nil if it is too large to be a measurement. The limit prevents a hand-edited report from
+  /// overflowing an integer conversion.
   var figure: Double? { double.flatMap { abs($0) < 1e14 ? $0 : nil } }
 }

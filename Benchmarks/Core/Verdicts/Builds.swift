@@ -1,10 +1,10 @@
 import QuartetBase
 public import QuartetJSON
 
-/// Whether the programs behind a report were fully optimised.
+/// Records whether quartet-bench and the nodes that it measured were fully optimised builds.
 public struct Builds: Hashable, Sendable {
   public var isHarnessOptimised: Bool
-  /// It is nil unless Quartet's nodes run on this machine, because they do not tell their clients.
+  /// Nil unless the nodes run on this machine, because nodes do not report their build type to clients.
   public var areNodesOptimised: Bool?
 
   public init(harness: Bool = true, nodes: Bool? = nil) {

@@ -1,11 +1,13 @@
 public import QuartetJSON
 
-/// The steps of `quartet-bench capacity`. It chooses each next step, and says what the cluster carries.
+/// The state and result of `quartet-bench capacity`, which raises the load in steps to find the highest rate that the
+/// cluster sustains.
 ///
-/// The search ends at the first step that fails. It never tries that rate again, because a threshold that fails only
-/// sometimes has still failed.
+/// The search ends at the first step that fails. That rate is not retried, because an intermittent failure still
+/// counts.
 public struct CapacityReport: Sendable {
-  /// A step must serve this share of its rate. Below it a backlog grows, whatever the other thresholds say.
+  /// The fraction of the offered rate that a step must serve. Below it a backlog builds up, so the step fails even if
+  /// it meets the other thresholds.
   private static let servedShare: Double = 0.9
 
   private let options: RunOptions
@@ -32,7 +34,7 @@ public struct CapacityReport: Sendable {
     return next
   }
 
-  /// Returns a step's scale for winter-weekend, and its rate otherwise.
+  /// Returns a step's load: its `--scale` for the winter-weekend workload, and its `--rate` for the others.
   private func level(ofStep number: Int) -> Double {
     let first: Double = options.rate ?? options.scale
     if let step = options.step { return first + Double(number) * step }
@@ -79,7 +81,8 @@ public struct CapacityReport: Sendable {
     return notes + leftovers.lines
   }
 
-  /// The deciding step's warnings stand for all, because each step would repeat them with other figures.
+  /// The warnings of the first failed step, or else of the last step. The other steps would only repeat them with
+  /// different figures.
   private var warnings: [String] { (firstBad ?? steps.last)?.warnings ?? [] }
 
   private var conditions: [String] {

@@ -1,7 +1,7 @@
 public import QuartetBase
 import QuartetJSON
 
-/// What `--kill` or `--fault-command` did during a run.
+/// A record of the fault that `--kill` or `--fault-command` injected during a run.
 public struct CausedFault: Hashable, Sendable {
   public enum Cause: Hashable, Sendable {
     case kill(victims: String)
@@ -9,13 +9,13 @@ public struct CausedFault: Hashable, Sendable {
   }
 
   public let cause: Cause
-  /// From the start of the measured window.
+  /// When the fault began, relative to the start of the measurement window.
   public let start: Interval
   /// When the command ended.
   public var end: Interval?
-  /// Why the figures may not show the fault that was meant.
+  /// An error message if the fault may not have been injected as intended.
   public var problem: String?
-  /// What was seen to change in the cluster afterwards. It is nil if nobody looked.
+  /// The changes observed in the cluster after the fault, or nil if the cluster was not monitored.
   public var effects: [String]?
 
   public init(_ cause: Cause, at start: Interval) {
@@ -38,7 +38,7 @@ public struct CausedFault: Hashable, Sendable {
     return [line, "seen after that: " + effects.joined(separator: "; ")]
   }
 
-  /// Says why the figures may miss a fault whose command has succeeded.
+  /// Returns a warning if the fault command succeeded, but the run may not have measured its effect.
   func doubts(windowLength: Interval) -> [String] {
     guard problem == nil else { return [] }
     if let end, end > windowLength {

@@ -1,8 +1,8 @@
 import QuartetJSON
 
-/// What a workload has left in the cluster.
+/// The synthetic calls and keys that a workload has left in the cluster.
 public struct Leftovers: Hashable, Sendable {
-  /// The calls of the whole command, including its set-up and warm-up.
+  /// Counts the synthetic ambulance calls that the benchmark opened, including those of its set-up and warm-up.
   public struct Calls: Hashable, Sendable {
     public var acknowledged: Int = 0
     /// Attempts to open a call that may or may not have been applied.
@@ -11,7 +11,7 @@ public struct Leftovers: Hashable, Sendable {
     public var open: Set<String> = []
     /// How many of the acknowledged calls were read back. It is nil if they could not be read.
     public var found: Int?
-    /// Whether the cluster outlives the command.
+    /// True if the calls remain after the benchmark ends, because it ran against an existing cluster.
     public var stay: Bool = false
 
     public init() {}

@@ -1,7 +1,7 @@
 import QuartetBase
 public import QuartetJSON
 
-/// One threshold of `--require`, such as `writes.p99<250ms`. A figure that was not measured never meets it.
+/// One threshold of `--require`, such as `writes.p99<250ms`. It fails if its figure was not measured.
 public struct Requirement: Hashable, Sendable {
   private enum Figure: Hashable {
     case percentile(Double)

@@ -7,7 +7,7 @@ public enum Verdict: Int32, Sendable {
   case interrupted = 130
 }
 
-/// Why a run's figures may describe the load generator, and not the cluster.
+/// A bottleneck in the load generator, which means that a run's figures may not reflect the cluster's capacity.
 public enum GeneratorLimit: String, Sendable {
   case processor
   case clients
@@ -31,7 +31,7 @@ extension RunReport {
 
   public var results: [Requirement.Result] { requirements.map { $0.result(of: recorder) } }
 
-  /// Each reason for which the run has failed.
+  /// The reasons why the run failed, if any.
   var shortfalls: [String] {
     var reasons: [String] = results.filter { !$0.holds }.map(\.description)
     if recorder.total == 0 { reasons.append("no operation succeeded") }
@@ -47,7 +47,7 @@ extension RunReport {
     return problems.isEmpty ? .passed : .incomplete
   }
 
-  /// What a reader of the conclusion alone must still know about a run that has passed.
+  /// Caveats that are appended to the conclusion of a passed run, for readers who skip the rest of the report.
   private var caveats: [String] {
     var caveats: [String] = faultDoubts
     if !options.requirements.contains(where: \.isAboutLatency) {
@@ -76,14 +76,15 @@ extension RunReport {
       && recorder.lateness.percentile(99) > max(2_000_000, recorder.allLatencies.percentile(99) / 4)
   }
 
-  /// It is nil if the thresholds hold, or if nothing points at the generator.
+  /// The load generator's bottleneck, if it may explain a missed threshold. Nil if all thresholds were met.
   public var generatorLimit: GeneratorLimit? {
     guard !results.allSatisfy(\.holds) else { return nil }
     if machine.generatorLoad >= 0.85 { return .processor }
     if fault != nil { return nil }
 
-    // Clients also run out when the cluster is slow. Then it misses the thresholds even without the wait for a client,
-    // or, after a stall, its slowest answer took about as long as that wait.
+    // A slow cluster also leaves no client free, so blame `--clients` only if the cluster was fast. It must meet the
+    // thresholds when the wait for a client is excluded. Its slowest response must also be much shorter than that wait,
+    // which rules out a stall.
     let isClusterFast: Bool =
       recorder.serviceTime.values.allSatisfy { $0.max < min(1_000_000_000, recorder.lateness.percentile(99) / 2) }
       && requirements.allSatisfy { $0.isAboutRate || $0.result(of: recorder, latency: recorder.serviceTime).holds }

@@ -8,7 +8,7 @@ import QuartetNetwork
 import QuartetWire
 import Synchronization
 
-/// Counts how often its caller waits for the cluster. Requests that are under way together count once.
+/// Counts sequential round trips to the cluster. Requests that overlap count as one.
 final class WaitCounter: Sendable {
   private let state = Mutex((underWay: 0, waits: 0))
 
@@ -21,6 +21,7 @@ final class WaitCounter: Sendable {
   }
 }
 
+/// Wraps a keyspace to count the round trips of its reads and writes. Stale reads are not counted.
 struct CountedKeyspace: KeyValueStore {
   let keyspace: Keyspace
   let counter: WaitCounter
@@ -41,7 +42,8 @@ struct CountedKeyspace: KeyValueStore {
   }
 }
 
-/// A call handler and a dispatcher, who work on one call at a time. Each has a store of its own, as two programs would.
+/// Simulates a call handler and a dispatcher, who work on one ambulance call at a time. Each has a separate
+/// `EncounterStore`, as two programs would.
 struct CallDesk: Sendable {
   struct Step {
     var kind: OperationKind
@@ -100,7 +102,8 @@ struct CallDesk: Sendable {
     try await perform(.open, RegisterPatient(at: .england, SyntheticData.newPatient()), at: handler).id
   }
 
-  /// Works on a call until it waits in the queue. Without a patient, it registers one.
+  /// Opens a call, records its triage and requests an ambulance, which puts it in the dispatch queue. Registers a new
+  /// patient if `patient` is nil.
   func take(of patient: ResourceID? = nil) async throws -> (encounter: ResourceID, task: ResourceID) {
     let opening = OpenEncounter(
       at: service, for: patient.map { .patient($0) } ?? .new(SyntheticData.newPatient()), R4.Encounter(.emergency))
@@ -123,7 +126,7 @@ struct CallDesk: Sendable {
     return (encounter, task)
   }
 
-  /// A whole call has nine operations.
+  /// Performs all nine operations of an ambulance call, from opening it to closing it.
   func workOnCall(of patient: ResourceID? = nil, sendsMessage: Bool) async throws {
     let (encounter, task) = try await take(of: patient)
     guard let unit = Unit("A\(SyntheticData.nextNumber())", of: service) else {

@@ -1,10 +1,10 @@
 import QuartetBenchmarking
 import Synchronization
 
-/// A load that stores patients and calls.
+/// A workload that stores synthetic patients and ambulance calls.
 protocol ClinicalLoad: QuartetLoad {
   var ledger: CallLedger { get }
-  /// Takes the calls that are still open to their end.
+  /// Completes and closes the calls that are still open.
   func closeCalls() async throws
   /// Returns how many of these encounters the cluster holds.
   func count(_ ids: [String]) async throws -> Int
@@ -17,7 +17,7 @@ final class CallLedger: Sendable {
   var ids: [String] { state.withLock { $0.ids } }
   var counts: Leftovers.Calls { state.withLock { $0.counts } }
 
-  /// The call's outcome counts as unknown until ``noteOpened(_:)`` or ``noteRefused()``.
+  /// Records an attempt to open a call. Its outcome counts as unknown until ``noteOpened(_:)`` or ``noteRefused()``.
   func noteAttempt() { state.withLock { $0.counts.unknown += 1 } }
   func noteRefused() { state.withLock { $0.counts.unknown -= 1 } }
   func noteClosed(_ id: String) { state.withLock { _ = $0.counts.open.remove(id) } }

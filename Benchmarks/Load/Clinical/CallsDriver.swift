@@ -6,7 +6,7 @@ import QuartetModel
 import QuartetNetwork
 import Synchronization
 
-/// The workload `calls`: each client is a desk in England that works on one whole ambulance call after another.
+/// Drives the `calls` workload: each client handles complete ambulance calls in England, one after another.
 final class CallsDriver: ClinicalLoad {
   let clients: [QuartetClient]
   let prefix = ""
@@ -26,7 +26,8 @@ final class CallsDriver: ClinicalLoad {
 
   var waits: [OperationKind: Double] { waitSums.withLock { $0.mapValues { Double($0.waits) / Double($0.operations) } } }
 
-  /// One call shows early that the cluster takes them.
+  /// Prepares the cluster and runs one complete call, so that a cluster that rejects calls fails before measuring
+  /// begins.
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
     try await cluster.sealIfOwn(clients[0], encrypts: options.encrypts)
     try await desk(0) { _ in }.workOnCall(sendsMessage: cluster.isOwn)
@@ -40,7 +41,8 @@ final class CallsDriver: ClinicalLoad {
       record: record)
   }
 
-  /// Each desk finishes its call before it stops. A call with a failed step stays open, and the report counts it.
+  /// Does nothing, because each client finishes its call before it stops. A call with a failed step stays open, and the
+  /// report counts it.
   func closeCalls() {}
 
   func count(_ ids: [String]) async throws -> Int {
@@ -58,7 +60,7 @@ final class CallsDriver: ClinicalLoad {
             sums[step.kind] = (sum.waits + step.waits, sum.operations + 1)
           }
         }
-        // The step that failed is recorded, and the desk takes the next call.
+        // Ignore errors: the closure above has recorded the failed step, and the client moves on to a new call.
         group.addTask { [cluster] in
           while shards[0].isOpen() { try? await desk.workOnCall(sendsMessage: cluster.isOwn) }
         }
@@ -91,11 +93,13 @@ final class CallsDriver: ClinicalLoad {
     }
   }
 
-  /// Ids and codes are at least so long, and other parts of keys are shorter.
+  /// The minimum length of an id or code in a key. Other key segments are shorter, which is how ids are recognised.
   private static let idLength = 26
 
-  /// The new ids spread over all ids, so they lie between the keys of later calls. They rise from copy to copy, because a
-  /// filling in random order takes several times as long.
+  /// Returns a key segment for copy number `copy`. An id gets a new prefix, and other segments are unchanged.
+  ///
+  /// The new ids are spread evenly over the id space, so they interleave with the keys of later calls. They increase
+  /// from copy to copy, because inserting in random order takes several times as long.
   private static func renamed(_ part: ArraySlice<UInt8>, copy: Int, of copies: Int) -> [UInt8] {
     guard part.count >= idLength else { return Array(part) }
     let isResource = part.dropFirst().first == UInt8(ascii: "-")
@@ -110,7 +114,8 @@ final class CallsDriver: ClinicalLoad {
 }
 
 extension QuartetCluster {
-  /// Seals the keyspaces, as an installation does.
+  /// If the benchmark started this cluster, records the key fingerprint in each keyspace, as `quartet encounters seal`
+  /// does during installation. If `encrypts` is set, it enables encryption first.
   func sealIfOwn(_ client: QuartetClient, encrypts: Bool) async throws {
     guard isOwn else { return }
     if encrypts { _ = try await EncounterStore(client).encrypt(timeout: .seconds(30)) }

@@ -6,14 +6,15 @@ import QuartetModel
 
 /// Decides whether a clinical workload may run on a cluster that this program did not start. It only reads.
 ///
-/// The first clinical operation binds a keyspace to its keys for ever, whether it comes through the library or through
-/// a FHIR server. So a cluster with TLS must be sealed already, unless `quartet dev` runs it.
+/// The first clinical operation permanently binds a keyspace to the index keys that it used, whether it comes through
+/// the library or a FHIR server. So a cluster with TLS must already have its key fingerprints (from `quartet encounters
+/// seal`), unless `quartet dev` runs it.
 struct ClinicalGuard {
   let options: RunOptions
   let cluster: QuartetCluster
   let client: QuartetClient
 
-  /// Returns the keys that the library must use.
+  /// Throws if the workload may not run. Otherwise returns the index keys that the client library must use.
   func admit(keyFile: () throws -> IndexKeys?) async throws -> IndexKeys {
     let seals: [Nation: Value] = try await seals()
     if seals.count < Nation.allCases.count, cluster.tls != nil, !cluster.isDevelopment {
@@ -22,7 +23,7 @@ struct ClinicalGuard {
           + "'quartet encounters seal' first")
     }
     let hasOwnKeys: Bool = seals.contains { !IndexKeys.isDevelopmentSeal($0.value, of: $0.key) }
-    // The FHIR servers have their own key file.
+    // A run over FHIR needs no index keys, because the FHIR servers have their own key file.
     let needsKeys: Bool = options.transport != .fhir && (hasOwnKeys || seals.isEmpty)
     let keys: IndexKeys? = needsKeys ? try keyFile() : nil
     if hasOwnKeys || keys != nil, !options.allowsSyntheticCalls {

@@ -6,11 +6,11 @@ import QuartetNetwork
 import Synchronization
 
 struct FHIRRequest: WrittenRequest {
-  /// It counts from `/fhir/R4/`, unless it begins with a slash.
+  /// The request path. It is relative to `/fhir/R4/` unless it begins with a slash.
   let path: String
-  /// Chooses the token. All requests of one call have the same.
+  /// Selects which bearer token is sent. All requests for one ambulance call use the same value.
   var caller: Int = 0
-  /// Nil for a read.
+  /// The operation's parameters for a POST, or nil for a GET.
   var parameters: [JSONValue]?
   var purpose: String?
   var token: String?
@@ -29,24 +29,24 @@ struct FHIRRequest: WrittenRequest {
   }
 }
 
-/// Calls the FHIR servers as the manual asks of a service: after a 503 or a lost answer, it sends the same request to
-/// any server, until the timeout. A 429 is not retried, because shed load is what a load test must show.
+/// A FHIR client that retries as the manual recommends: after a 503 or a lost response, it resends the same request to
+/// any server until the timeout. A 429 is not retried, because a load test must reveal load shedding.
 final class FHIRClient: Sendable {
   struct Failure: Error, CustomStringConvertible {
-    /// It is nil if no answer came.
+    /// The HTTP status, or nil if no response arrived.
     var status: Int?
-    /// The name under which the report counts it.
+    /// The label under which the report counts this failure.
     var reason: String
     var detail: String = ""
-    /// Whether any attempt may have had its effect.
+    /// True if any attempt may have been applied.
     var mayBeApplied: Bool = false
 
-    /// A reverse proxy answers 502 or 504 for a server that is gone.
+    /// True if the request should be retried. A reverse proxy returns 502 or 504 when its server is down.
     var isRetried: Bool { [nil, 502, 503, 504].contains(status) }
     var description: String { "a FHIR request failed: \(reason)" + (detail.isEmpty ? "" : ": \(detail)") }
   }
 
-  /// A server answers 503 after its own timeout, which is five seconds by default.
+  /// Slightly longer than a server's own timeout (five seconds by default), after which it returns 503.
   private static let attemptTimeout: Interval = .seconds(6)
   private static let retryPause: Interval = .milliseconds(200)
 

@@ -7,12 +7,14 @@ import QuartetNetwork
 import QuartetWire
 import Synchronization
 
-/// The winter weekend over FHIR. Reads, listings and writes arrive as in the model. Each write is the next operation of
-/// one of the nation's open ambulance calls, because a real operation needs the ones before it.
+/// Drives the `winter-weekend` workload over FHIR.
+///
+/// Reads, queue polls and writes arrive as the `WinterWeekend` model schedules them. Each write performs the next step
+/// of one of the nation's open ambulance calls, because a real operation depends on the ones before it.
 struct FHIRDriver: PacedLoad, ClinicalLoad {
   /// The open calls that no client is working on.
   private final class WaitingCalls: Sendable {
-    /// The encounter that was last worked on, which is the one that readers look at.
+    /// The most recently updated encounter of each nation. The workload's reads fetch this one.
     let latest: Mutex<[Nation: String]> = Mutex([:])
     private let byNation: Mutex<[Nation: Fifo<OpenCall>]> = Mutex([:])
 
@@ -24,8 +26,8 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     }
   }
 
-  /// The clients that open calls before the run, and close them after it. It shares no factor with the
-  /// number of steps, so that each client leaves calls at every step.
+  /// The number of concurrent tasks that open calls before the run and close them after it. It is coprime with the
+  /// number of steps in a call, so that each task leaves calls at every step.
   private static let workers: Int = 17
 
   var options: RunOptions
@@ -55,10 +57,11 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
 
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
     try await cluster.sealIfOwn(clients[0], encrypts: options.encrypts)
-    // One whole call comes first, so that a missing role leaves only that one open.
+    // Run one complete call first, so that if the caller lacks a role, only that call is left open.
     try await advance(newCall(in: .england), to: OpenCall.steps.count)
     let model: WinterWeekend = options.winterModel
-    // Equally many calls wait before each step, opening included, so that even a short run has the whole mix.
+    // Spread the calls evenly over the steps, including calls that are yet to be opened, so that even a short run
+    // performs every kind of operation.
     let count: Int = options.keys + options.keys / (OpenCall.steps.count - 1)
     try await inParallel { worker in
       for number in stride(from: worker, to: count, by: Self.workers) {
@@ -132,7 +135,7 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
           path: encounter ?? Self.queue(arrival.number % options.queues, of: nation), caller: arrival.number)
         _ = try await servers.client.send(request, scheduled: arrival.moment)
       } else {
-        // A closed call makes way for a new one, so the number of open calls stays steady.
+        // Advance a waiting call by one step. Replace a closed call, so that the number of open calls stays steady.
         let call: OpenCall = waiting.take(in: nation) ?? newCall(in: nation)
         kind = OpenCall.steps[call.step]
         try await advance(call, to: call.step + 1, scheduled: arrival.moment)
@@ -153,7 +156,8 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     OpenCall(in: nation, queues: options.queues, sendsMessage: cluster.isOwn)
   }
 
-  /// Performs a call's steps up to that one. Unless the call is closed, it then waits again, also after a failure.
+  /// Performs a call's operations until it reaches `step`. Unless the call is then closed, it returns to `waiting`,
+  /// even after a failure.
   private func advance(_ call: OpenCall, to step: Int, scheduled: Moment? = nil) async throws(FHIRClient.Failure) {
     var call: OpenCall = call
     defer { if call.isClosed { ledger.noteClosed(call.id) } else { waiting.putBack(call) } }

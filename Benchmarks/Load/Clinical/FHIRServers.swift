@@ -5,14 +5,16 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetSystem
 
-/// The FHIR servers of a load test. Only those that are known to serve the cluster file's cluster get any load, because
-/// that is the cluster which ``ClinicalGuard`` has looked at, and which the report describes.
+/// The FHIR servers of a load test.
+///
+/// Before a server gets any load, it must report the id of the cluster in the cluster file. That is the cluster which
+/// ``ClinicalGuard`` has checked, and which the report describes.
 struct FHIRServers: Sendable {
-  /// It spreads its connections over all servers.
+  /// The client that sends the load. Its connections are spread over all servers.
   let client: FHIRClient
   /// The servers of the cluster file that did not answer at the start.
   private(set) var skipped: [ServerURL] = []
-  /// One connection to each server, which carries no load.
+  /// One extra connection to each server, for health and identity checks.
   private var probes: [(server: ServerURL, pool: HTTPPool)] = []
 
   init(_ options: RunOptions, _ cluster: QuartetCluster, clusterID: Identifier) async throws {
@@ -48,7 +50,7 @@ struct FHIRServers: Sendable {
     do {
       text = TypedText.decode(try LocalFiles.contents(of: path, limit: 1 << 20))
     } catch {
-      // The path is not repeated, because people give the token itself by mistake.
+      // The error does not quote the path, because users may pass the token itself by mistake.
       throw Problem("cannot read the file of --token-file: \(SystemText.error(error.code))")
     }
     let lines: [[Substring]] = text.split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
@@ -59,7 +61,8 @@ struct FHIRServers: Sendable {
     return tokens
   }
 
-  /// Asks a server for its cluster, once it accepts every token. It learns of a new one within a second.
+  /// Waits until the server accepts every token, and returns the id of its cluster. A server can take a second to learn
+  /// of a new token.
   private static func clusterID(of server: ServerURL, _ pool: HTTPPool, tokens: [String]) async throws -> String? {
     let client = FHIRClient(pool, tokens: tokens, timeout: .seconds(20))
     let poll: String = FHIRDriver.queue(0, of: .england)

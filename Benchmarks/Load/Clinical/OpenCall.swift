@@ -3,7 +3,7 @@ import QuartetBenchmarking
 import QuartetEncounters
 import QuartetJSON
 
-/// An ambulance call that is worked one operation at a time.
+/// A synthetic ambulance call in progress, which advances by one FHIR operation at a time.
 struct OpenCall: Sendable {
   static let steps: [OperationKind] = [
     .open, .triage, .disposition, .dispatch, .claim, .allocate, .dispatchStatus, .dispatchStatus, .dispatchStatus,
@@ -15,9 +15,10 @@ struct OpenCall: Sendable {
   private let queue: Int
   private let sendsMessage: Bool
   private(set) var step: Int = 0
-  /// The step's request, while its outcome is unknown. Sending the same one again has at most one effect.
+  /// The current step's request, kept while its outcome is unknown. Resending it is safe, because it keeps its request
+  /// id.
   var unanswered: FHIRRequest?
-  /// The first value of each name that an answer has given.
+  /// The output parameters of the responses so far, by name. The first value of each name is kept.
   private var results: [String: JSONValue] = [:]
 
   init(in nation: Nation, queues: Int, sendsMessage: Bool) {
@@ -26,7 +27,7 @@ struct OpenCall: Sendable {
     self.sendsMessage = sendsMessage
   }
 
-  /// Whether the cluster may know of the call.
+  /// True if the call may exist in the cluster: it was opened, or the outcome of opening it is unknown.
   var isBegun: Bool { step > 0 || unanswered != nil }
   var isClosed: Bool { step == Self.steps.count }
 

@@ -5,7 +5,7 @@ import QuartetEncounters
 import QuartetModel
 import QuartetNetwork
 
-/// For `strain old-queue`: one desk lists a dispatch queue of ten calls again and again.
+/// Drives `strain old-queue`: one client repeatedly lists a dispatch queue of ten calls.
 struct QueueDriver: QuartetLoad {
   private static let length = 10
 
@@ -13,7 +13,7 @@ struct QueueDriver: QuartetLoad {
   let prefix = ""
   private let service: Service
 
-  /// Makes the queue after `passed` items have gone through it.
+  /// Fills the queue, then adds and deletes `passed` more items to simulate a queue that has long been in use.
   init(_ client: QuartetClient, code: String, passed: Int) async throws {
     guard let service = Service(.england, code) else { throw Problem("\(code) is no service's code") }
     (clients, self.service) = ([client], service)

@@ -3,10 +3,10 @@ import QuartetBenchmarking
 import QuartetClient
 import QuartetNetwork
 
-/// Each client opens one call after another over FHIR, as a clinician's screen does.
+/// A read workload: each client fetches one whole encounter after another over FHIR, as a clinician's screen does.
 ///
-/// A server records the same reader, patient and purpose once in ten minutes. So a new purpose for each opening makes
-/// all openings cost a record, and a fixed one makes none cost it.
+/// The access log records each combination of reader, patient and purpose once in ten minutes. If `isRecorded` is set,
+/// each read has a random purpose, and so writes a log entry. Otherwise the purpose is fixed, and repeats write none.
 struct ReadersDriver: QuartetLoad {
   let prefix: String = ""
   private let server: FHIRDriver
@@ -41,7 +41,7 @@ struct ReadersDriver: QuartetLoad {
     }
   }
 
-  /// Returns why it failed.
+  /// Reads one encounter. Returns the error text, or nil on success.
   private func open(_ number: Int) async -> String? {
     let purpose = isRecorded ? Identifier.random().hex : "care"
     do {

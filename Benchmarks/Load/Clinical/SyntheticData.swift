@@ -6,7 +6,7 @@ import Synchronization
 
 /// Services and patients that cannot be real, so that a load test reaches no dispatcher's queue and nobody's record.
 enum SyntheticData {
-  /// Codes have ten characters, and no ODS code has that form.
+  /// A fake organisation code. No real code of the NHS Organisation Data Service (ODS) has this ten-character form.
   static let organisation: String = "ZZBENCH000"
   static let noMessageReason: String = "synthetic call of a load test"
 
@@ -21,8 +21,8 @@ enum SyntheticData {
     return service
   }
 
-  /// Makes a person who has not called before. NHS numbers that begin with 9 are never issued. Matching needs three
-  /// equal details, and nobody alive shares either name or the date of birth.
+  /// Returns a new patient who cannot match a real one. NHS numbers that begin with 9 are never issued. A demographic
+  /// match needs three equal details, and nobody alive has this given name, family name or date of birth.
   static func newPatient() -> R4.Patient {
     while true {
       let serial: Int = nextNumber()

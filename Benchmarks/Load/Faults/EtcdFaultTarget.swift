@@ -40,13 +40,13 @@ struct EtcdFaultTarget: FaultTarget {
     }
   }
 
-  /// Before a new member makes its log, it asks the others about the cluster. Members that start together wait four
-  /// seconds for each other's answers.
+  /// Returns true once the member has created its write-ahead log. Before that it queries the other members, and
+  /// members that start together wait four seconds for each other's answers.
   func mayStartNext(after node: FaultTopology.Node) -> Bool {
     LocalFiles.exists("\(files.data)/\(node.name)/member/wal")
   }
 
-  /// The members know each other from their command lines.
+  /// Does nothing, because etcd members bootstrap themselves from `--initial-cluster`.
   func bootstrap() {}
 
   func transferLeadership(from leader: FaultTopology.Node, to successor: FaultTopology.Node) throws {

@@ -3,7 +3,8 @@ import QuartetBenchmarking
 import QuartetNetwork
 import QuartetSystem
 
-/// The certificates of one run, for Quartet and etcd alike. `quartet cert` cannot make one that lasts only seconds.
+/// Issues the TLS certificates of one run, for Quartet or etcd. The expiry fault needs a certificate that lasts only
+/// seconds, which `quartet cert` cannot issue.
 struct FaultCertificates {
   private static let cluster = "bench.example"
   private let directory: String

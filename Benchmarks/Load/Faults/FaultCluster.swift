@@ -6,10 +6,10 @@ import QuartetModel
 import QuartetNetwork
 import QuartetSystem
 
-/// The five running nodes of one run, of either system.
+/// The five-node Quartet or etcd cluster of one run of `quartet-bench faults`.
 final class FaultCluster {
   private static let patience = Interval.seconds(30)
-  /// Etcd sends an answer of more than 2 KB in chunks, which ``HTTPAnswer`` does not read.
+  /// Pages are small because etcd sends responses over 2 KB with chunked encoding, which ``HTTPAnswer`` cannot parse.
   private static let keysPerPage = 15
 
   let files: FaultFiles
@@ -18,7 +18,8 @@ final class FaultCluster {
   private(set) var pids: [FaultTopology.Node: Int32] = [:]
   let target: any FaultTarget
 
-  /// Moves the calling thread to the callers' machine for good.
+  /// Sets up the network and certificates. This permanently moves the calling thread into the clients' network
+  /// namespace.
   init(for subject: FaultCase, quartet: String, _ files: FaultFiles) throws {
     self.files = files
     network = try FaultNetwork(files)
@@ -36,7 +37,7 @@ final class FaultCluster {
     try RetryingHTTPClient(certificates.probe, basePath: target.basePath)
   }
 
-  /// Returns when `leader` leads and every node has passed on a write, as in a cluster that is in use.
+  /// Starts the nodes and makes `leader` the leader. It then sends one write through each node, to warm the cluster up.
   func start(ledBy leader: FaultTopology.Node) throws {
     for node in FaultTopology.nodes {
       try launch(node)
@@ -96,7 +97,7 @@ final class FaultCluster {
 
   private func launch(_ node: FaultTopology.Node) throws {
     let words = network.command(try target.prepare(node), on: node)
-    // A graceful stop would wait for peers that the fault has made unreachable.
+    // Stop nodes with SIGKILL, because a graceful stop would wait for peers that the fault has made unreachable.
     pids[node] = try Children.all.start(words, log: "\(files.logs)/\(node.name).log", stopSignal: SIGKILL).pid
   }
 

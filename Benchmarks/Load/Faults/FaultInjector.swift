@@ -8,9 +8,11 @@ import QuartetSystem
 /// Carries out the steps of a fault on a cluster, and undoes them.
 final class FaultInjector {
   private static let warmUp = Interval.seconds(1)
-  /// Quartet reads its certificate once a second, and would not load one that has already expired.
+  /// The minimum lifetime of the expiring certificate. Quartet rereads its certificate once a second, and would not
+  /// load one that has already expired.
   private static let certificateNotice = Interval.milliseconds(1_500)
-  /// Implementations differ in whether a certificate is valid during its last second.
+  /// How long after the expiry to check for it. TLS implementations disagree on whether a certificate is valid during
+  /// its last second.
   private static let expiryTolerance = Interval.seconds(1)
 
   /// When the fault is to begin.
@@ -28,14 +30,14 @@ final class FaultInjector {
       start = Clock.now() + Self.warmUp
       return
     }
-    // A certificate's dates are whole seconds.
+    // Round the expiry up, because a certificate's dates are whole seconds.
     let now = Clock.wall().milliseconds
     let expiry = ((now + Self.certificateNotice.milliseconds) / 1_000 + 1) * 1_000
     start = Clock.now() + .milliseconds(expiry - now)
     try cluster.certificates.issue(to: leader, expiring: WallTime(milliseconds: expiry))
   }
 
-  /// Returns after the last step.
+  /// Performs each step of the fault at its scheduled time, and blocks until the last is done.
   func run() throws {
     for step in steps {
       System.block(until: start + step.offset)
@@ -59,7 +61,8 @@ final class FaultInjector {
     tracers = []
   }
 
-  /// Uses strace, because Go makes its system calls directly and a preloaded library would not affect etcd.
+  /// Delays the fsyncs of a supplier's nodes with strace. A preloaded library would not affect etcd, because Go makes
+  /// its system calls directly.
   private func delaySyncs(at supplier: FaultTopology.Supplier, by delay: Interval) throws {
     let calls = "fsync,fdatasync"
     let injection = "inject=\(calls):delay_enter=\(delay.milliseconds)ms"
@@ -74,7 +77,8 @@ final class FaultInjector {
     }
   }
 
-  /// A node that had kept its old certificate would pass this row without having had the fault.
+  /// Throws if the leader still answers after its certificate should have expired. A node that had kept its old
+  /// certificate would otherwise get a good result without suffering the fault.
   private func confirmExpiry() throws {
     System.block(until: start + Self.expiryTolerance)
     let client = try cluster.makeClient()

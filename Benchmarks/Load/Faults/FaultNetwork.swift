@@ -6,7 +6,8 @@ struct FaultNetwork {
   private var machines: [String: NetworkNamespace] = [:]
   private let files: FaultFiles
 
-  /// Leaves the calling thread on the callers' machine for good, so it must not be a thread of a shared pool.
+  /// Creates the namespaces. The calling thread stays in the clients' namespace permanently, so it must not belong to a
+  /// shared thread pool.
   init(_ files: FaultFiles) throws {
     self.files = files
     hub = try NetworkNamespace.enterNew()
@@ -29,7 +30,7 @@ struct FaultNetwork {
     let port = "port\(machines.count)"
     machines[host] = machine
     try configure(hub, ["link add name \(port) up master hub type veth peer name eth0 netns \(machine.path)"])
-    // With segmentation offload, the filter would see many packets as one.
+    // `gso_max_segs 1` disables segmentation offload, with which the packet filter would see many packets as one.
     try configure(machine, ["link set lo up", "address add \(host)/24 dev eth0", "link set eth0 gso_max_segs 1 up"])
   }
 

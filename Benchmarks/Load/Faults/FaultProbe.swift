@@ -3,10 +3,10 @@ import QuartetModel
 import QuartetNetwork
 import Synchronization
 
-/// One caller that writes new keys, one at a time, on a thread of its own.
+/// The test client that measures write pauses during a fault. It writes new keys one at a time, on its own thread.
 final class FaultProbe: Sendable {
   static let prefix = "probe/"
-  /// About the size of an operation on a call, and more than one packet.
+  /// Roughly the size of one clinical operation's write, and larger than one packet.
   private static let valueBytes = 3_000
   private static let pace = Interval.milliseconds(20)
 
@@ -25,7 +25,7 @@ final class FaultProbe: Sendable {
     }
   }
 
-  /// Begins no further write.
+  /// Asks the probe to stop after its current write, without waiting for it.
   func stop() { isStopping.store(true, ordering: .releasing) }
 
   /// Stops, and waits for the write that is under way, so that the last pause is measured in full.

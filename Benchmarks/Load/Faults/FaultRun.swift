@@ -5,12 +5,13 @@ import QuartetNetwork
 
 /// One fault on one new cluster: start, probe, inject, heal and audit.
 struct FaultRun {
-  /// A busy machine can cause an election during the warm-up. The fault would then miss the leader.
+  /// Thrown if the leader changes during the warm-up, as it can on a busy machine. The fault would then miss the
+  /// leader.
   struct LeaderMoved: Error, CustomStringConvertible {
     let description = "leadership moved before the fault began"
   }
 
-  /// The leader is checked so long before the fault, because nobody can ask it once its certificate has expired.
+  /// How long before the fault to check who leads. The leader cannot be queried once its certificate has expired.
   private static let checkLead = Interval.milliseconds(200)
 
   let subject: FaultCase
@@ -20,7 +21,7 @@ struct FaultRun {
 
   private var leader: FaultTopology.Node { subject.supplier.nodes[0] }
 
-  /// Blocks, and leaves the calling thread in another network namespace.
+  /// Runs the measurement. This blocks, and leaves the calling thread in another network namespace.
   func measure() throws -> FaultReport.Run {
     let cluster = try FaultCluster(for: subject, quartet: quartet, files)
     defer { cluster.stop() }
@@ -41,7 +42,7 @@ struct FaultRun {
     guard !times.isEmpty else { throw Problem("the probe could not write even before the fault") }
     let pause = Pause(acknowledgements: times, faultBegan: injector.start, gaveUp: record.gaveUp)
 
-    // A cluster that takes no writes may answer no reads either.
+    // Remove the fault before reading the keys back, because a cluster that cannot write may not serve reads either.
     try injector.heal()
     let versions = try cluster.versions(in: KeyRange(prefix: Key(FaultProbe.prefix)))
     let audit = WriteAudit(acknowledged: record.acknowledged.map(\.key), storedVersions: versions)

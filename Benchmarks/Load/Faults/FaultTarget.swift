@@ -1,8 +1,8 @@
 import QuartetBenchmarking
 
-/// What differs between Quartet and etcd in setting up a cluster.
+/// The parts of setting up a cluster that differ between Quartet and etcd.
 protocol FaultTarget {
-  /// Where the JSON API of the probed keyspace is served.
+  /// The URL path of the JSON API for the keyspace under test.
   var basePath: String { get }
 
   /// Writes any settings that the node needs, and returns the command line that starts it.

@@ -35,7 +35,8 @@ struct FaultsCommand {
         Reporter.keep(report)
         System.say("\(label): \(run.summary)")
       } catch {
-        // What fails the first run is likely to fail them all. A later failure must not discard the results so far.
+        // Abort if the first run fails, since the rest would probably fail too. After a later failure, continue, so
+        // that the results so far are kept.
         if report.runs.isEmpty || Children.all.isEnding { throw Problem("\(label): \(error)") }
         report.failures.append("\(label): \(error)")
         System.say("\(label): not measured: \(error)")

@@ -6,10 +6,10 @@ import QuartetSystem
 
 /// A non-blocking connection to a node's HTTP port, which carries one request at a time.
 ///
-/// It calls OpenSSL itself, so that the probe shares no network code with one of the two systems that it compares.
+/// It calls OpenSSL directly, so that the client that compares Quartet with etcd uses none of Quartet's network code.
 final class HTTPSConnection {
   let node: FaultTopology.Node
-  /// What to wait for before the next call of ``advance()``.
+  /// The poll(2) events to wait for before the next call of ``advance()``.
   private(set) var interest: pollfd
   private let session: OpaquePointer?
   private var output: [UInt8] = []
@@ -30,7 +30,7 @@ final class HTTPSConnection {
     address.sin_family = sa_family_t(AF_INET)
     address.sin_port = FaultTopology.httpPort.bigEndian
     address.sin_addr.s_addr = inet_addr(node.host)
-    // A failure to connect shows in the first write.
+    // Ignore the result: if the connection fails, the first write reports it.
     _ = withUnsafeBytes(of: address) { bytes in
       connect(descriptor, bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t(bytes.count))
     }

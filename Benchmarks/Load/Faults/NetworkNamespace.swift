@@ -1,8 +1,8 @@
 import Glibc
 import QuartetSystem
 
-/// A network namespace without a name. The kernel removes it with its last descriptor and process, so it cannot collide
-/// with another program's, and needs no cleaning up.
+/// An anonymous Linux network namespace. It has no name that could collide with another program's. It needs no
+/// clean-up, because the kernel removes it once no descriptor or process refers to it.
 final class NetworkNamespace {
   /// CLONE_NEWNET. Swift's Glibc module has neither this constant nor unshare(2).
   private static let kind: Int32 = 0x4000_0000
@@ -25,9 +25,9 @@ final class NetworkNamespace {
 
   deinit { close(descriptor) }
 
-  /// How other programs refer to it.
+  /// The path by which other programs can open this namespace.
   var path: String { "/proc/\(getpid())/fd/\(descriptor)" }
 
-  /// The command line that runs `words` inside it.
+  /// Returns a command line that runs `words` inside this namespace.
   func command(_ words: [String]) -> [String] { ["nsenter", "--net=\(path)"] + words }
 }

@@ -6,7 +6,7 @@ import QuartetModel
 import QuartetNetwork
 import QuartetSystem
 
-/// How the probe's writes reach a cluster.
+/// Sends the writes of a ``FaultProbe`` to the cluster.
 protocol ProbeWriter: AnyObject {
   /// Blocks and retries. Returns whether the write was acknowledged before the deadline.
   func put(_ key: Key, _ value: [UInt8], until deadline: Moment) throws -> Bool
@@ -69,7 +69,8 @@ final class LibraryProbeWriter: ProbeWriter {
     }
   }
 
-  /// The client's threads inherit the caller's network namespace, so this must not run in a task.
+  /// Creates a client. Its threads inherit the calling thread's network namespace, so do not call this from a Swift
+  /// task.
   private static func connect(_ tls: TLSFiles) throws -> QuartetClient {
     let options = QuartetClient.Options(name: "probe", tls: tls)
     return try QuartetClient(nodes: FaultTopology.nodes.map(\.clientAddress), options: options)

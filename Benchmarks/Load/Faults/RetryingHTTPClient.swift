@@ -6,8 +6,9 @@ import QuartetNetwork
 
 /// A blocking client of etcd's JSON API. It sends a request to one node after the other until one succeeds.
 ///
-/// Earlier attempts stay open. If a short timeout ended them, a slow cluster would look dead. If the next attempt
-/// waited for a long timeout, that timeout would be measured instead of the cluster.
+/// Requests are hedged: a new attempt starts every `retryInterval`, and earlier attempts stay open. Cancelling them
+/// early would make a slow cluster look dead. Waiting for each to time out would measure the timeout instead of the
+/// cluster.
 final class RetryingHTTPClient {
   static let retryInterval = Interval.milliseconds(100)
   static let attemptTimeout = Interval.seconds(5)
