@@ -1,7 +1,8 @@
 import QuartetBase
 
 extension Transaction {
-  /// The step's kind (1) and number (8), then the keys with their leases (a list, ascending).
+  /// Encodes the lease step's kind (1 byte) and argument (8 bytes), then a list of keys with their lease ids, sorted by
+  /// key.
   func writeLeases(to writer: inout ByteWriter) {
     let (kind, number): (UInt8, UInt64) =
       switch leaseStep {
@@ -46,7 +47,7 @@ extension Transaction {
 extension TransactionResult {
   var tellsOfLeases: Bool { missingLease != nil || !leases.isEmpty }
 
-  /// The missing lease (optional), then the leases (a list).
+  /// Encodes the id of the lease that was not found, if any, then the list of leases.
   func writeLeases(to writer: inout ByteWriter) {
     writer.bool(missingLease != nil)
     if let missingLease { writer.u64(missingLease.rawValue) }
@@ -89,7 +90,7 @@ extension ByteReader {
 }
 
 extension RangeResult {
-  /// Programs before protocol 3 cannot read a row's lease.
+  /// This result without the rows' lease ids, which clients before protocol 3 cannot decode.
   package var withoutLeases: RangeResult {
     guard items.contains(where: { $0.lease != nil }) else { return self }
     return RangeResult(items: items.map(\.withoutLease), more: more, count: count)
@@ -103,7 +104,7 @@ extension KeyValue {
 }
 
 extension CommandResult {
-  /// Returns the bytes of a result as programs before protocol 3 can read them.
+  /// Re-encodes a result without its lease fields, which clients before protocol 3 cannot decode.
   package static func withoutLeases(_ bytes: [UInt8]) -> [UInt8] {
     guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return bytes }
     let responses = result.responses.map { response -> OperationResult in

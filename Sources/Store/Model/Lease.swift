@@ -1,6 +1,6 @@
 public import QuartetBase
 
-/// Names a lease of one keyspace. It is the revision of the grant, so it is never used twice.
+/// Identifies a lease within a keyspace. The id is the revision at which the lease was granted, so it is never reused.
 public struct LeaseID: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let rawValue: UInt64
   public init(_ rawValue: UInt64) { self.rawValue = rawValue }
@@ -8,7 +8,7 @@ public struct LeaseID: Hashable, Comparable, Sendable, CustomStringConvertible {
   public var description: String { "\(rawValue)" }
 }
 
-/// What a ``Transaction`` does to leases in place of compares and operations.
+/// A lease operation. A ``Transaction`` that carries one has no compares and no key operations.
 public enum LeaseStep: Hashable, Sendable {
   case grant(timeToLive: Interval)
   case renew(LeaseID)
@@ -17,20 +17,20 @@ public enum LeaseStep: Hashable, Sendable {
   case inspect(LeaseID)
   /// Lists the caller's leases.
   case list
-  /// Ends leases that are due at the entry's own log time. Only a leader proposes it.
+  /// Ends leases that have expired as of this log entry's time. Only a leader proposes this step.
   case expire
 }
 
-/// A lease, as its owner is told of it.
+/// The state of a lease, as reported to its owner.
 public struct LeaseState: Hashable, Sendable {
   public static let timesToLive: ClosedRange<Interval> = .seconds(2)...Limits.keepForMax
   public static let keysMax = 128
 
   public var id: LeaseID
   public var timeToLive: Interval
-  /// It lives at least so long, unless it is revoked.
+  /// The minimum time until the lease expires. It can still be revoked earlier.
   public var remaining: Interval
-  /// The keys that end with it, ascending. Only ``LeaseStep/inspect(_:)`` tells them.
+  /// The keys that are deleted when the lease ends, sorted. Only ``LeaseStep/inspect(_:)`` fills this in.
   public var keys: [Key] = []
 }
 
@@ -42,7 +42,8 @@ extension Transaction {
 
   package var usesLeases: Bool { leaseStep != nil || !leases.isEmpty }
 
-  /// Says why the use of leases is refused whatever the state. It is nil if nothing is wrong.
+  /// Validates the transaction's use of leases without reading the state. Returns an error message, or nil if it is
+  /// valid.
   package var leaseProblem: String? {
     guard let leaseStep else {
       guard !leases.isEmpty else { return nil }

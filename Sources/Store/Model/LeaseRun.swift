@@ -5,7 +5,7 @@ import QuartetBase
 /// A lease is a session with a set of keys. It lives until an entry ends it, also beyond its time. The set may name keys that
 /// were put again or deleted since, so only a key's live row tells whether it ends with the lease.
 struct LeaseRun<View: StateView> {
-  /// It bounds the rows of one revision to 8,192.
+  /// The most leases that one log entry expires. At 128 keys per lease, this limits a revision to 8,192 rows.
   private static var endedMax: Int { 64 }
 
   private let context: EvaluationContext
@@ -21,14 +21,15 @@ struct LeaseRun<View: StateView> {
     self.sessionCount = sessionCount
   }
 
-  /// Ids can be guessed, so a lease belongs to the proven writer of its grant. It is empty without TLS.
+  /// The caller's authenticated name, or empty without TLS. Lease ids can be guessed, so a lease may be used only by
+  /// the caller that it was granted to.
   private var caller: String { context.stamp?.writer.name ?? "" }
 
   mutating func run(_ transaction: Transaction) throws(StorageError) -> CommandResult {
     switch transaction.leaseStep {
     case nil: return try attach(transaction)
     case .grant(let timeToLive):
-      // Clients need the other half for their sessions.
+      // Leases count towards the session limit. Refuse new ones at half that limit, to leave room for client sessions.
       guard sessionCount < UInt64(Limits.sessionsMax / 2) + context.uncountedLeases else {
         return .refused(.tooManySessions)
       }
@@ -52,7 +53,8 @@ struct LeaseRun<View: StateView> {
     case .list: return success(view.leases().filter { $0.head.owner == caller }.map { state($0.id, $0.head) })
     case .expire:
       let due = view.leases().filter { $0.head.expires < context.logTime }
-      // A revision has one writer. Audit and revert must see whose lease has deleted a key.
+      // Expire the leases of only one owner per entry. A revision records a single writer, and audit and revert must
+      // see whose lease deleted a key.
       let owner = due.min { $0.head.expires < $1.head.expires }?.head.owner ?? ""
       let stamp = context.stamp.map { Stamp(time: $0.time, writer: ProvenWriter(name: owner)) }
       try end(Array(due.filter { $0.head.owner == owner }.prefix(Self.endedMax)), by: stamp)
@@ -60,7 +62,8 @@ struct LeaseRun<View: StateView> {
     }
   }
 
-  /// Only the list that runs is checked, as in etcd.
+  /// Runs the transaction, and attaches the keys that it puts to their leases. As in etcd, lease ids are validated only
+  /// in the branch that runs.
   private mutating func attach(_ transaction: Transaction) throws(StorageError) -> CommandResult {
     var run = TransactionRun(context: context, view: view)
     let result = try run.run(transaction)
@@ -91,7 +94,7 @@ struct LeaseRun<View: StateView> {
     }
   }
 
-  /// Returns the live rows that name the lease.
+  /// Returns the live rows that are still attached to the lease.
   private func rows(of id: LeaseID, _ head: SessionHead) throws(StorageError) -> [(key: Key, row: RowHead)] {
     var found: [(key: Key, row: RowHead)] = []
     for key in head.leasedKeys ?? [] {

@@ -1,6 +1,6 @@
 package import QuartetBase
 
-/// A command as it stands in the log, with what the leader has appended to it.
+/// A command as stored in the Raft log: the client's command, followed by the fields that the leader appends.
 package struct LoggedCommand {
   package static let levelOfUncountedLeases: UInt16 = 3
 
@@ -8,7 +8,8 @@ package struct LoggedCommand {
   /// The canonical bytes of the command's body, for ``EvaluationContext/encodedBody``.
   package let body: ArraySlice<UInt8>
   package let writer: ProvenWriter
-  /// The leases of names that are shut out. They leave room for the session or lease that this command opens.
+  /// The number of leases whose owners are revoked or have no role. They do not count towards the keyspace's limit when
+  /// this command opens a session or lease.
   package let uncountedLeases: UInt32
 
   package init(_ payload: [UInt8]) throws(DecodeError) {

@@ -1,8 +1,8 @@
 public import QuartetBase
 
-/// Names the sender of a command, as the leader has proven it.
+/// The author of a command, as authenticated by the leader.
 public struct ProvenWriter: Hashable, Sendable, CustomStringConvertible {
-  /// A ``QuartetBase/Principal``. It is empty without TLS.
+  /// The writer's ``QuartetBase/Principal`` as text, or empty without TLS.
   public var name: String
   /// The node that passed the command on and vouches for `name`. It is empty if the writer sent the command itself.
   public var via: String
@@ -29,7 +29,7 @@ public struct ProvenWriter: Hashable, Sendable, CustomStringConvertible {
 
 /// When a revision was written, and by whom. Revisions have one from feature level 2 on.
 public struct Stamp: Hashable, Sendable {
-  /// The cluster's time.
+  /// The cluster time at which the leader proposed the write.
   public let time: WallTime
   public let writer: ProvenWriter
 
@@ -51,11 +51,12 @@ public struct Stamp: Hashable, Sendable {
   }
 }
 
-/// The record of a compaction. It is kept for ever, because a compaction removes the evidence of other changes.
+/// The audit record of a history compaction. It is kept for ever, because a compaction removes the evidence of other
+/// changes.
 public struct Compaction: Hashable, Sendable {
   /// The revision of the command.
   public var revision: Revision
-  /// What was superseded at or below this revision is gone.
+  /// The compaction removes row versions that were overwritten or deleted at or before this revision.
   public var target: Revision
   public var stamp: Stamp
 

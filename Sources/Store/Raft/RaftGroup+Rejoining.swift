@@ -1,74 +1,76 @@
 public import QuartetBase
 
-/// What a replica does after a start, so that a disk that is older than it seems loses nothing.
+/// The state of the rejoin protocol, which stops a rolled-back disk from losing acknowledged writes.
 ///
-/// A store may come back as a copy from an earlier time and not know it. It has forgotten votes that it gave and entries that
-/// it acknowledged, and would help to elect a leader without them. So after every start a replica takes no part until enough
-/// other voters have told their terms and the ends of their logs:
+/// A node may restart from an old copy of its data directory without knowing it. It has then forgotten votes and
+/// acknowledged entries, and could help to elect a leader that lacks those entries. So after every start, a replica
+/// stays out of consensus until enough other voters have reported their term and last log entry:
+/// - While it queries them (``Inquiry``), it does not vote, campaign, follow a leader or acknowledge entries.
+/// - It then enters the highest reported term, and treats its vote in that term as cast, because it may have been.
+/// - Until its log reaches the newest reported entry, it does not campaign, and votes only for candidates whose log
+///   does.
+/// - A replica that learns that a voter has restarted discards that voter's earlier votes and acknowledgements
+///   (``forget(_:)``). Nodes announce restarts before they send anything else.
 ///
-/// 1. It gives no vote, does not stand, hears no leader and acknowledges nothing while it asks (``Inquiry``).
-/// 2. Then it is in the highest term that it was told, with its vote in that term used up: it may have given it before.
-/// 3. Until its log reaches the newest end that it was told of, it votes only for candidates whose log does, and does not
-///    stand.
-/// 4. Who learns of another start of a voter forgets what that voter granted and acknowledged before (``forget(_:)``). Nodes
-///    tell each other of starts before they say anything else.
-///
-/// The same serves a store that knows that it lost entries. It waits for as long as it takes; the others do without voters that have
-/// been silent for ``Timing/patience``. Only an isolation shortens its wait, because the isolated nodes may have made the loss up.
+/// A replica normally stops waiting for unreachable voters after ``Timing/patience``. One that knows that it has lost
+/// entries follows the same steps, but waits indefinitely. The exception is when an administrator has isolated voters,
+/// because they may have reported the loss falsely.
 struct Rejoining: Sendable {
   var inquiry: Inquiry?
-  /// From the start until the first inquiry has ended.
+  /// True from startup until enough voters have answered the first inquiry.
   var isWaiting = false
-  /// The newest log end that it was told of, until its own log reaches it.
+  /// The newest last log entry that other voters reported. Cleared once this replica's log reaches it.
   var mustReach: EntryID?
-  /// The voter whose log ends there, if a majority has answered beside it.
+  /// The voter whose log ends at `mustReach`. Set only if the others that answered could elect a leader without it.
   var holder: ReplicaID?
-  /// Such voters that answered, and did not lead in time. They count as silent.
+  /// Voters that had the newest log but did not become leader in time. Their logs are ignored, as if they were
+  /// unreachable.
   var passedOver: [ReplicaID] = []
-  /// The voters that the last inquiry did without, until a leader is heard.
+  /// The unreachable voters that the last inquiry stopped waiting for. Cleared on contact with a leader.
   var givenUp: [ReplicaID] = []
   /// When the last inquiry ended.
   var ended = Moment.zero
-  /// See ``Event/isolated(_:)``.
+  /// The nodes that an administrator has shut out of the cluster. See ``Event/isolated(_:)``.
   var isolated: [NodeID] = []
 }
 
 extension RaftGroup {
-  /// Whether this replica takes no part, because it has yet to be told what it may have forgotten.
+  /// Whether this replica is staying out of consensus until enough voters have reported their terms and logs.
   public var isRejoining: Bool { rejoining.isWaiting }
-  /// Whether its log may lack what it acknowledged.
+  /// Whether this replica's log may lack entries that it has acknowledged.
   public var isCatchingUp: Bool { hardState.suspended || isRejoining || rejoining.mustReach != nil }
-  /// Whether it wants to know how others stand.
+  /// Whether this replica is querying the other voters for their terms and last log entries.
   public var isAsking: Bool { rejoining.inquiry != nil }
 
-  /// Voters that have yet to answer before this replica takes part; empty when it does.
+  /// The voters that have not yet answered this rejoining replica. Empty once it has rejoined.
   public var awaitedVoters: [ReplicaID] {
     guard rejoining.isWaiting, let inquiry = rejoining.inquiry else { return [] }
-    // A voter that waits itself has answered, and starting it would not help.
+    // Omit voters that answered but are still rejoining. They are already running, so an operator need not start them.
     return inquiry.silentVoters.filter { $0 != replica }
   }
 
-  /// When this replica takes part without those who are silent now; nil when it never does, or takes part already.
+  /// When this replica will stop waiting for unreachable voters. Nil if it waits indefinitely or has already rejoined.
   public var awaitsUntil: Moment? {
     guard rejoining.isWaiting, let patience, let inquiry = rejoining.inquiry else { return nil }
     return inquiry.began + patience
   }
 
-  /// After how long it does without a silent voter; nil if it never does.
+  /// How long to wait for an unreachable voter, or nil to wait indefinitely.
   private var patience: Interval? {
     if isRefused { return nil }
     guard hardState.suspended else { return timing.patience }
     return rejoining.inquiry?.hasMajority(with: replica, against: rejoining.isolated) == true ? timing.patience : nil
   }
 
-  /// Asks anew, because the nodes may have told of a log end or of voters that do not exist.
+  /// Records which nodes are isolated. If a node is added during a rejoin, the inquiry restarts, because that node may
+  /// have reported false log entries or voters.
   mutating func isolate(_ nodes: [NodeID]) {
     let hasGrown = !nodes.allSatisfy(rejoining.isolated.contains)
     rejoining.isolated = nodes
     if hasGrown, isAsking || rejoining.mustReach != nil { beginInquiry() }
   }
 
-  /// Begins to ask, and takes no part before enough have answered.
+  /// Starts querying the other voters. The replica stays out of consensus until enough have answered.
   mutating func beginRejoining() {
     rejoining.isWaiting = true
     rejoining.holder = nil
@@ -81,7 +83,8 @@ extension RaftGroup {
     rejoining.inquiry = Inquiry(standingConfigurations, givenUp: rejoining.givenUp, at: clock)
   }
 
-  /// A loss of power can take the commit index far back. But a configuration has a successor only once it is committed.
+  /// The configurations that may be in force: at most the last two. A power loss can move the commit index far back,
+  /// but a configuration is appended only after its predecessor has committed, so any older one is obsolete.
   private var standingConfigurations: [Standing.Placed] {
     configurations.fromCommitted(commit).suffix(2).map {
       Standing.Placed(index: $0.index, configuration: $0.configuration)
@@ -89,20 +92,22 @@ extension RaftGroup {
   }
 
   mutating func tickInquiry(into effects: inout Effects) {
-    // A log end that only a lost voter held must not bar elections for ever.
+    // Query the voters again if there has been no leader for a while. The entry in `mustReach` may exist only on a
+    // voter that is now lost, and must not block elections for ever.
     if rejoining.inquiry == nil, rejoining.mustReach != nil, clock >= askingAgain { beginInquiry() }
     guard let inquiry = rejoining.inquiry, clock >= inquiry.nextQuestion else { return }
     endInquiryWhenAnswered(into: &effects)
     guard rejoining.inquiry != nil else { return }
     rejoining.inquiry?.asked = clock
     rejoining.inquiry?.nextQuestion = clock + timing.heartbeat * 2
-    // By what is left of its log it may be no member: then it has no name to ask by until a leader gives it one.
+    // The remains of this replica's log may not list it as a member. It then has no replica id, and cannot send queries
+    // until a leader assigns one.
     guard replica != ReplicaID(0) else { return }
     for voter in inquiry.voters where voter != replica { effects.sends.append(message(to: voter, .question)) }
   }
 
-  /// Asks a leader or candidate that no known configuration names. Its answer tells who votes now: the known voters may
-  /// all be gone.
+  /// Queries a leader or candidate that is in no configuration known here. All known voters may have been replaced, and
+  /// the answer lists the current ones.
   mutating func askStranger(_ heard: Message, into effects: inout Effects) {
     switch heard.body {
     case .heartbeat, .preVote, .vote:
@@ -112,7 +117,7 @@ extension RaftGroup {
     }
   }
 
-  /// When it asks again because nobody leads whose log would free it.
+  /// When to repeat the inquiry if no leader makes contact to bring this replica's log up to date.
   private var askingAgain: Moment { max(lastContactWithLeader ?? .zero, rejoining.ended) + timing.patience }
 
   /// When ``tickInquiry(into:)`` is due.
@@ -121,7 +126,8 @@ extension RaftGroup {
     return rejoining.mustReach == nil ? .never : askingAgain
   }
 
-  /// Answers in any term: who asks knows too little to be judged by its own.
+  /// Reports this replica's log position to a rejoining replica. The asker's term is not checked, because it may be out
+  /// of date.
   mutating func receiveQuestion(from asker: ReplicaID, into effects: inout Effects) {
     let standing = Standing(
       last: log.lastID, told: rejoining.mustReach, isRejoining: isRejoining, configurations: standingConfigurations)
@@ -137,13 +143,16 @@ extension RaftGroup {
     endInquiryWhenAnswered(into: &effects)
   }
 
-  /// Ends the inquiry when enough voters have answered. A store that knows of its loss and has no peers cannot get it back.
+  /// Ends the inquiry if enough voters have answered. A replica that knows it has lost entries needs at least one
+  /// answer, because it can recover them only from a peer.
   mutating func endInquiryWhenAnswered(into effects: inout Effects) {
     guard let inquiry = rejoining.inquiry, !hardState.suspended || !inquiry.answers.isEmpty else { return }
     let reach = inquiry.reach(for: replica, patience: patience, isolated: rejoining.isolated, at: clock)
-    // Who asks again knows what some were told.
+    // A repeated inquiry needs all reachable voters. A mere majority could echo the stale `mustReach` that is being
+    // rechecked.
     guard reach >= (isRejoining ? .enough : .everybody) else { return }
-    // If the logs have changed, a voter that was passed over may have recovered, and be the last to hold a write.
+    // If the newest reported entry has changed, stop ignoring voters. One of them may have recovered, and may hold the
+    // last copy of a write.
     if inquiry.newestEnd(reach, without: rejoining.passedOver) == rejoining.mustReach {
       passOverHolder(after: inquiry)
     } else {
@@ -158,15 +167,16 @@ extension RaftGroup {
       hardState.votedFor = replica
       unwritten.hardState = true
     }
-    // Where nobody answers, nothing newer is known than its own end.
+    // Without any answer, this replica's own last entry is the newest known.
     let end = inquiry.newestEnd(reach, without: rejoining.passedOver) ?? log.lastID
     rejoining.mustReach = end
     rejoining.holder = inquiry.dispensableHolder(of: end, for: replica, without: rejoining.passedOver)
     redrawElectionDeadline()
   }
 
-  /// A voter that answers but cannot lead must block elections no longer than a silent one. Only one is passed over at a
-  /// time, because the next newest log may have acknowledged writes that this replica has forgotten.
+  /// Ignores the voter with the newest log if it has not become leader in time, so that it blocks elections no longer
+  /// than an unreachable voter would. Each inquiry skips at most one voter, because the next newest log may hold
+  /// acknowledged writes that this replica has forgotten.
   private mutating func passOverHolder(after inquiry: Inquiry) {
     guard !hardState.suspended, !isRefused, clock >= askingAgain, let end = rejoining.mustReach,
       let holder = rejoining.holder,
@@ -178,7 +188,7 @@ extension RaftGroup {
   /// The voter with a longer log, which this replica expects to lead.
   public var awaitedLeader: ReplicaID? { leader == nil && rejoining.mustReach != nil ? rejoining.holder : nil }
 
-  /// The log reaches what was asked about, durably: this voter is as good as any.
+  /// Lifts the voting restrictions once the durable log has reached the newest entry that other voters reported.
   mutating func noteCaughtUp(into effects: inout Effects) {
     guard let target = rejoining.mustReach, !rejoining.isWaiting, let term = log.term(at: log.durable),
       EntryID(index: log.durable, term: term).reaches(target)
@@ -192,7 +202,7 @@ extension RaftGroup {
     effects.notes.append(.resumedVoting)
   }
 
-  /// A peer knows that this store acknowledged more than it holds.
+  /// Handles a peer's report that this replica has lost acknowledged entries: records the loss durably, and rejoins.
   mutating func learnLoss(into effects: inout Effects) {
     if !hardState.suspended {
       hardState.suspended = true
@@ -201,22 +211,23 @@ extension RaftGroup {
     beginAgain(into: &effects)
   }
 
-  /// Does as after a start. It may have heard a leader and have forgotten it, whose lease a vote must not cut short.
+  /// Restarts the rejoin protocol as if the process had just started. Votes are withheld for an election timeout,
+  /// because the replica may have forgotten a leader whose lease is still valid.
   mutating func beginAgain(into effects: inout Effects) {
     become(.follower, into: &effects)
-    // The number of the new start becomes durable with it, before the first promise.
+    // Force a disk write, so that the node's new start number is durable before any vote or acknowledgement is sent.
     unwritten.hardState = true
     voteHoldUntil = clock + timing.electionMax
     beginRejoining()
   }
 
-  /// `voter` has started again. What it granted and acknowledged before may be forgotten there, so it counts no more.
+  /// Discards the votes and acknowledgements of a voter that has restarted, because it may have forgotten them.
   mutating func forget(_ voter: ReplicaID) {
     ballot.forget(voter)
     rejoining.inquiry?.forget(voter)
     guard role == .leader, let place = lead.place(of: voter), lead.peers[place].match > .zero else { return }
     lead.peers[place].lost(newest: lead.rounds.newest)
-    // Answers from here on are told apart from earlier ones by a newer round.
+    // Start a new round, so that later replies can be distinguished from those sent before the restart.
     _ = lead.rounds.begin(at: clock)
     if lead.peers[place].state != .snapshot { lead.peers[place].probe(from: lead.peers[place].next) }
   }

@@ -4,7 +4,7 @@ import QuartetBase
 public enum Fitness: Hashable, Comparable, Sendable {
   /// The node does not serve clients.
   case failing
-  /// The node serves its clients, but has no room for more, or had none lately.
+  /// The node serves its clients, but is at its connection limit or was recently.
   case atCapacity
   /// An administrator keeps leadership away from the node.
   case drained
@@ -27,15 +27,16 @@ struct StepDownPace: Sendable {
   }
 }
 
-/// A leader that a quorum still answers gives up leadership if it does not serve, or if it is drained or full.
+/// Voluntary step-down. A leader that still has a quorum gives up leadership if its node is failing, drained or at its
+/// connection limit, or if it cannot replicate its log.
 extension RaftGroup {
   func fitness(of voter: ReplicaID) -> Fitness { fitness[voter] ?? .fit }
 
-  /// Such a replica campaigns after the others have had their turn, so it leads only if they cannot.
+  /// Whether this replica delays its campaign, so that it becomes leader only if no healthier replica can.
   var campaignsLast: Bool { hasJustResigned || fitness(of: replica) <= .drained }
 
-  /// The nodes of one supplier often fail alike, and each would take seconds to find that out as leader. So other
-  /// suppliers campaign first.
+  /// Whether this replica has the same supplier as a failing leader, and should let other suppliers campaign first. One
+  /// supplier's nodes often share a fault, and each would need seconds as leader to detect it.
   var mayShareLeadersFault: Bool {
     guard let leader, fitness(of: leader) == .failing else { return false }
     let supplier = configuration.member(leader)?.supplier
@@ -53,7 +54,8 @@ extension RaftGroup {
     guard own <= .drained, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
     func isFitter(_ peer: Progress) -> Bool {
       guard fitness(of: peer.replica) > own, diskAnswers(of: peer.replica) else { return false }
-      // Any other leader serves, so it can wait for a successor that will not transfer leadership back.
+      // A failing leader accepts any fitter peer. A drained or full leader still serves clients, so it can wait for a
+      // stable successor that will not transfer leadership back.
       return own == .failing || (peer.wellSince != nil && !leaving.contains(peer.replica))
     }
     let untried = bestTarget { isFitter($0) && !lead.triedSuccessors.contains($0.replica) }
@@ -65,7 +67,8 @@ extension RaftGroup {
     planTransfer(to: target)
   }
 
-  /// A transfer needs a successor with the whole log, so a leader whose appends do not arrive in time can only resign.
+  /// Steps down if a quorum is responsive but does not receive this leader's entries in time. A leadership transfer is
+  /// not possible then, because the successor would need the whole log.
   mutating func resignWhenUnableToReplicate(into effects: inout Effects) {
     let replicated = quorum.reached { voter in
       voter == replica ? log.lastIndex.rawValue : progress(of: voter)?.match.rawValue ?? 0
@@ -77,7 +80,8 @@ extension RaftGroup {
     var earlier = 0
     if let resigned, clock - resigned.at < timing.patience * 6 { earlier = min(resigned.count, 3) }
     guard let goal = lead.replicationGoal, replicated < goal.index else {
-      // A voter that the quorum needs may be far behind, which is not this leader's fault. Then any progress will do.
+      // A voter that the quorum needs may be far behind, which is not this leader's fault. In that case, require only
+      // one more entry by the deadline.
       let isCatchingUp = replicated < commit.rawValue
       let index = isCatchingUp ? replicated + 1 : log.lastIndex.rawValue
       let time = timeToReplicate(isCatchingUp ? capacity.appendBytes : lead.uncommittedBytes)
@@ -90,12 +94,14 @@ extension RaftGroup {
     become(.follower, into: &effects)
   }
 
-  /// Allows for 4 Mbit/s, up to the size of the largest transaction. Callers do not wait for a longer backlog.
+  /// The time allowed for replicating `bytes`, assuming 4 Mbit/s. The size is capped at that of the largest
+  /// transaction, because clients would not wait for a longer backlog.
   private func timeToReplicate(_ bytes: Int) -> Interval {
     timing.electionMax * 3 + .microseconds(2 * Int64(min(bytes, 4 << 20)))
   }
 
-  /// False if the voter has a reason of its own to lag, which another leader would meet too.
+  /// Returns false if the voter is unreachable, suspended, receiving a snapshot or waiting for its disk. It would lag
+  /// under any other leader too.
   private func couldAcknowledge(_ voter: ReplicaID) -> Bool {
     guard let peer = progress(of: voter) else { return voter == replica }
     let isHeard = clock - peer.contact < timing.electionMax

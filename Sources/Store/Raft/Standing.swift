@@ -1,12 +1,13 @@
 public import QuartetBase
 
-/// What a voter tells one that asks after its start; ``Message/term`` says its term.
+/// A voter's reply to a replica that is rejoining after a restart. The voter's term is in ``Message/term``.
 public struct Standing: Hashable, Sendable {
   /// Where the sender's log ends.
   public var last: EntryID
-  /// The newest end that it was told of and has not reached.
+  /// The newest entry that other voters reported to the sender during its own rejoin, if its log has not reached it
+  /// yet.
   public var told: EntryID?
-  /// The sender has started as well and takes no part yet: what it has forgotten is not in its answer.
+  /// Whether the sender is itself still rejoining. If so, this reply may omit entries that the sender has lost.
   public var isRejoining: Bool
   /// The configurations that may be in force, ascending. The first is committed, as far as the sender knows.
   public var configurations: [Placed]
@@ -20,7 +21,8 @@ public struct Standing: Hashable, Sendable {
       self.configuration = configuration
     }
 
-    /// Old disk copies count indexes on their own, so the era comes first.
+    /// The sort key. The era comes first, because nodes restored from old disk copies can reach higher indexes in a
+    /// divergent log.
     var rank: (era: UInt32, index: LogIndex) { (configuration.era, index) }
   }
 
@@ -33,11 +35,12 @@ public struct Standing: Hashable, Sendable {
 }
 
 extension EntryID {
-  /// Whether a log that ends here holds everything committed that one with the other end holds (TH 3.6.1).
+  /// Whether a log that ends at this entry is at least as up to date as one that ends at `other` (Raft thesis, section
+  /// 3.6.1).
   func reaches(_ other: EntryID) -> Bool { term != other.term ? term > other.term : index >= other.index }
 }
 
-/// The questions that a replica asks the other voters after a start, and what they told.
+/// Collects the other voters' terms and log positions for a rejoining replica, and decides when enough have answered.
 struct Inquiry: Sendable {
   struct Answer: Hashable, Sendable {
     var voter: ReplicaID
@@ -48,25 +51,27 @@ struct Inquiry: Sendable {
     var at: Moment
   }
 
-  /// Who has answered, of those that must.
+  /// How complete the set of answers is.
   enum Reach: Int, Comparable {
     case tooFew
-    /// A majority without the asker, of voters that take part: one of them holds any entry that the asker helped to commit, or was
-    /// told of it. The majority of a configuration that differs by one voter has another voter than the asker in common with it.
+    /// A majority has answered, counting neither the asker nor other rejoining voters. For any entry that the asker
+    /// helped to commit, one of them holds it or knows of it. This is also true if the configuration has changed by one
+    /// voter, because the two majorities still share a voter other than the asker.
     case enough
-    /// Everybody who has not been silent for long: who holds such an entry says so itself.
+    /// Every voter has answered, except those that timed out or are isolated. Second-hand reports of log entries are
+    /// then not needed.
     case everybody
     static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
   }
 
-  /// When it began; a voter that never answered has been silent since.
+  /// When the inquiry began. The timeout for a voter that has never answered runs from here.
   let began: Moment
-  /// The voters that the last inquiry did without. They have had their time, and get only a tenth of it again.
+  /// The voters that timed out in the previous inquiry. This one waits only a tenth of the timeout for them.
   private let givenUp: [ReplicaID]
-  /// When everybody was asked last.
+  /// When the query was last sent to all voters.
   var asked: Moment
   var nextQuestion: Moment
-  /// The newest of each voter.
+  /// The latest answer from each voter.
   private(set) var answers: [Answer] = []
   /// The configurations that may be in force, ascending; the first is committed.
   private(set) var configurations: [Standing.Placed]
@@ -92,7 +97,8 @@ struct Inquiry: Sendable {
 
   /// The newest log end that may hold a committed entry.
   func newestEnd(_ reach: Reach, without passedOver: [ReplicaID]) -> EntryID? {
-    // What somebody was told of and nobody has would pass from one to the other for ever.
+    // Once all reachable voters have answered, ignore second-hand reports (`mustReach`). Otherwise voters would keep
+    // passing on the id of an entry that none of them holds.
     let voters = voters
     let answers = answers.filter { voters.contains($0.voter) && !passedOver.contains($0.voter) }
     let ends = answers.map(\.last) + (reach == .everybody ? [] : answers.compactMap(\.mustReach))
@@ -104,7 +110,8 @@ struct Inquiry: Sendable {
     let counted = answers.filter { !passedOver.contains($0.voter) }
     guard let holder = counted.filter({ $0.last == end }).map(\.voter).min() else { return nil }
     let others = counted.map(\.voter).filter { $0 != holder } + [asker]
-    // One configuration is enough, because a candidate counts votes by its newest alone.
+    // A majority in any one configuration suffices, because a candidate counts votes only against its newest
+    // configuration.
     let couldElect = configurations.contains { Quorum($0.configuration).tally(others.contains) == .won }
     return couldElect ? holder : nil
   }
@@ -112,7 +119,8 @@ struct Inquiry: Sendable {
   mutating func record(_ answer: Answer, _ reported: [Standing.Placed]) {
     forget(answer.voter)
     answers.append(answer)
-    // Whom a committed configuration replaced need not be asked, and may never answer.
+    // Drop configurations older than the reported committed one. Their voters may have been removed, and may never
+    // answer.
     guard let committed = reported.first, let known = configurations.first else { return }
     if committed.rank > known.rank { configurations.removeAll { $0.rank < committed.rank } }
     for placed in reported where placed.rank >= known.rank && !configurations.contains(placed) {
@@ -138,9 +146,9 @@ struct Inquiry: Sendable {
     return !voters(on: isolated).isEmpty && halves.allSatisfy { $0.count(where: present.contains) > $0.count / 2 }
   }
 
-  /// How many have answered.
-  ///
-  /// - Parameter patience: after how long a silent voter is done without; nil: never. An isolated voter gets no time.
+  /// Returns how complete the answers are, taking the worst result among the configurations that may be in force.
+  /// - Parameter patience: how long to wait for an unreachable voter, or nil to wait indefinitely. Unless it is nil,
+  ///   isolated voters are not waited for.
   func reach(for asker: ReplicaID, patience: Interval?, isolated: [NodeID], at now: Moment) -> Reach {
     let excused = patience == nil ? [] : voters(on: isolated)
     return halves.map { reach(of: $0, for: asker, patience: patience, excused: excused, at: now) }.min() ?? .everybody
@@ -152,7 +160,8 @@ struct Inquiry: Sendable {
     let others = voters.filter { $0 != asker }
     let replies = answers.filter { others.contains($0.voter) }
     if replies.count == others.count { return .everybody }
-    // Only fresh answers count beside a silence: one that was given before somebody else stopped may hide what that one knew.
+    // Before giving up on a voter, require the others to have answered since the latest query. An older answer may omit
+    // what the missing voter passed on before it stopped.
     let isSettled = others.filter { !excused.contains($0) }.allSatisfy { other in
       let heard = replies.first { $0.voter == other }?.at
       let patience = heard == nil && givenUp.contains(other) ? patience.map { $0 / 10 } : patience
