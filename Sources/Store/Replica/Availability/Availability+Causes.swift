@@ -5,8 +5,8 @@ extension Availability {
   struct NodeCauses: Sendable {
     typealias Refusal = (node: NodeID, why: FailedHandshake)
 
-    /// The peers that know this data directory as wiped, replaced or in use twice. It may have forgotten its votes, so
-    /// it must not vote until they accept it again.
+    /// The peers that refuse this node because its data directory was wiped, replaced or duplicated. The node may have
+    /// forgotten its votes, so it must not vote until they accept it again.
     private(set) var refusals: [Refusal] = []
     private var isSuperseded: Bool = false
     private var isDuplicate: Bool = false
@@ -18,7 +18,8 @@ extension Availability {
 
     mutating func withdrawRefusals(where isWithdrawn: (Refusal) -> Bool) { refusals.removeAll(where: isWithdrawn) }
 
-    /// Records whether members of two suppliers belong to a later cluster, and returns whether that has changed.
+    /// Records whether peers from at least two suppliers belong to a newer cluster that replaces this one. Returns true
+    /// if the value changed.
     mutating func noteSuperseded(_ isSuperseded: Bool) -> Bool {
       defer { self.isSuperseded = isSuperseded }
       return self.isSuperseded != isSuperseded
@@ -42,8 +43,8 @@ extension Availability {
     /// The message for clients of a replica that has not joined yet, or was removed.
     private(set) var absence: String?
 
-    /// Returns false if an earlier quarantine stays. Only that of a divergent log gives way, because it says nothing
-    /// about the state file.
+    /// Takes the replica out of service. Returns false if an existing quarantine stays in force instead. Only a
+    /// quarantine for a divergent log can be replaced, because it does not mark the state file as unusable.
     @discardableResult
     mutating func beginQuarantine(_ new: Quarantine) -> Bool {
       if let quarantine, !quarantine.isContradicted || new.isContradicted { return false }
@@ -58,7 +59,7 @@ extension Availability {
       mismatch = DigestMismatch(since: now, isLasting: isLasting)
     }
 
-    /// The mismatch has outlasted the wait for further digests, and the log has said so.
+    /// Marks the mismatch as lasting and logged, after the wait for more replicas' digests has timed out.
     mutating func escalateMismatch() {
       mismatch?.isLasting = true
       mismatch?.isLogged = true

@@ -24,7 +24,7 @@ struct Availability: Sendable {
     static let export: Capability = Capability(rawValue: 1 << 7)
   }
 
-  /// A refused client is told the first cause that applies, in this order.
+  /// A reason to restrict a replica. If several apply, a refused client gets the message of the first in this order.
   enum Cause: UInt16, CaseIterable, Sendable {
     case divergentLog
     case unusableState
@@ -59,7 +59,8 @@ struct Availability: Sendable {
     }
   }
 
-  /// A bit set, because every request and message asks for this value, so it must not allocate.
+  /// The causes that apply, as a bit set. Availability is computed for every request and message, so it must not
+  /// allocate.
   private var causes: UInt16 = 0
   private var denied: Capability = []
 

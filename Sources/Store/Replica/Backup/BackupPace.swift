@@ -3,7 +3,7 @@ import QuartetModel
 import QuartetRaft
 package import QuartetWire
 
-/// Decides when a node's backup thread works, and knows how far it is.
+/// Schedules the work of a node's backup thread, and tracks its progress.
 ///
 /// One job is under way at a time, so a disk that hangs holds up nothing but the backups.
 package struct BackupPace: Sendable {
@@ -11,11 +11,11 @@ package struct BackupPace: Sendable {
   package struct Source: Sendable {
     package var group: GroupID
     package var keyspace: String
-    /// It is false while the state is empty, in doubt or out of service.
+    /// Whether the state may be backed up. False while it is empty, possibly wrong or out of service.
     package var isSound = true
     /// The state holds everything that was committed before this moment.
     package var asOf: Moment?
-    /// How often the state was replaced because it was wrong.
+    /// How many times the state was rebuilt after it was found to be wrong.
     package var rebuilds: UInt64 = 0
 
     package init(group: GroupID, keyspace: String) {
@@ -24,17 +24,18 @@ package struct BackupPace: Sendable {
     }
   }
 
+  /// The reason for starting a new full backup.
   package enum Renewal: Sendable {
-    /// A new full copy is wanted beside the present one.
+    /// A new full backup was requested. The current one remains valid.
     case wanted
-    /// The state was wrong, so the present copy must not go on.
+    /// The state was wrong and has been rebuilt, so the current backup must not be continued.
     case needed
   }
 
-  /// One step for one keyspace.
+  /// One unit of backup work for one keyspace.
   package struct Task: Sendable {
     package var source: Source
-    /// If it is false, only a copy that has a backlog goes on.
+    /// Whether this is a scheduled run. If false, the task only continues a backup that has a backlog.
     package var isDue = true
     package var renewal: Renewal?
     package var digests: [StateDigest] = []
@@ -42,13 +43,13 @@ package struct BackupPace: Sendable {
     package init(_ source: Source) { self.source = source }
   }
 
-  /// How far the backup of one keyspace is after a step.
+  /// The progress of one keyspace's backup after a task.
   package struct Progress: Sendable {
-    /// It can be restored through this revision.
+    /// The backup can be restored up to and including this revision.
     package var revision = Revision.zero
-    /// It holds everything that was committed before this moment.
+    /// The backup holds everything that was committed before this moment.
     package var asOf: Moment?
-    /// The rows after this revision are still needed.
+    /// The last revision copied. Later rows have yet to be backed up.
     package var copied = Revision.zero
     package var isCopying = true
     package var hasBacklog = false
@@ -56,7 +57,8 @@ package struct BackupPace: Sendable {
     package init() {}
   }
 
-  /// The digests only serve to compare two writers, so some minutes of them are enough.
+  /// The most digests kept per group. They are only used to compare two nodes' backups, so a few minutes' worth is
+  /// enough.
   private static let digestsMax = 1_024
   private static let startingPause = Interval.seconds(1)
 
@@ -85,7 +87,7 @@ package struct BackupPace: Sendable {
     digests[report.group] = (digests[report.group, default: []] + new).suffix(Self.digestsMax)
   }
 
-  /// Makes a step due at once, with new full copies of `groups`.
+  /// Schedules a backup run immediately, and requests new full backups of `groups`.
   package mutating func hurry(renewing groups: [GroupID] = []) {
     due = started
     for group in groups where renewals[group] == nil { renewals[group] = .wanted }
@@ -94,11 +96,12 @@ package struct BackupPace: Sendable {
   package func hasWork(at now: Moment) -> Bool {
     if isWorking { return false }
     if now >= due { return true }
-    // After a problem even a backlog waits until the next step is due.
+    // Work through a backlog without pausing, unless the last run failed. In that case, wait for the next scheduled
+    // run.
     return problem.isEmpty && progress.values.contains(where: \.hasBacklog)
   }
 
-  /// Whether the step that was due last is done.
+  /// Whether the most recently scheduled run has finished.
   package var isSettled: Bool { !isWorking && due > started }
 
   /// Call this if ``hasWork(at:)`` is true, and ``finish(_:problem:)`` when the tasks are done.
@@ -119,15 +122,16 @@ package struct BackupPace: Sendable {
     return tasks
   }
 
-  /// Returns the time until the next step. A state that was not ready is looked at again soon, so
-  /// that the first copy does not wait for a whole interval.
+  /// Returns the time until the next run. Shortly after startup the pause is shorter, so that a keyspace that was not
+  /// ready need not wait a whole interval for its first backup.
   private func pause(for sources: [Source], at now: Moment) -> Interval {
     let lacksFirstCopy = sources.contains { progress[$0.group]?.asOf == nil }
     let isStarting = problem.isEmpty && lacksFirstCopy && now - started < interval
     return isStarting ? min(interval, Self.startingPause) : interval
   }
 
-  /// A state is rebuilt because it was wrong, so its copy and its digests must not be used further.
+  /// Forces a new full backup if the state has been rebuilt. The old state was wrong, so its backup and digests must
+  /// not be used further.
   private mutating func noteRebuilds(of source: Source) {
     let wasRebuilt = source.rebuilds != rebuilds[source.group, default: 0]
     rebuilds[source.group] = source.rebuilds

@@ -18,7 +18,7 @@ package struct ClientPortState: Equatable, Sendable {
   }
 
   let obstacle: Obstacle?
-  /// Whether it is working through a queue of TLS handshakes.
+  /// Whether the node is working through a queue of TLS handshakes.
   let isBusy: Bool
 
   package init(obstacle: Obstacle? = nil, isBusy: Bool = false) {

@@ -22,6 +22,6 @@ struct FullNodes: Sendable {
     }
   }
 
-  /// A restart may have raised the node's limit.
+  /// Forgets that the node was full, because the restart may have raised its connection limit.
   mutating func restarted(_ node: NodeID) { nodes[node] = nil }
 }

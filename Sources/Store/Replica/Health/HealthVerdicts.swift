@@ -3,9 +3,9 @@ import QuartetWire
 
 /// Decides from the reports of all nodes which of them are failing.
 ///
-/// A node fails if it says so itself, or if two suppliers cannot reach it. One supplier's word about another node never
-/// counts: its own network may be at fault, or it may be compromised. Nor do verdicts that condemn a majority of the
-/// nodes, because a firewall or route between them is then far more likely than so many faulty nodes.
+/// A node is failing if it reports so itself, or if nodes of two suppliers cannot reach it. One supplier's report is
+/// not enough: its own network may be at fault, or it may be compromised. Reports against a majority of the nodes are
+/// ignored too, because a bad firewall or route is far more likely than so many faulty nodes.
 struct HealthVerdicts: Sendable {
   /// Reports of faults are repeated this often.
   static let repetition: Interval = .milliseconds(500)
@@ -16,8 +16,9 @@ struct HealthVerdicts: Sendable {
   private(set) var failingSince: [NodeID: Moment] = [:]
   private(set) var lastFailed: [NodeID: Moment] = [:]
   var full: FullNodes = FullNodes()
-  /// When a majority was first and last condemned. It outlasts the fault by a report's lifetime, because reports are
-  /// withdrawn one by one, and the last few would otherwise condemn a minority.
+  /// When a majority of the nodes was first and last reported unreachable, which indicates a network fault. This stays
+  /// set for one `reportLifetime` afterwards, because reports are withdrawn one by one, and the last few would
+  /// otherwise mark healthy nodes as failing.
   private(set) var networkFault: (since: Moment, last: Moment)?
 
   var busyNodes: [NodeID] { reports.filter(\.value.report.isBusy).keys.sorted() }
@@ -28,18 +29,19 @@ struct HealthVerdicts: Sendable {
     reports[node] = report == HealthReport() ? nil : (report, supplier.lowercased(), now)
   }
 
-  /// - Parameters:
-  ///   - linked: this node, and the peers that it has a link to. The others are down, which is no fault of the probes.
-  ///   - nodeCount: the size of the cluster.
-  ///   - probation: how long a failure is remembered.
+  /// Recomputes which nodes are failing.
+  /// - Parameter linked: this node and its connected peers. Other nodes are down, so their failed probes do not
+  ///   indicate a network fault.
+  /// - Parameter nodeCount: the size of the cluster.
+  /// - Parameter probation: how long a failure is remembered.
   mutating func judge(linked: Set<NodeID>, nodeCount: Int, probation: Interval, at now: Moment) {
     reports = reports.filter { now - $0.value.at < Self.reportLifetime }
     let selfReported = Set(reports.filter(\.value.report.isStalled).keys)
     full.update(full: reports.filter(\.value.report.isFull).keys, at: now)
 
     let suspects = unreachable(ignoring: [])
-    // A node that neither reaches others nor is reached has the fault itself. If its word counted, one more faulty
-    // node would be enough to condemn every healthy one, and nobody could take over.
+    // A node that can neither reach others nor be reached is itself at fault, so ignore its reports about others.
+    // Otherwise two faulty nodes could mark every healthy node as failing, and none could take over.
     let partitioned = suspects.filter { report(of: $0).unreachable.contains($0) }
     let condemned = unreachable(ignoring: partitioned)
 
@@ -60,7 +62,8 @@ struct HealthVerdicts: Sendable {
     }
   }
 
-  /// The nodes that two suppliers report. The `ignored` nodes count only against themselves.
+  /// Returns the nodes that at least two suppliers report as unreachable. An `ignored` node's report counts only
+  /// against itself.
   private func unreachable(ignoring ignored: Set<NodeID>) -> Set<NodeID> {
     var suppliers: [NodeID: Set<String>] = [:]
     for (sender, (report, supplier, _)) in reports {

@@ -1,19 +1,21 @@
 public import QuartetBase
 import QuartetRaft
 
-/// Asks the shell to connect to a peer's client port as a client does, and to have a message of realistic size echoed.
+/// A health probe: the node connects to a peer's client port as a client would, and has a message of realistic size
+/// echoed.
 public struct ClientProbe: Hashable, Sendable {
-  /// More than a full packet, so that a wrong MTU shows.
+  /// The probe's size. It exceeds one packet, so that the probe detects a wrong MTU.
   public static let byteCount: Int = 2_048
 
   public let node: NodeID
   public let address: String
   public let number: UInt64
-  /// An open connection outlives many firewall rules, and a stuck TLS thread.
+  /// Whether to open a new connection. An established one would not detect a stuck TLS thread, or a firewall rule that
+  /// blocks only new connections.
   public let needsNewConnection: Bool
 }
 
-/// When this node probes its peers, and which of them fail.
+/// Schedules this node's health probes of its peers, and records which of them fail.
 ///
 /// Echoes on the open connection continue while a new connection makes its handshake. A peer that is busy with the
 /// handshakes of clients is judged by those echoes alone.
@@ -40,11 +42,11 @@ struct ProbeTable: Sendable {
     var lateEchoes: UInt64 = 0
   }
 
-  /// A handshake costs a hundred times as much as an echo, so few rounds have one. With any fewer, status would not
-  /// report within ten seconds that a firewall refuses new connections.
+  /// A new connection is opened once in this many rounds, because a handshake costs a hundred times as much as an echo.
+  /// With a longer period, status would take over ten seconds to report a firewall that refuses new connections.
   private static let roundsPerConnection: UInt64 = 12
 
-  /// TCP waits at least so long before it resends a lost packet.
+  /// An echo counts as late after this time, which is TCP's minimum retransmission timeout.
   private static let lateEcho: Interval = .milliseconds(200)
 
   /// How long a handshake is left in the queue of a busy node.
@@ -61,7 +63,8 @@ struct ProbeTable: Sendable {
   /// Whether the path loses packets or is congested, although most probes pass.
   func isUnreliable(_ node: NodeID) -> Bool { peers[node]?.lateEchoes.nonzeroBitCount ?? 0 >= 6 }
 
-  /// A new peer link follows a restart or a partition, so earlier failures say nothing about the client port.
+  /// Resets a peer's probe history when it reconnects. That follows a restart or partition, so earlier failures say
+  /// nothing about its client port.
   mutating func linked(_ node: NodeID, answersProbes: Bool) { peers[node] = answersProbes ? Peer() : nil }
 
   /// Returns the probes that are due, except where one of the same kind is under way.
@@ -124,7 +127,8 @@ struct ProbeTable: Sendable {
     let since = peer.failure?.since ?? now
     peer.failure = reason.map { Failure(since: since, address: probe.address, reason: $0) }
     peer.hasConnection = reason == nil
-    // Only a new connection ends a failure, because the open one may outlive a firewall rule.
+    // After a failure, discard the pending echo, so that only a successful new connection clears the failure. The old
+    // connection may still work although a firewall blocks new ones.
     if reason != nil { peer.echo = nil }
     peers[probe.node] = peer
   }

@@ -3,10 +3,11 @@ public import QuartetBase
 import QuartetRaft
 import QuartetWire
 
+/// A node's health probes, and its view of which nodes are failing.
 struct HealthState: Sendable {
   var probes = ProbeTable()
   var verdicts = HealthVerdicts()
-  /// A clock that skips the pauses of this process, so that it blames nobody else for them.
+  /// A clock that excludes pauses of this process, so that a local pause does not make probes of peers time out.
   var runningTime: Moment = .zero
   var lastClientRequest: Moment = .zero
   var lastSent: (report: HealthReport, at: Moment) = (HealthReport(), .zero)
@@ -14,10 +15,11 @@ struct HealthState: Sendable {
 
 /// Measures whether nodes serve, shares the results, and tells each group which of its members should not lead.
 extension Replicas {
-  /// A follower lets entries gather before it applies them, which is no stall.
+  /// How long applying may make no progress before it counts as a stall. This includes the time for which followers
+  /// deliberately batch entries.
   var stallLimit: Interval { configuration.timing.electionMax * 2 + configuration.followerRest }
 
-  /// A stalled leader has had time to step down by then.
+  /// Whether the group's writes have stalled. The limit is doubled to give a stalled leader time to step down first.
   func areWritesStalled(_ slot: Int) -> Bool { groups[slot].writeStall.duration >= stallLimit * 2 }
 
   /// Whether this node does not apply entries, or has just resigned because it could not replicate them.
@@ -25,13 +27,15 @@ extension Replicas {
     groups.indices.contains { groups[$0].applyStall.duration >= stallLimit || groups[$0].raft.hasJustResigned }
   }
 
-  /// The nodes at which a client should wait for its handshake, because a redial or a relay would join the same queue.
+  /// The nodes with a queue of TLS handshakes. Clients should keep waiting there, because a redial or relay would join
+  /// the same queue.
   package var busyNodes: [String] { health.verdicts.busyNodes.map(\.name) }
 
-  /// Tells that the TCP connection of a probe stands.
+  /// Records that a probe's TCP connection was established.
   package mutating func noteAccepted(_ probe: ClientProbe) { health.probes.accepted(probe) }
 
-  /// Probes alone do not prove it: a firewall may admit clients and no nodes, and clients may be relayed.
+  /// Whether this node has been failing, and has had no client request, for some time. Failed probes alone are not
+  /// proof: a firewall may block nodes but admit clients, and clients may arrive through a relay.
   func isOutOfClientsReach(at now: Moment) -> Bool {
     guard let since = health.verdicts.failingSince[configuration.node] else { return false }
     return now - max(since, health.lastClientRequest) >= stallLimit * 3
@@ -57,7 +61,8 @@ extension Replicas {
 
   private func ownReport(at now: Moment) -> HealthReport {
     var report = HealthReport(unreachable: health.probes.nodes.filter { health.probes.failure(of: $0) != nil })
-    // The fault that fails these probes may also hold up a second supplier's report, so this node stands in for it.
+    // A node that reaches no other supplier also reports itself as unreachable. Marking it as failing takes reports
+    // from two suppliers, and the same fault may delay the second.
     if !report.unreachable.isEmpty, reachesNoOtherSupplier { report.unreachable.append(configuration.node) }
     report.isFull = clientPort.obstacle == .connectionLimit
     report.isStalled = isStalled || (clientPort.obstacle != nil && !report.isFull)
@@ -120,7 +125,7 @@ extension Replicas {
     return mayShareFault || health.verdicts.lastFailed[member.node] != nil ? .recovering : .fit
   }
 
-  /// Whether clients may be relayed to the node: it leads a group, and has just been heard.
+  /// Whether clients may be relayed to `node`. It must lead a group, and have contacted this node recently.
   public func mayRelay(to node: NodeID, at now: Moment) -> Bool {
     guard acceptsTunnel(from: node), links.version(of: node) >= 5 else { return false }
     return groups.indices.contains { slot in
@@ -131,7 +136,8 @@ extension Replicas {
     }
   }
 
-  /// Whether the node may bring relayed clients here. Only members have a link.
+  /// Whether `node` may relay clients to this node. Only cluster members have a peer link, so the link serves as the
+  /// membership check.
   public func acceptsTunnel(from node: NodeID) -> Bool { links.hello(of: node) != nil && !cuts.silences(node) }
 }
 

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetRaft
 import QuartetWire
 
-/// What status, readiness and metrics say about the measurements.
+/// Turns health measurements into messages for status, readiness checks and metrics.
 extension Replicas {
   private static let runbook: String = "see 'Partial failure of a node' in RECOVERY.md"
 
@@ -32,11 +32,11 @@ extension Replicas {
     return members.filter(\.votes).map(\.node.name)
   }
 
-  /// Sentences for an administrator, each with the node at fault and the next step.
+  /// Warnings for an administrator. Each names the faulty node and the next step.
   public var healthWarnings: [String] { healthWarnings(silentPeers: []) }
 
-  /// - Parameter silentPeers: nodes that are silent on their peer links too. Their failed probes say nothing about their
-  ///   client ports, so they are left out.
+  /// - Parameter silentPeers: nodes that do not answer on their peer links either. No probe warning is given for them,
+  ///   because their fault is not specific to the client port.
   package func healthWarnings(silentPeers: [String]) -> [String] {
     var warnings: [String] = []
     if groups.contains(where: \.raft.hasJustResigned) {
@@ -46,7 +46,7 @@ extension Replicas {
         "does not apply committed writes: its disk or a thread hangs. \(advice(for: configuration.node))")
     }
     if let obstacle = clientPort.obstacle { warnings.append("cannot take new clients: \(obstacle.text)") }
-    // A full node refuses the status command too, so its peers speak for it.
+    // A node at its connection limit refuses the status command too, so its peers report the warning for it.
     for node in health.probes.nodes where health.verdicts.report(of: node).isFull {
       warnings.append("\(node) cannot take new clients: \(ClientPortState.Obstacle.connectionLimit.text)")
     }
@@ -60,7 +60,8 @@ extension Replicas {
     return warnings
   }
 
-  /// Whether probes have condemned a majority of the nodes for long enough to warn, and silence does not explain it.
+  /// Whether a majority of the nodes has failed probes for long enough to warn of a network fault. Returns false if
+  /// most peers do not answer on their peer links either.
   package func hasNetworkFault(silentPeers: [String]) -> Bool {
     guard 2 * silentPeers.count <= health.probes.nodes.count else { return false }
     return health.verdicts.networkFault.map { $0.last - $0.since >= stallLimit / 2 } ?? false
@@ -76,7 +77,7 @@ extension Replicas {
     }
     var warnings: [String] = []
     for node in health.probes.nodes where !silentPeers.contains(node.name) {
-      // Status already says of a peer without a link that it is down or partitioned.
+      // Skip peers without a link, which status already reports as down or partitioned.
       guard let failure = health.probes.failure(of: node), health.runningTime - failure.since >= stallLimit,
         links.outbound(to: node) != nil
       else { continue }

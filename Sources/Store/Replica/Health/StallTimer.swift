@@ -6,7 +6,8 @@ struct StallTimer: Sendable {
   private var present: Interval = .zero
   private var previous: Interval = .zero
 
-  /// The last wait counts too, so that a lasting backlog does not look healthy whenever a new wait begins.
+  /// The longer of the current and previous waits, so that a lasting backlog does not look healthy each time a new wait
+  /// begins.
   var duration: Interval { max(present, previous) }
 
   mutating func observe(_ index: LogIndex, goal: LogIndex, after elapsed: Interval) {
