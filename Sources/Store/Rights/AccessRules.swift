@@ -2,9 +2,9 @@ public import QuartetBase
 public import QuartetModel
 public import QuartetWire
 
-/// Holds the callers' rights.
+/// The cluster's access control rules: grants, roles, tokens and quotas.
 ///
-/// ``refusal(of:in:by:restoreRevisions:)`` is the one place that decides, for nodes and for their gateways.
+/// Nodes and their HTTP gateways make all authorisation decisions through ``refusal(of:in:by:restoreRevisions:)``.
 public struct AccessRules: Hashable, Sendable {
   /// A bearer token for HTTP.
   public struct Token: Hashable, Sendable {
@@ -14,7 +14,7 @@ public struct AccessRules: Hashable, Sendable {
     public var principal: Principal
     public var roles: [String]
     public var expires: WallTime
-    /// When the secret was made. It is nil if that was below feature level 4.
+    /// When the secret was issued, or nil if the cluster was below feature level 4 at the time.
     package var issued: WallTime?
 
     public init(principal: Principal, roles: [String], expires: WallTime) {
@@ -28,28 +28,29 @@ public struct AccessRules: Hashable, Sendable {
   public enum Act: Sendable {
     case read(ReadRequest.Query)
     case write(CommandBody)
-    /// The caller asks for a remembered result, which may hold rows.
+    /// The caller asks for the stored result of an earlier request, which may contain rows.
     case see(RequestOutcome)
     /// The caller asks for the state of nodes and keyspaces.
     case seeStatus
     case transferLeadership
-    /// Only an administrator may do this, even without grants. The text completes "… may not".
+    /// A cluster administration action, which needs an administrator's certificate even while no grants exist. The text
+    /// describes it in the error "CALLER may not TEXT".
     case steer(String)
   }
 
   static let system = "system"
   private static let controlRows = KeyRange(prefix: Key(KeyPrefix.controlRows))
 
-  /// There is no grant, so certificates may do everything but steer the cluster.
+  /// True while no grants exist. Any certificate may then do everything except administer the cluster.
   public let isOpen: Bool
   /// The tokens, by the SHA-256 of their secrets.
   public private(set) var tokens: [Digest: Token]
   /// The granted roles, by principal or by prefix of principals.
   private let granted: [String: [Role]]
-  /// What the roles of the same grantees set. Roles that count at `quartet serve` alone are among them.
+  /// The quotas that each grantee's roles set, including roles that apply only at `quartet serve`.
   private let shares: [String: ResourceAmounts]
 
-  /// Names of roles that do not exist give no right.
+  /// Builds the rules. Unknown role names grant no permission.
   public init(grants: [String: [String]] = [:], roles: [Role] = [], tokens: [Digest: Token] = [:]) {
     var roleNames = grants
     let sortedTokens = tokens.sorted { $0.key.description < $1.key.description }
@@ -71,7 +72,7 @@ public struct AccessRules: Hashable, Sendable {
     self.tokens = tokens
   }
 
-  /// The secret of each token that lasts longest, the soonest to expire first. A renewed token has several secrets.
+  /// Each token's latest-expiring secret, sorted by expiry. A renewed token has several secrets.
   package var lastSecrets: [Token] {
     let last = Dictionary(tokens.values.map { ($0.principal, $0) }) {
       $0.expires.milliseconds < $1.expires.milliseconds ? $1 : $0
@@ -91,10 +92,11 @@ public struct AccessRules: Hashable, Sendable {
     tokens = tokens.filter { $0.value.principal.supplier != label }
   }
 
-  /// Returns the caller in whose name a server with the role `serve` writes, or nil.
+  /// Returns the caller on whose behalf a server sends this command, or nil if there is none. The server needs the role
+  /// `serve`.
   package func served(_ command: Command, by caller: Caller) -> Caller? {
     let namesAnotherCaller = command.envelope.actor.isAuthenticated && !caller.isPassedOn
-    // A lease stays with the key that asked for it.
+    // Lease commands are not attributed to another caller: a lease belongs to the certificate holder that requested it.
     guard namesAnotherCaller, !command.body.usesLeases else { return nil }
 
     guard isServer(caller), let principal = Principal(command.envelope.actor.principal) else { return nil }
@@ -103,10 +105,11 @@ public struct AccessRules: Hashable, Sendable {
 
   private func isServer(_ caller: Caller) -> Bool { hasRole(caller) { $0.name == Role.serve.name } }
 
-  /// The largest amount that one of the caller's roles sets counts. Where none sets one, the standard does.
+  /// Returns the caller's quota: for each resource, the largest amount that its roles set, or the default if they set
+  /// none.
   package func share(of caller: Caller) -> Share {
     let name = caller.grantees[0]
-    // A node's gateway keeps its callers within their shares itself.
+    // Quotas apply only once grants exist. Nodes are exempt, because their HTTP gateways enforce their callers' quotas.
     guard !isOpen, caller.principal.kind != .node else { return Share(name: name, amounts: Share.unbounded) }
     var amounts = ResourceAmounts()
     var isKnown = false
@@ -116,14 +119,15 @@ public struct AccessRules: Hashable, Sendable {
       isKnown = true
     }
     amounts.fill(from: Share.standard)
-    // Otherwise a server's stolen key would get a new share with each name that it makes up.
+    // Charge a forwarded caller without a grant to the server that forwarded it. Otherwise a stolen server key would
+    // get a fresh quota for each name that it invents.
     return Share(name: isKnown || !caller.isPassedOn ? name : caller.writer.via, amounts: amounts)
   }
 
-  /// It is false if other callers' requests come over the same connection.
+  /// Returns false if the caller's connection also carries other callers' requests, as a gateway's or server's does.
   package func hasOwnConnection(_ caller: Caller) -> Bool { !caller.isPassedOn && !isServer(caller) }
 
-  /// Whether the name can do nothing at a node.
+  /// Whether the principal needs a role to use a node, but has none that grants any permission.
   package func lacksRole(_ principal: Principal) -> Bool {
     let needsNone = principal.kind == .node || isOpen && principal.kind != .token
     return !needsNone && !hasRole(Caller(principal)) { !$0.rights.isEmpty }
@@ -134,7 +138,8 @@ public struct AccessRules: Hashable, Sendable {
     hasRole(caller) { $0.name == Role.administrator.name }
   }
 
-  /// Returns nil if the caller may do it. The message names the caller, and never a key.
+  /// Returns an authorisation error, or nil if the caller may perform `act`. The message names the caller, but never a
+  /// key.
   ///
   /// - Parameter restoreRevisions: the revisions at which a restore has written rows of its own.
   public func refusal(
@@ -145,7 +150,7 @@ public struct AccessRules: Hashable, Sendable {
     return Failure(code: .unauthorised, outcome: .notApplied, message: message)
   }
 
-  /// Returns nil if the caller may do it. The text completes "… may not".
+  /// Returns the end of the error message "CALLER may not …", or nil if the caller may perform `act`.
   private func objection(
     to act: Act, in keyspace: String, by caller: Caller, _ restoreRevisions: ClosedRange<Revision>?
   ) -> String? {
@@ -159,13 +164,14 @@ public struct AccessRules: Hashable, Sendable {
 
     switch act {
     case .seeStatus:
-      // A node that starts from an old disk lacks later grants, and administrators must see it.
+      // An administrator's certificate suffices without a role. A node restored from an old disk lacks recent grants,
+      // and administrators must still see its status.
       let maySee = caller.hasAdministratorsCertificate || hasRole(caller) { _ in true }
       return maySee ? nil : "see the cluster's status: it has no role. An administrator runs 'quartet grant'"
     case .steer, .transferLeadership:
       return isAdministrator(caller) ? nil : "transfer leadership: that needs the role administrator"
     case .write(.compact):
-      // Otherwise the stolen key of any node could erase history in an administrator's name.
+      // Refuse forwarded compactions. Otherwise any node's stolen key could erase history in an administrator's name.
       if caller.isPassedOn { return "compact over HTTP: an administrator runs 'quartet kv compact'" }
       return isAdministrator(caller) ? nil : "compact: that needs the role administrator"
     case .write where caller.isPassedOn && keyspace == Self.system:
@@ -197,7 +203,7 @@ public struct AccessRules: Hashable, Sendable {
     if !missing.isEmpty { return objection(toMissing: missing, in: keyspace, by: caller) }
     if namesKeys { return nil }
 
-    // Sessions and outcomes name no key, so any right in the keyspace is enough for them.
+    // Session commands and outcome queries name no key, so any permission in the keyspace allows them.
     let hasAnyRight = hasRole(caller) { $0.rights.contains { $0.holds(in: keyspace) } }
     if hasAnyRight { return nil }
     return "use '\(keyspace)': \(rolesText(caller)). An administrator runs 'quartet grant'"
@@ -220,8 +226,8 @@ public struct AccessRules: Hashable, Sendable {
     return text + ". 'quartet role set' makes a narrower one"
   }
 
-  /// A node may read, because it holds the data anyway. It writes only for the callers of its
-  /// gateway, and needs sessions for that.
+  /// Authorises a request that a node makes in its own name. A node may read, because it holds the data anyway. It
+  /// writes only on behalf of its HTTP gateway's callers, and may open and close sessions for that.
   private static func objection(toNodes act: Act, in keyspace: String) -> String? {
     switch act {
     case .read, .see, .seeStatus:
@@ -233,7 +239,8 @@ public struct AccessRules: Hashable, Sendable {
     }
   }
 
-  /// Describes the act if it steers the cluster, which a supplier's stolen key must never do.
+  /// Returns a description of `act` if it counts as cluster administration, and nil otherwise. A supplier's stolen key
+  /// must never be enough for such an action.
   private static func steering(_ act: Act, in keyspace: String) -> String? {
     if case .steer(let description) = act { return description }
     guard case .write(let body) = act, keyspace == system else { return nil }

@@ -1,6 +1,6 @@
 import QuartetWire
 
-// Tests run the operations and commands with each role alone.
+// The built-in roles. Tests check their permissions by running the operations and commands with one role at a time.
 extension Role {
   public static let builtIn: [Role] = [
     administrator, callHandling, dispatch, booking, prescribing, records, auditor, serve,
@@ -8,7 +8,8 @@ extension Role {
 
   static let desks: [Role] = [callHandling, dispatch, booking, prescribing]
 
-  /// Returns the built-in roles that suffice and give least beyond that. No desk ranks below another.
+  /// Returns the least privileged built-in roles that satisfy `suffices`. The four service roles (`desks`) rank
+  /// equally.
   static func least(where suffices: (Role) -> Bool) -> [Role] {
     for rank in [desks, [auditor], [records]] {
       let sufficient = rank.filter(suffices)
@@ -17,7 +18,7 @@ extension Role {
     return [administrator]
   }
 
-  /// Only this role may compact, transfer leadership and steer the cluster.
+  /// Only this role may compact history, transfer leadership and administer the cluster.
   public static let administrator = Role(
     "administrator",
     [
@@ -51,11 +52,11 @@ extension Role {
     "dispatch",
     reads: KeyPrefix.resources("QuestionnaireResponse", "CarePlan", "Flag")
       + [KeyPrefix.allQueues],
-    // Closing an encounter leaves a message for the practice.
+    // Communication and the outbox are writable because closing an encounter queues a message for the GP practice.
     writes: KeyPrefix.resources("Task", "ServiceRequest", "Location", "Encounter", "Communication")
       + KeyPrefix.findings + [KeyPrefix.knownQueues, KeyPrefix.outbox],
     deletes: [
-      // A call that is cancelled as a duplicate no longer counts for its caller.
+      // Cancelling a call as a duplicate removes it from the repeat-caller indexes.
       KeyPrefix.callerMarks,
       KeyPrefix.callsByNumber,
       KeyPrefix.callsByPatient,
@@ -101,7 +102,7 @@ extension Role {
     ]
     rights += writes.map { Right(.write, $0) }
     rights += deletes.map { Right(.delete, $0) }
-    // An import must not be slowed.
+    // This role has no write rate limit, so that imports are not throttled.
     return Role("records", rights, share: ResourceAmounts([.bytes: ResourceAmounts.unbounded]))
   }()
 
@@ -112,22 +113,23 @@ extension Role {
       Right(.read, in: AccessRules.system, KeyPrefix.everything),
     ])
 
-  /// This role is for the certificate of `quartet serve`, which checks its callers itself.
-  /// Its writes are recorded under their names.
+  /// The role for the certificate of `quartet serve`, which authorises its own callers. Its writes are recorded under
+  /// those callers' names.
   public static let serve = Role(
     "serve",
     records.rights.filter { $0.keyspace == nil }
       + [Right(.read, in: AccessRules.system, KeyPrefix.controlRows)])
 
-  /// A grant or token may name a role behind this prefix. Nodes know no role of that name, so it
-  /// counts at `quartet serve` alone.
+  /// Prefixing a role's name with this in a grant or token restricts the role to `quartet serve`. Nodes know no role of
+  /// the prefixed name, so it gives no direct access to them.
   package static let servePrefix = "serve."
 
   package static func plainName(_ name: String) -> String {
     name.hasPrefix(servePrefix) ? String(name.dropFirst(servePrefix.count)) : name
   }
 
-  /// Every desk finds patients and their encounters, and leaves a record of each request.
+  /// Builds a service role. It adds the permissions that every service needs: looking up patients and encounters, and
+  /// recording its requests.
   private static func desk(
     _ name: String, reads: [String], writes: [String], deletes: [String]
   ) -> Role {
@@ -149,7 +151,7 @@ extension Role {
     let writable = writes + bookkeeping
     let deletable = deletes + [KeyPrefix.patientFilings]
 
-    // The right to change a key includes the right to read it.
+    // Permission to write or delete a key includes reading it, so skip prefixes that are already covered.
     var readOnly: [String] = []
     for prefix in readable where !(writable + deletes + readOnly).contains(prefix) {
       readOnly.append(prefix)

@@ -1,7 +1,7 @@
 public import QuartetBase
 public import QuartetModel
 
-/// The sender of a request, as a certificate or a token has proven it.
+/// The sender of a request, authenticated by a certificate or token.
 public struct Caller: Hashable, Sendable {
   // This is a class so that a caller is cheap to copy: one travels with every request.
   private final class Facts: Sendable {
@@ -23,7 +23,7 @@ public struct Caller: Hashable, Sendable {
 
   private let facts: Facts
 
-  /// - Parameter via: the node that passes the caller's requests on.
+  /// - Parameter via: the node or server that forwards the caller's requests.
   public init(
     _ principal: Principal, hasAdministratorsCertificate: Bool = false, via: Principal? = nil, keys: [Digest] = []
   ) {
@@ -31,26 +31,27 @@ public struct Caller: Hashable, Sendable {
   }
 
   public var principal: Principal { facts.principal }
-  /// The root has made the caller's authority for administrators, so no supplier could have
-  /// issued the certificate.
+  /// Whether the caller's certificate comes from an authority that the root has designated for administrators. No
+  /// supplier can issue such a certificate.
   public var hasAdministratorsCertificate: Bool { facts.hasAdministratorsCertificate }
-  /// The names whose grants count for the caller: its own, and the prefixes above it.
+  /// The names under which grants apply to the caller: its own and, except for tokens, `SUPPLIER/KIND/` and
+  /// `SUPPLIER/`.
   public var grantees: [String] { facts.grantees }
-  /// The hashes of the keys of its certificate and of the authorities above it.
+  /// The hashes of the public keys in the caller's certificate chain.
   public var keys: [Digest] { facts.keys }
   public var writer: ProvenWriter { ProvenWriter(name: facts.grantees[0], via: facts.via) }
   public var isPassedOn: Bool { !facts.via.isEmpty }
 
-  /// Returns the caller to whom a command belongs. Only a node may name another caller, because
-  /// its gateway has checked that caller.
+  /// Returns the caller to which a command is attributed. `actor` is trusted only from a node, whose HTTP gateway has
+  /// authenticated it.
   public func acting(for actor: Actor) -> Caller {
     let isNamedByNode = actor.isAuthenticated && facts.principal.kind == .node
     guard isNamedByNode, let other = Principal(actor.principal) else { return self }
     return Caller(other, via: principal)
   }
 
-  /// Returns the actor that a gateway puts into the commands that it passes on for this caller.
-  /// Nobody has checked `claimed`.
+  /// Returns the actor that a gateway puts into the commands that it forwards for this caller. `claimed` is the
+  /// unverified name on whose behalf the caller says it acts.
   public func actor(claiming claimed: String) -> Actor {
     Actor(principal: principal.description, onBehalfOf: claimed, isAuthenticated: true)
   }

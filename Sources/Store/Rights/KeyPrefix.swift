@@ -20,8 +20,9 @@ enum KeyPrefix {
 
   static let findings = resources("Observation", "Condition", "Procedure", "AllergyIntolerance")
 
-  /// A desk reads a head to see that a reference leads somewhere. No type of an encounter's own
-  /// resources may stand here, because desks take a readable head to mean a readable body.
+  /// The heads (version records) of directory resources, which services read to check that a reference exists. Do not
+  /// add resource types that belong to an encounter: services assume that if they can read such a head, they can read
+  /// its body too.
   static let directoryHeads = [
     "Organization", "Practitioner", "PractitionerRole", "HealthcareService", "Location", "Device",
   ].map { "\(heads)\($0)/" }
@@ -38,7 +39,7 @@ enum KeyPrefix {
   static let patientNumberClaims = "un/pid/"
   static let prescriptionClaims = "un/rx/"
   static let slotClaims = "un/slot/"
-  /// A fence tells an owner that its claim was released.
+  /// Fence rows, which let the former owner of a uniqueness claim detect that it was released.
   static let claimFences = "un/fence/"
 
   // MARK: Indexes
@@ -56,7 +57,7 @@ enum KeyPrefix {
 
   // MARK: Repeat callers
 
-  /// These rows hold what each call was recognised by.
+  /// These rows record the identifiers under which each call is indexed, for recognising repeat callers.
   static let callerMarks = "rc/"
   static let callsByNumber = "ix/rc/"
   static let callsByPatient = "ix/rcp/"
@@ -69,21 +70,22 @@ enum KeyPrefix {
   /// These queues order the waiting tasks by when they must be answered.
   static let deadlineQueues = "q/due/"
   static let openEncounters = "q/enc/"
-  /// These rows name the task that each unit is on.
+  /// These rows hold the current task of each unit, such as an ambulance.
   static let units = "u/"
   static let outbox = "ob/"
 
   // MARK: Bookkeeping
 
   static let allMetadata = "meta/"
-  /// This key holds the seal of the keys with which the index rows were made.
+  /// This row holds the fingerprint of the secret keys with which the index rows were computed.
   static let indexKeySeal = "meta/index-keys"
 
-  /// Older checkers report unknown rows under the prefixes that they know, so newer rows go here.
+  /// The prefix for new kinds of row. Older versions of the consistency checker would report them as unknown under any
+  /// prefix that they know.
   static let allNewerRows = "quartet/"
-  /// This key says that the keyspace has the index rows of 0.3.0.
+  /// This row marks a keyspace as having the index rows that version 0.3.0 introduced.
   static let fullyIndexedMark = "quartet/indexed"
-  /// These rows lead from a patient to the resources that name the patient.
+  /// An index from each patient to the resources that refer to that patient.
   static let patientFilings = "quartet/of/"
   static let knownQueues = "quartet/queues/"
   static let slotStarts = "quartet/slots/"

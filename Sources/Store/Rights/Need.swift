@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetModel
 import QuartetWire
 
-/// The access to some keys that one part of a request needs.
+/// A permission that one part of a request requires: an access level on a key or key range.
 struct Need {
   enum Keys {
     case one(Key)
@@ -11,7 +11,7 @@ struct Need {
 
   let access: Right.Access
   let keys: Keys
-  /// Whether the need arises because a write-once row may be replaced.
+  /// Whether the permission is required because the request may overwrite a write-once row.
   private(set) var isReplacement: Bool = false
 
   init(_ access: Right.Access, _ key: Key) {
@@ -24,7 +24,7 @@ struct Need {
     keys = .range(range)
   }
 
-  /// Replacing a write-once row does as much harm as deleting it.
+  /// Requires delete permission, because overwriting a write-once row does as much harm as deleting it.
   fileprivate init(replacing key: Key) {
     self.init(.delete, key)
     isReplacement = true
@@ -44,7 +44,8 @@ struct Need {
 }
 
 extension AccessRules.Act {
-  /// Both lists of a transaction count, whichever of them will run.
+  /// Calls `visit` for each permission that the action requires. Both branches of a transaction are included, whichever
+  /// will run.
   func forEachNeed(restoreRevisions: ClosedRange<Revision>?, _ visit: (Need) -> Void) {
     switch self {
     case .read(.range(let query)):
@@ -60,7 +61,7 @@ extension AccessRules.Act {
       }
       for compare in transaction.compares { visit(Need(.read, compare.key)) }
       for key in transaction.replacedWriteOnceKeys(restoreRevisions: restoreRevisions) { visit(Need(replacing: key)) }
-      // A key that is put with a lease is deleted later.
+      // Attaching a lease requires delete permission, because the key is deleted when the lease ends.
       for key in transaction.leases.keys { visit(Need(.delete, key)) }
     case .see(.applied(_, _, _, let bytes)):
       guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return }

@@ -2,16 +2,16 @@ import QuartetBase
 
 /// Allows one kind of access to the keys that begin with a prefix.
 public struct Right: Hashable, Sendable {
-  /// Each access includes those before it.
+  /// An access level. Each level includes those listed before it.
   public enum Access: Int, Hashable, Comparable, Sendable, CaseIterable {
     case read
     case write
-    /// Deleting keys one by one, as operations do.
+    /// Deleting single keys, as encounter operations do.
     case delete
     /// Deleting whole ranges with one request.
     case deleteRanges
 
-    /// The name in control rows and in options.
+    /// The level's name in cluster metadata and command-line options.
     public var word: String { self == .deleteRanges ? "delete-ranges" : "\(self)" }
 
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }

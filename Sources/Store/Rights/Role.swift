@@ -1,10 +1,10 @@
 package import QuartetWire
 
-/// A named list of rights.
+/// A named set of permissions.
 public struct Role: Hashable, Sendable {
   public let name: String
   public let rights: [Right]
-  /// The amounts of the ``Share`` that it sets. The others are zero.
+  /// The quotas that this role sets. Zero means that it sets none for that resource.
   package private(set) var share: ResourceAmounts = ResourceAmounts()
 
   public init(_ name: String, _ rights: [Right]) {

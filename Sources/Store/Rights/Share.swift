@@ -1,25 +1,25 @@
 import QuartetBase
 package import QuartetWire
 
-/// What one name may use of each keyspace.
+/// A caller's quota, which applies to each keyspace separately.
 package struct Share: Hashable, Sendable {
-  /// The peak day of all four nations writes 70 KB a second on average. The other amounts are a tenth to a
-  /// quarter of what a keyspace holds.
+  /// The default quota. For comparison with its write rate, all four nations together average 70 KB/s on their peak
+  /// day. The other amounts are a tenth to a quarter of a keyspace's capacity.
   package static let standard: ResourceAmounts = ResourceAmounts([
     .bytes: 2 << 20, .sessions: 1_000, .leases: 500, .watchers: 1_000, .remembered: 1_000_000,
   ])
   static let unbounded: ResourceAmounts = ResourceAmounts(
     Dictionary(uniqueKeysWithValues: SharedResource.allCases.map { ($0, ResourceAmounts.unbounded) }))
 
-  /// What a role may set.
+  /// The quota values that a role may set for a resource.
   package static func range(of resource: SharedResource) -> ClosedRange<Int> {
     (resource == .bytes ? 64 << 10 : 1)...(1 << 40)
   }
 
-  /// The name whose use counts.
+  /// The principal to which usage is charged.
   package let name: String
   package let amounts: ResourceAmounts
 
-  /// It is false for administrators and nodes, and for everybody while there is no grant.
+  /// Whether any limit applies. False for administrators and nodes, and for everybody while no grants exist.
   package var isBounded: Bool { amounts != Self.unbounded }
 }

@@ -1,15 +1,16 @@
 import QuartetBase
 import QuartetModel
 
-// All desks add to the lists of what belongs to an encounter or a patient, and all rely on them.
-// So a desk may change only the entries of resources that it may write.
+// All services write to, and rely on, the indexes of resources by encounter and by patient. To protect these shared
+// indexes, a service may change an entry only if it may write the resource that the entry refers to.
 
 extension Operation {
   private static let sharedLists: [KeyRange] = [KeyPrefix.resourcesByEncounter, KeyPrefix.patientFilings].map {
     KeyRange(prefix: Key($0))
   }
 
-  /// The key of the resource whose entry in a shared list this step changes. An entry's key ends with `Type/id`.
+  /// If this operation changes an entry of a shared index, the key of the resource that the entry refers to. An entry's
+  /// key ends with `Type/id`.
   var listedResource: Key? {
     let key: Key
     switch self {

@@ -1,11 +1,11 @@
 import QuartetBase
 import QuartetModel
 
-// Every operation of every desk rests on the seal, on the mark beside it, and on the records of
-// requests. So the right to write these rows allows only their creation.
+// Write-once rows. All services depend on the index key fingerprint (`seal`), the fully-indexed marker (`mark`) and the
+// request records. Write permission therefore allows creating these rows, but not overwriting them.
 //
-// The leader decides before the log, and does not know yet which rows will exist. A put therefore
-// counts as a creation only if a compare of its transaction demands that the key is absent.
+// The leader authorises a write before appending it to the log, when it cannot know which rows will exist. So a put
+// counts as a creation only if its transaction has a compare that requires the key to be absent.
 
 extension Transaction {
   private static let seal: Key = Key(KeyPrefix.indexKeySeal)
@@ -14,12 +14,13 @@ extension Transaction {
 
   /// Returns the write-once keys whose values this transaction may replace.
   ///
-  /// - Parameter restoreRevisions: a restore has written its stand-ins for undone requests at these
-  ///   revisions. A desk replaces such a row when it takes back a request over a border.
+  /// - Parameter restoreRevisions: the revisions at which a restore wrote placeholder records for the requests that it
+  ///   undid. These may be overwritten, which a service does when it rolls back a cross-border request.
   func replacedWriteOnceKeys(restoreRevisions: ClosedRange<Revision>?) -> [Key] {
     var replaced: [Key] = []
     for case .put(let key, _, _) in success where Self.isWriteOnce(key) {
-      // Desks put the mark together with the seal, under the seal's compare alone.
+      // Services create the marker and the fingerprint in one transaction, which checks only that the fingerprint is
+      // absent.
       let comesWithSeal = key == Self.mark && demandsAbsence(of: Self.seal)
       let isAllowed = demandsAbsence(of: key) || comesWithSeal || demands(key, writtenAt: restoreRevisions)
       if !isAllowed { replaced.append(key) }

@@ -3,16 +3,18 @@ import QuartetModel
 import QuartetRaft
 import QuartetWire
 
-/// What applying an entry has done to the things that names hold. Nothing is told of callers without a proven name.
+/// A change to the sessions, leases or idempotency keys that callers hold, caused by applying a log entry.
+/// Unauthenticated callers are not tracked.
 enum HoldingChange: Hashable, Sendable {
-  /// These are all sessions and leases. The first entry of each leader tells them, so no leader lacks any.
+  /// The full set of sessions and leases. It is reported at each leader's first entry, so that a new leader's counts
+  /// are complete.
   case all([UInt64: Holdings.Held])
-  /// Nil says that it has ended.
+  /// A session or lease was opened or updated. A nil value means that it has ended.
   case session(UInt64, Holdings.Held?)
   case remembered(name: String, until: LogTime)
 }
 
-/// Counts the sessions, leases and remembered requests of each name in one keyspace.
+/// Counts each caller's sessions, leases and idempotency keys in one keyspace, for enforcing quotas.
 struct Holdings: Sendable {
   /// A session or a lease.
   struct Held: Hashable, Sendable {
@@ -30,26 +32,27 @@ struct Holdings: Sendable {
     }
   }
 
-  /// A request that is remembered no longer than this does not count, because the rate of writes bounds those.
-  /// Every client has the opening of its session remembered so.
+  /// Idempotency keys that are kept no longer than this do not count towards the quota, because the write rate limit
+  /// already bounds them. Every client uses such a key to open its session.
   static let briefMemory: Interval = .seconds(60)
   private static let minute: Int64 = Interval.seconds(60).nanoseconds
-  /// A session that was used within this time is not ended to make room.
+  /// A session must be idle for this long before it is evicted to make room for another.
   private static let idleAfter: Interval = .seconds(60)
 
   private(set) var held: [UInt64: Held] = [:]
-  /// These include what is proposed and not yet applied.
+  /// Usage by caller name, including sessions and leases that are proposed but not yet applied.
   private(set) var counts: [String: ResourceAmounts] = [:]
-  /// How many remembered requests of each name end in each minute of log time.
+  /// The number of idempotency keys that expire, by minute of log time and then by caller name.
   private var endings: [Int64: [String: Int]] = [:]
   private var sweptMinute: Int64 = .min
   private var proposedOpenings: [(name: String, resource: SharedResource, index: LogIndex)] = []
   private var proposedClosings: [UInt64: LogIndex] = [:]
   private var lastApplied: (logTime: LogTime, at: Moment) = (.zero, .zero)
-  /// A search for an idle session that found none is not repeated at once. The empty name stands for all.
+  /// When a search for an idle session last found none, by caller name. This rate-limits the searches. The empty name
+  /// stands for a search across all callers.
   private var lastVainSearch: [String: Moment] = [:]
 
-  /// By how much the proposals under way will change the number of sessions and leases.
+  /// The net change in the number of sessions and leases once the pending proposals are applied.
   var proposedGrowth: Int { proposedOpenings.count - proposedClosings.count }
 
   func count(of resource: SharedResource, heldBy name: String) -> Int { counts[name]?[resource] ?? 0 }
@@ -104,7 +107,7 @@ struct Holdings: Sendable {
 
   mutating func noteClosing(of session: UInt64, at index: LogIndex) { proposedClosings[session] = index }
 
-  /// What was proposed for these places has been applied, or never will be.
+  /// Stops tracking proposals up to and including `index`. They have been applied, or never will be.
   mutating func settleProposals(through index: LogIndex) {
     guard !proposedOpenings.isEmpty || !proposedClosings.isEmpty else { return }
     for opening in proposedOpenings where opening.index <= index { add(-1, to: opening.resource, of: opening.name) }
@@ -121,7 +124,7 @@ struct Holdings: Sendable {
       .map(\.key)
   }
 
-  /// - Parameter name: nil stands for anybody.
+  /// Returns the least recently used idle session of the caller `name`, or of any caller if `name` is nil.
   mutating func idlestSession(of name: String?, at now: Moment) -> UInt64? {
     if let last = lastVainSearch[name ?? ""], now - last < .seconds(1) { return nil }
     let time = logTime(at: now)
@@ -132,13 +135,14 @@ struct Holdings: Sendable {
 }
 
 extension ApplyReport {
-  /// - Parameter writer: the proven name of the entry's caller, or empty.
+  /// Records the effects that change quota usage.
+  /// - Parameter writer: the authenticated name of the entry's caller, or empty.
   mutating func noteHoldings(in effects: [StateEffect], of writer: String) {
     for effect in effects {
       switch effect {
       case .putSession(let id, let head):
         guard let held = Holdings.Held(head) else { continue }
-        // One session often writes many entries in a row.
+        // Merge consecutive updates of the same session, which often writes many entries in a row.
         if case .session(id, _?)? = holdingChanges.last { holdingChanges.removeLast() }
         holdingChanges.append(.session(id, held))
       case .removeSession(let id): holdingChanges.append(.session(id, nil))

@@ -1,28 +1,28 @@
 import QuartetModel
 import QuartetWire
 
-/// Holds the writes that are over their share while a reader finds out whether they were applied before.
+/// Holds over-quota writes while a reader thread checks whether they are retries of writes that were already applied.
 ///
-/// A repeat is answered from the state and never enters the log. So repeats are not refused, and yet nobody can
-/// flood the log with them.
+/// A retry gets its stored result and never enters the Raft log. So retries succeed despite the quota, but cannot be
+/// used to flood the log.
 struct RepeatChecks: Sendable {
   struct Check: Sendable {
     let client: ClientToken
     let name: String
-    /// The share that is met, if that is the cause.
+    /// The resource whose quota was exceeded, or nil if the keyspace as a whole is full.
     let resource: SharedResource?
     let bodyChecksum: UInt64
-    /// The answer if it is no repeat.
+    /// The error to return if the write is not a retry.
     let refusal: Failure
   }
 
-  /// One client has no more writes under way.
+  /// The most pending checks per caller. A single client has no more writes than this in flight.
   private static let checksOfNameMax: Int = 1_024
 
   private var checks: [UInt64: Check] = [:]
   private var counts: [String: Int] = [:]
 
-  /// Returns false if too many of the name wait.
+  /// Registers a check. Returns false if the caller already has too many pending.
   mutating func add(_ check: Check, as job: UInt64) -> Bool {
     guard counts[check.name, default: 0] < Self.checksOfNameMax else { return false }
     counts[check.name, default: 0] += 1

@@ -4,9 +4,9 @@ import QuartetRaft
 import QuartetRights
 package import QuartetWire
 
-/// Ends what names hold that are shut out, and tells who holds what.
+/// Closes the sessions of callers that are revoked or have no role, and reports each caller's quota usage.
 extension Replicas {
-  /// One tick proposes so many ends of sessions at most, so that callers' writes go on meanwhile.
+  /// The most sessions closed per tick, so that client writes can proceed meanwhile.
   private static let closingsMax: Int = 256
 
   mutating func tendHolders(_ slot: Int, at now: Moment) {
@@ -14,7 +14,7 @@ extension Replicas {
     for (name, spending) in groups[slot].spending where now - spending.lastActive > CallerUse.refusalsShownFor {
       groups[slot].spending[name] = nil
     }
-    // A proposal that Raft has refused never reaches its place.
+    // Nothing is in flight, so any proposal that is still tracked was rejected by Raft. Stop counting it.
     if groups[slot].applied == groups[slot].raft.lastIndex, groups[slot].queuedProposals.isEmpty {
       groups[slot].holdings.settleProposals(through: LogIndex(.max))
     }
@@ -37,7 +37,7 @@ extension Replicas {
     return isRevoked(principal) || control.access.lacksRole(principal)
   }
 
-  /// The place in the log of the next proposal.
+  /// The log index that the next proposal will get.
   func nextIndex(_ slot: Int) -> LogIndex {
     groups[slot].raft.lastIndex + UInt64(groups[slot].queuedProposals.count + 1)
   }
@@ -45,7 +45,7 @@ extension Replicas {
   /// Closes a session as its owner would, so that nodes of every release apply the entry alike.
   mutating func endSession(_ slot: Int, _ session: UInt64) {
     guard let owner = groups[slot].holdings.held[session]?.owner else { return }
-    // No client can have used this sequence, so the command is not taken for a repeat.
+    // No client can have used this sequence number, so the command is not mistaken for a retry.
     let sequence = Envelope.sequenceMax + 1
     let envelope = Envelope(session: session, sequence: sequence, lowestUnacknowledged: sequence)
     let payload = LoggedCommand.payload(
@@ -54,7 +54,8 @@ extension Replicas {
     proposeOwn(slot, payload)
   }
 
-  /// Tells the names of the keyspaces that this node leads, and those that it has refused lately. The fullest are first.
+  /// Returns the quota usage of callers in the keyspaces that this node leads, and of callers that it has recently
+  /// refused. Within a keyspace, those over or nearest their quota come first.
   package func callerUses(at now: Moment) -> [CallerUse] {
     groups.flatMap { group in
       let leads = group.raft.role == .leader

@@ -4,15 +4,18 @@ import QuartetRaft
 import QuartetRights
 import QuartetWire
 
-/// The leader keeps each name within its share, before the log. What an entry does never depends on a share.
+/// Quota enforcement. The leader checks a caller's quota before it appends a write to the Raft log. Applying an entry
+/// never depends on a quota.
 extension Replicas {
-  /// The last hundredth of a keyspace's sessions and of its memory of requests is for administrators.
+  /// The last 1 % of a keyspace's capacity for sessions and idempotency keys is reserved for administrators.
   private static let sessionsOfOthersMax: Int = Limits.sessionsMax / 100 * 99
   private static let rememberedOfOthersMax: UInt64 = UInt64(Limits.rememberedRequestsMax / 100 * 99)
-  /// A node does not know whose requests were remembered before its start. So shares shrink when the memory is so full.
+  /// Once a keyspace holds this many idempotency keys, each caller's quota for them shrinks to 1 %. The per-caller
+  /// counts may be too low, because a node does not know who owns the keys stored before it started.
   private static let crowdedMemory: UInt64 = UInt64(Limits.rememberedRequestsMax / 5 * 4)
 
-  /// Returns false if the write must not enter the log. Its caller is answered then.
+  /// Checks a write against the caller's quota. If this returns false, the write must not be proposed, and a reply has
+  /// been sent or scheduled.
   mutating func admitByShare(
     _ slot: Int, _ token: ClientToken, _ command: Command, bytes: Int, by caller: Caller, at now: Moment,
     into effects: inout [ReplicaEffect]
@@ -28,7 +31,7 @@ extension Replicas {
     if isUsedUp, !passesAsUpkeep(slot, command, by: caller, share, at: now) {
       shortage = .share(.bytes, rate)
     } else {
-      // What is refused below is paid for too, so that asking in vain has a rate.
+      // Charge the quota before the checks below, so that refused requests are rate-limited too.
       groups[slot].spending[share.name, default: Spending()].spend(cost, atRate: rate, at: now)
       shortage = lackOfMemory(slot, command, share) ?? takePlace(slot, for: command, share, at: now)
     }
@@ -46,7 +49,8 @@ extension Replicas {
     return false
   }
 
-  /// Whether the command renews or ends something that its caller holds, and has not just done so.
+  /// Whether the command may bypass the rate limit. It must renew or end the caller's own session or lease, and must
+  /// not repeat a command that has just bypassed it.
   private mutating func passesAsUpkeep(
     _ slot: Int, _ command: Command, by caller: Caller, _ share: Share, at now: Moment
   ) -> Bool {
@@ -65,12 +69,13 @@ extension Replicas {
     return held < allowed ? nil : .share(.remembered, allowed)
   }
 
-  /// Counts the session or lease that the command opens, or returns why there is no place for it.
+  /// Reserves quota for the session or lease that the command opens, if any. Returns the limit that prevents this, or
+  /// nil.
   private mutating func takePlace(_ slot: Int, for command: Command, _ share: Share, at now: Moment) -> Shortage? {
     guard let resource = command.body.openedResource else { return nil }
     let isAtShare = groups[slot].holdings.count(of: resource, heldBy: share.name) >= share.amounts[resource]
     if isAtShare {
-      // Desks that died have left their sessions behind. Those must not keep the living ones out.
+      // Evict the caller's idlest session, so that sessions left by crashed clients do not lock out running ones.
       guard resource == .sessions, let idle = groups[slot].holdings.idlestSession(of: share.name, at: now) else {
         return .share(resource, share.amounts[resource])
       }
@@ -96,9 +101,10 @@ extension Replicas {
     return true
   }
 
-  // MARK: Repeats
+  // MARK: Retries
 
-  /// Returns the names under which the write may have been applied before, or nil if it cannot have been.
+  /// Returns the request id and session sequence number under which an earlier attempt may have been applied, or nil if
+  /// the write cannot be a retry.
   private func namesOfEarlierTry(_ slot: Int, _ envelope: Envelope, by caller: Caller) -> Envelope? {
     var names = Envelope(request: envelope.request)
     if let session = groups[slot].holdings.held[envelope.session], session.owner == caller.writer.sender,
@@ -112,7 +118,7 @@ extension Replicas {
   mutating func repeatChecked(
     _ slot: Int, _ check: RepeatChecks.Check, _ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    // What was read of a state that is replaced or in doubt counts for nothing.
+    // Do not trust the stored result if the state file has since been replaced, or the replica has stopped serving.
     guard done.id >= groups[slot].firstJob, availability(slot).allows(.serve),
       case .remembered(let earlier?) = done.result,
       earlier.body == check.bodyChecksum, let result = try? earlier.answer()
@@ -138,11 +144,11 @@ extension Replicas {
   }
 }
 
-/// Why a request finds no room.
+/// The limit that causes a request to be refused.
 private enum Shortage {
-  /// The name has used its share, which is this amount.
+  /// The caller has used up its quota, whose size is given.
   case share(SharedResource, Int)
-  /// All names together have used what is not kept for administrators.
+  /// The keyspace is full, apart from the reserve for administrators.
   case keyspace(SharedResource)
 
   var metShare: SharedResource? {

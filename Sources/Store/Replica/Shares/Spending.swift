@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetModel
 import QuartetWire
 
-/// What one name has written lately at one leader, and which shares it has met there.
+/// The write rate limiter for one caller at one leader. It also records which quotas the caller has recently exceeded.
 struct Spending: Sendable {
   /// A command that renews or ends a session or a lease.
   struct Upkeep: Hashable, Sendable {
@@ -10,27 +10,28 @@ struct Spending: Sendable {
     let ends: Bool
   }
 
-  /// The shortest lease lasts four times as long.
+  /// A renewal may bypass the rate limit once per this interval, which is a quarter of the shortest lease.
   private static let upkeepPause: Interval = .milliseconds(500)
-  /// A name may write the bytes of so much time at once.
+  /// The burst allowance: a caller may write this much time's worth of its rate at once.
   private static let advance: Interval = .seconds(2)
-  /// Whatever a name has written, it may write again after this time.
+  /// The cap on a caller's debt. However much it has written, it may write again after this time.
   private static let debtMax: Interval = .seconds(10)
   private static let window: Interval = .seconds(5)
 
-  /// Bytes are paid for with time.
+  /// When the bytes written so far will be paid off. Each write advances this by its cost divided by the allowed rate.
   private var paidUntil: Moment = .zero
   private var windowStart: Moment = .zero
   private var bytesOfWindow: Int = 0
   private var bytesOfWindowBefore: Int = 0
   private var lastMet: [SharedResource: Moment] = [:]
-  /// What has passed although the bytes were used up, and since when that is counted.
+  /// The renewals and closings that have bypassed the rate limit since `passedSince`.
   private var passed: Set<Upkeep> = []
   private var passedSince: Moment = .zero
   private(set) var refusals: UInt64 = 0
   private(set) var lastActive: Moment = .zero
 
-  /// A small write costs the nodes far more than its bytes, so each write and each operation counts for some.
+  /// Returns the bytes to charge for a command. Each command and operation adds a fixed overhead, because a small write
+  /// costs the nodes far more than its size suggests.
   static func cost(of command: Command, bytes: Int) -> Int {
     guard case .transaction(let transaction) = command.body else { return bytes + 512 }
     return bytes + 512 + 128 * (transaction.success.count + transaction.failure.count)
@@ -52,7 +53,7 @@ struct Spending: Sendable {
     bytesOfWindow += cost
   }
 
-  /// The mean of the last five to ten seconds.
+  /// Returns the mean write rate over the last five to ten seconds.
   func bytesPerSecond(at now: Moment) -> Int {
     let age = now - windowStart
     guard age < Self.window * 2 else { return 0 }
@@ -61,7 +62,8 @@ struct Spending: Sendable {
     return bytes * 1_000 / Int(time.milliseconds)
   }
 
-  /// Returns false if the same has only just passed. So no lease lapses, and yet renewals cannot flood the log.
+  /// Lets a renewal or closing bypass the rate limit once per `upkeepPause`, and returns false for further attempts. A
+  /// throttled caller thus keeps its leases, but cannot flood the log with renewals.
   mutating func letPass(_ upkeep: Upkeep, at now: Moment) -> Bool {
     if now - passedSince >= Self.upkeepPause {
       passed = []
@@ -70,7 +72,8 @@ struct Spending: Sendable {
     return passed.insert(upkeep).inserted
   }
 
-  /// - Parameter resource: nil if the name is within its share, and others have taken the room.
+  /// Records a refused request.
+  /// - Parameter resource: the exceeded quota, or nil if the request was refused because the keyspace is full.
   mutating func noteRefusal(for resource: SharedResource?, at now: Moment) {
     refusals += 1
     if let resource { lastMet[resource] = now }
