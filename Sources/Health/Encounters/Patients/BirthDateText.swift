@@ -2,8 +2,10 @@ import QuartetBase
 
 /// Reads dates of birth as people and systems write them.
 enum BirthDateText {
-  /// The date as FHIR writes it: `1961`, `1961-04` or `1961-04-12`; nil if `text` is none. If the year is last, the day is
-  /// first, or the month has a name: `12/04/1961` is 12 April. A time after the date is left out.
+  /// Converts a date to FHIR's format: `1961`, `1961-04` or `1961-04-12`. Returns nil if `text` is not a date.
+  ///
+  /// If the year comes last, the day must come first, unless the month is given by name: `12/04/1961` is 12 April. If
+  /// the year comes first, a time after the date is ignored.
   static func iso(_ text: String) -> String? {
     var parts = parts(of: text.lowercased())
     if parts.count == 1, let digits = parts.first, digits.utf8.count == 8, Int(digits) != nil {
@@ -11,7 +13,7 @@ enum BirthDateText {
     }
     guard let first = parts.first else { return nil }
     if first.utf8.count == 4, let year = number(first, 1...9999) {
-      // What follows a day is a time.
+      // Only a time may follow the day.
       guard parts.count <= 3 || parts[3] == "t" || Int(parts[3]) != nil else { return nil }
       return iso(year, parts.dropFirst().first, parts.dropFirst(2).first)
     }
@@ -40,7 +42,7 @@ enum BirthDateText {
     Int64(text).flatMap { range.contains($0) ? $0 : nil }
   }
 
-  /// Runs of digits, and runs of letters.
+  /// Splits the text into runs of ASCII digits and runs of ASCII letters, and drops all other characters.
   private static func parts(of text: String) -> [String] {
     var parts: [String] = []
     var last: Character?

@@ -1,15 +1,16 @@
 public import QuartetIdentifiers
 import QuartetJSON
 
-/// Gives a patient's record another number in the place of the one that it has of the same scheme.
+/// Corrects a patient's NHS, CHI or H&C number. The new number replaces the record's number of the same scheme.
 ///
-/// The wrong number's claim stays until ``EncounterStore/releaseClaim(on:timeout:)`` frees it.
+/// If the wrong number was reserved for this patient, it stays reserved until
+/// ``EncounterStore/releaseClaim(on:timeout:)`` frees it.
 public struct CorrectNumber: EncounterOperation {
   public static let name = "correctNumber"
   public var patient: ResourceID
-  /// Ten digits.
+  /// The new number, as ten digits.
   public private(set) var number: String
-  /// Whether the new number was traced to the person.
+  /// True if the new number has been verified as this person's.
   public var isVerified: Bool
 
   public init(of patient: ResourceID, to number: PatientNumber, isVerified: Bool) {

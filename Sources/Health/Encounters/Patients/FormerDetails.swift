@@ -2,12 +2,14 @@ import QuartetBase
 package import QuartetIdentifiers
 package import QuartetJSON
 
-/// A patient is recognised by the present name and address, and found by former ones too.
+/// Current and former names and addresses. The current ones identify a patient, but a search also finds the patient by
+/// former ones.
 extension R4.Patient {
-  /// A search finds a patient by this many names, and as many postcodes. Each pair costs index rows.
+  /// The maximum number of names, and of postcodes, by which a search finds a patient. Each combination of a name and a
+  /// postcode needs additional index rows.
   private static let searchedMax = 3
 
-  /// Present names come first, and the official one leads them.
+  /// The patient's names: first the current official name, then other current names, then former names.
   package var names: [JSONValue] { Self.ordered(json["name"], preferring: "official") }
   var addresses: [JSONValue] { Self.ordered(json["address"], preferring: "home") }
 
@@ -35,7 +37,8 @@ extension R4.Patient {
 
   var spelled: SpelledDemographics { spelled(names.first, addresses.first) }
 
-  /// The details that every version indexes. The choice ignores periods, and stored rows depend on it.
+  /// The demographics that every release indexes: the official name and the home address, or else the first of each.
+  /// The choice ignores validity periods. Do not change it, because stored index rows depend on it.
   var spelledAsIndexed: SpelledDemographics {
     func pick(_ member: String, _ use: String) -> JSONValue? {
       json[member]?.array?.first { $0["use"]?.string == use } ?? json[member]?[0]
@@ -43,7 +46,8 @@ extension R4.Patient {
     return spelled(pick("name", "official"), pick("address", "home"))
   }
 
-  /// Each searched name with each searched postcode. It is empty if the record has no second name or address.
+  /// The demographics for each combination of a searchable name and a searchable postcode. Empty if the record has
+  /// neither a second name nor a second address.
   var spelledVariants: [SpelledDemographics] {
     let (names, addresses) = (names, addresses)
     guard names.count > 1 || addresses.count > 1 else { return [] }
@@ -68,8 +72,9 @@ extension JSONValue {
 }
 
 extension Instant {
-  /// Index rows must not depend on a clock, so they count any end before this time as past. Later ends, such as
-  /// 9999-12-31, are how some systems write that there is none.
+  /// 1 January 2100, which stands in for the current time when indexing, because index rows must not depend on a clock.
+  /// A validity period that ends earlier counts as ended. Some systems write a later end, such as 9999-12-31, to mean
+  /// that the period is open.
   static let farFuture: Instant = SharedRow.epoch.adding(seconds: 4_102_444_800)
 }
 

@@ -1,25 +1,27 @@
 import QuartetJSON
 
-/// Two demographics in which the owners of an index row agree.
+/// Two of the five demographic fields. The index groups people by a hash of the values of such a pair.
 struct DemographicPair: Hashable {
-  /// Places among the five.
+  /// `one` and `other` are the positions of the two fields in ``labels``.
   let one: Int
   let other: Int
 
   static let labels = ["given", "family", "born", "gender", "postcode"]
 
-  /// Of any three of the five demographics, two are one of these.
+  /// The pairs that are indexed for every person. Any three of the five fields contain one of these pairs, so two
+  /// people who match in three fields share an index hash.
   static let indexed = [(2, 3), (0, 1), (0, 4), (1, 4)].map { DemographicPair(one: $0.0, other: $0.1) }
 
-  /// With the last two, any three hold a pair with a given one of them: somebody who agrees in a name by its plain spelling
-  /// alone shares a row that says so.
+  /// The indexed pairs, plus two that are used only with plain (unaccented) spellings. With these two, any three fields
+  /// contain a pair for each name among them. So if a name matches only in its plain spelling, the two people still
+  /// share an index hash that shows the match.
   static let all = indexed + [DemographicPair(one: 2, other: 0), birthDateAndFamily]
 
   static let birthDateAndFamily = DemographicPair(one: 2, other: 1)
 
   var places: Set<Int> { [one, other] }
 
-  /// Whether everybody with both stands in a row of it.
+  /// True if every person who has both fields is indexed under this pair.
   var isIndexed: Bool { Self.indexed.contains(self) }
 
   func code(_ first: String, _ second: String, _ secrets: IndexKeys) -> String {
@@ -27,21 +29,23 @@ struct DemographicPair: Hashable {
   }
 }
 
-/// Tells by codes in index rows who may be the same person, however either name was spelled.
+/// Finds people with similar demographics by comparing the hashes in index rows, however a name was spelled.
 ///
-/// Rows hold the codes of names as they were typed, because older programs compare those. Where the plain spelling is another, the
-/// record or call also stands in rows of pairs by the plain spelling: everybody in such a row agrees in both parts.
+/// Index rows hold hashes of the names as typed, because older releases compare those. If the plain (unaccented)
+/// spelling differs, the patient record or call is also indexed under pairs of plain spellings. Everybody who is
+/// indexed under such a pair matches in both of its fields.
 struct Likeness {
+  /// The hash of one pair of demographic values, under which the index lists people.
   struct Row: Hashable {
     var code: String
     var pair: DemographicPair
-    /// Whether it is a pair of plain spellings.
+    /// True if both values are plain (unaccented) spellings.
     var isPlain: Bool
   }
 
-  /// Where people alike are looked for, each once.
+  /// The index hashes under which to look for similar people, without duplicates.
   let rows: [Row]
-  /// Of each of the five in every spelling.
+  /// For each of the five demographic fields, the hashes of all its spellings.
   private let codes: [Set<String>]
 
   init(_ person: SpelledDemographics, _ secrets: IndexKeys) {
@@ -64,7 +68,7 @@ struct Likeness {
     }
   }
 
-  /// In which of the five somebody agrees whose codes these are.
+  /// Returns the positions of the demographic fields that match, given the hashes of another person's five fields.
   func agreed(_ fields: [String?]) -> Set<Int> {
     Set(
       zip(codes, fields).enumerated().compactMap { place, pair in
@@ -74,7 +78,7 @@ struct Likeness {
 }
 
 extension IndexKeys {
-  /// The short code of one of the demographics, which rows hold for comparison.
+  /// Returns the truncated keyed hash of one demographic field. Index rows store these hashes for comparison.
   func code(of text: String, _ label: String) -> String {
     String(code(ofDemographics: [text], label: label).prefix(13))
   }

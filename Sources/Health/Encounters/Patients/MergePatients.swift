@@ -1,8 +1,8 @@
 import QuartetBase
 
-/// Two records are of one person: `duplicate` becomes inactive and points to `survivor`, which points back.
+/// Merges two records of the same person. `duplicate` becomes inactive and links to `survivor`, which links back.
 ///
-/// Where the records are at home in two nations ask by ``EncounterStore/merge(_:as:)``.
+/// If the records have different home nations, use ``EncounterStore/merge(_:as:)``.
 public struct MergePatients: EncounterOperation {
   public static let name = "mergePatients"
   public var duplicate: ResourceID
@@ -35,8 +35,11 @@ public struct MergePatients: EncounterOperation {
     return try view.update(loaded, changed)
   }
 
-  /// Two desks may each keep their own nation's record of one person at the same moment. Either record names the other
-  /// before one ends, so the second request sees it. If both see each other, the lower id stays.
+  /// Validates the last step of a merge across nations: `AnnounceMerge` must already have updated the survivor.
+  ///
+  /// Two services may concurrently merge the same two records in opposite directions. Each merge links its survivor to
+  /// the duplicate before it deactivates the duplicate, so the later request sees the conflict. If each request sees
+  /// the other, the record with the lower id survives.
   private func requireAnnounced(
     to staying: R4.Patient, by loaded: Loaded<R4.Patient>
   ) throws(DecisionStop) {
@@ -44,7 +47,8 @@ public struct MergePatients: EncounterOperation {
       throw .refused(
         .invalid("survivor", "the records are of two nations: merge them in two steps, the record that stays first"))
     }
-    // The record that stays has taken its alerts in the step before, and cannot be changed from here.
+    // The previous step copied the duplicate's alerts to the survivor. Refuse if an alert is missing there, because
+    // this transaction cannot write to the survivor's nation.
     if let alert = loaded.resource.alerts(missingIn: staying).first {
       throw .refused(
         EncounterError(
@@ -60,7 +64,7 @@ public struct MergePatients: EncounterOperation {
   }
 }
 
-/// Before a merge between nations: the record that stays names the one whose place it takes.
+/// Prepares a merge across nations: links the surviving record to the duplicate, and copies the duplicate's alerts.
 package struct AnnounceMerge: EncounterOperation {
   package static let name = "announceMerge"
   var duplicate: ResourceID
@@ -77,7 +81,7 @@ package struct AnnounceMerge: EncounterOperation {
     let loaded = try view.require(R4.Patient.self, survivor)
     view.note(encounter: nil, patient: survivor)
     let merged = try view.evidence(R4.Patient.self, duplicate)
-    // An import may bring a merged record whose survivor does not name it.
+    // Accept a duplicate that already links to this survivor. An import may store that link without the link back.
     if merged.replacedBy != survivor { try view.requireMergeable(merged, duplicate) }
     var staying = try view.activePatient(survivor)
     let gained = staying.takeAlerts(from: merged)
@@ -90,7 +94,7 @@ package struct AnnounceMerge: EncounterOperation {
   }
 }
 
-/// Takes that back, unless the other record has been merged into this one all the same.
+/// Removes the link that `AnnounceMerge` added to the survivor, unless the duplicate has in fact been merged into it.
 struct WithdrawMerge: EncounterOperation {
   static let name = "withdrawMerge"
   var duplicate: ResourceID
@@ -131,11 +135,12 @@ extension DecisionView {
 }
 
 extension EncounterStore {
-  /// Two records are of one person: the duplicate becomes inactive and points to the survivor, which points back.
+  /// Merges two records of the same person. The duplicate becomes inactive and links to the survivor, which links back.
   ///
-  /// Between nations the survivor names the duplicate first, then the duplicate ends. Of two requests that merge the
-  /// same two records into each other at once, one is refused (`conflict`): one record always stays active. Should the
-  /// caller die half way, ``settle(_:by:at:timeout:)`` completes it or takes it back.
+  /// Across nations, the survivor gets its link first, and then the duplicate is deactivated. If two requests
+  /// concurrently merge the same records in opposite directions, one fails with `conflict`, so one record always stays
+  /// active. If the caller crashes between the steps, ``settle(_:by:at:timeout:)`` completes the merge or rolls it
+  /// back.
   ///
   /// - Returns: the duplicate's record.
   @discardableResult
@@ -157,9 +162,9 @@ extension EncounterStore {
     return noting(performed, request)
   }
 
-  /// Makes both records say what an imported link says of one of them. If their facts contradict, a person decides.
-  ///
-  /// - Returns: what that person must know.
+  /// Completes a merge that an import has recorded in only one of the two records. Records that are still unmerged and
+  /// have contradicting details are left for a person to decide.
+  /// - Returns: warnings for that person.
   package func completeMerge(
     of duplicate: ResourceID, into survivor: ResourceID, as request: Request
   ) async throws(EncounterError) -> [EncounterWarning] {
@@ -177,7 +182,8 @@ extension EncounterStore {
       guard old.resource.replacedBy == survivor, to.key == new.key, new.resource.isActive else { return [] }
       var staying = new.resource
       let isNews = !staying.replaces(duplicate)
-      // A person may have taken an alert away since the two were joined.
+      // Missing alerts justify a write only if the survivor is still at its first version. Otherwise somebody may have
+      // removed the alert on purpose after the merge.
       let isUnchanged = try await read(R4.Patient.self, new.id, timeout: request.deadline).version == 1
       guard isNews || isUnchanged && !staying.takeAlerts(from: old.resource).isEmpty else {
         return doubt.map { [$0] } ?? []

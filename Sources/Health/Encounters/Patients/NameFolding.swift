@@ -1,11 +1,11 @@
-/// The forms of a name, or of another short text, in which two spellings of it are compared.
+/// Normalises names and other short texts, so that different spellings can be compared.
 enum NameFolding {
-  /// Small letters and digits; accents stay as they were typed. Every version of the program makes index rows from this
-  /// form, so it must not change.
+  /// Lowercases the text and keeps only letters and digits. Accents stay as typed. Every release builds index rows from
+  /// this form, so it must not change.
   static func indexed(_ text: String) -> String { text.lowercased().filter { $0.isLetter || $0.isNumber } }
 
-  /// The same without accents and without apostrophes that count as letters. ASCII gives what ``indexed(_:)`` gives.
-  /// Index rows are made from this form too, so it must not change.
+  /// Like ``indexed(_:)``, but also removes accents, and apostrophes that Unicode classes as letters. The two agree on
+  /// ASCII text. Index rows are built from this form too, so it must not change.
   static func plain(_ text: String) -> String {
     guard !text.utf8.allSatisfy({ $0 < 0x80 }) else { return indexed(text) }
     return text.lowercased().reduce(into: "") { plain, character in
@@ -25,8 +25,8 @@ enum NameFolding {
     return isKept ? String(scalar) : ""
   }
 
-  /// The ASCII letters of a Latin letter, from its Unicode name: names never change, and they also tell the letters that
-  /// have no decomposition, such as ø and ł.
+  /// Returns the ASCII equivalent of a Latin letter, given its Unicode character name. Character names never change,
+  /// and they also give the base letter of characters that have no decomposition, such as ø and ł.
   private static func latinLetters(_ name: String) -> String? {
     var words = name.split(separator: " ").drop { $0 != "LATIN" }.dropFirst()
     guard words.popFirst() == "SMALL", let kind = words.popFirst(), kind == "LETTER" || kind == "LIGATURE" else {
@@ -38,22 +38,22 @@ enum NameFolding {
     case "ETH": return "d"
     case "THORN": return "th"
     case "ENG": return "ng"
-    // It looks like an apostrophe.
+    // Drop the saltillo, a letter that looks like an apostrophe.
     case "SALTILLO": return ""
     case let letters?: return kind == "LIGATURE" || letters.utf8.count <= 2 ? letters.lowercased() : nil
     case nil: return nil
     }
   }
 
-  /// Marks that stand on letters, and the invisible ones that choose a glyph.
+  /// The Unicode blocks of combining marks and variation selectors.
   private static let accents: [ClosedRange<UInt32>] = [
     0x300...0x36F, 0x1AB0...0x1AFF, 0x1DC0...0x1DFF, 0x20D0...0x20FF, 0xFE00...0xFE0F, 0xFE20...0xFE2F,
   ]
 
-  // MARK: Composed or not
+  // MARK: Precomposed and decomposed forms
 
-  /// ``indexed(_:)`` of the same text as others may have typed it: as it is, with each accented letter as one character,
-  /// and with accents as characters of their own. The three are equal as strings and differ in their bytes.
+  /// Returns ``indexed(_:)`` of the text in each Unicode form in which it may have been indexed: as given, precomposed,
+  /// and decomposed. The three forms are equal as Swift strings, but their bytes can differ.
   static func indexedAnyway(_ text: String) -> [String] {
     let indexed = indexed(text)
     guard !indexed.utf8.allSatisfy({ $0 < 0x80 }) else { return [indexed] }
@@ -62,15 +62,15 @@ enum NameFolding {
     ]
   }
 
-  /// Small letters of the Latin, Greek and Cyrillic scripts as one scalar each. Characters are equal if they look the same,
-  /// so a letter is found by any of its spellings.
+  /// Maps lower-case Latin, Greek and Cyrillic letters to their single-scalar form. Swift compares characters by
+  /// canonical equivalence, so a decomposed letter finds its entry too.
   private static let precomposed: [Character: Character] = {
     let blocks: [ClosedRange<UInt32>] = [0xDF...0x24F, 0x370...0x52F, 0x1E00...0x1FFF]
     let letters = blocks.joined().compactMap { Unicode.Scalar($0) }.filter { $0.properties.isLowercase }
     return Dictionary(letters.map { (Character($0), Character($0)) }) { first, _ in first }
   }()
 
-  /// The accented ones of these with one accent, which follows the letter.
+  /// Maps letters that have one accent to their decomposed form: the base letter followed by a combining mark.
   private static let decomposed: [Character: String] = {
     let blocks: [ClosedRange<UInt32>] = [0x61...0x7A, 0x3B1...0x3C9, 0x430...0x45F]
     let marks: [UInt32] = [

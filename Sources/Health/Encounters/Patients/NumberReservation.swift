@@ -2,21 +2,24 @@ import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
-/// Keeps two requests that have both found nobody with a number from both creating the patient.
+/// Prevents two concurrent requests from both creating a patient after each has found no record with that national
+/// number.
 ///
-/// They may differ in every other detail, even in their home nation, so they meet at a row of the number's registry.
-/// Such a row is never deleted. Once its patient has lost the number, a row whose key names that patient takes over.
+/// The requests may differ in every other detail, even in their home nation. They therefore compete for a reservation
+/// row in the nation that registers the number. Reservation rows are never deleted. If the reserving patient no longer
+/// has the number, the next reservation uses a new row, whose key is derived from that patient's id.
 extension DecisionView {
-  /// A request that has reserved a number and stored no patient after this many seconds has failed.
+  /// A reservation counts as abandoned if its patient has not been stored after this many seconds.
   private static let reservationSeconds: Int64 = 30
   private static let reservationsMax: Int = 16
 
-  /// - Parameter condition: the only number that was looked up, or nil if all were.
+  /// Reserves the patient's national numbers, and refuses the request if one that it searched by is taken.
+  /// - Parameter condition: the only number that the request searched by, or nil if it searched by all.
   mutating func reserveNumbers(of patient: R4.Patient, for id: ResourceID, condition: PatientNumber? = nil)
     throws(DecisionStop)
   {
     guard patient.isActive else { return }
-    // One order for all requests keeps two from each holding a number that the other needs.
+    // Reserve in sorted order, so that two requests cannot each hold a number that the other needs.
     for number in Set(patient.numbers.map(\.number)).sorted(by: { $0.digits < $1.digits }) {
       if let refusal = try reserve(number, for: "\(R4.Patient.type)/\(id)"), condition ?? number == number {
         throw .refused(refusal)
@@ -24,14 +27,15 @@ extension DecisionView {
     }
   }
 
-  /// Returns why the number is taken, or nil.
+  /// Tries to reserve one number. Returns the error to report if another patient holds it, and otherwise nil.
   private mutating func reserve(_ number: PatientNumber, for owner: String) throws(DecisionStop) -> EncounterError? {
     let registry: Nation = number.scheme.registry
     var previous: String = ""
     for _ in 0..<Self.reservationsMax {
       let key: Key = secrets.key(
         of: SourceID(source: "reserved after \(previous)", type: R4.Patient.type, id: secrets.code(of: number)))
-      // A duplicate can be merged later, so a registry without a quorum does not stop care.
+      // Skip the reservation if the number's nation has no quorum. Care must go on, and a duplicate record can be
+      // merged later.
       guard case .row(let bytes) = try elsewhere(registry, key, mustAnswer: false), !unheardNations.contains(registry)
       else { return nil }
       guard let bytes else {

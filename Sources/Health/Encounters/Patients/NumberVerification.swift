@@ -1,15 +1,16 @@
 import QuartetBase
 import QuartetJSON
 
-/// Whether a patient's number was traced to the person, in the codes of UK Core and of what came before it.
+/// Reads and writes the verification status of a national number, in the code systems of UK Core and its predecessors.
+/// A verified number is also called traced.
 enum NumberVerification {
   private static let codeSystems = "https://fhir.hl7.org.uk/CodeSystem/"
   static let england = codeSystems + "UKCore-NHSNumberVerificationStatusEngland"
   static let wales = codeSystems + "UKCore-NHSNumberVerificationStatusWales"
-  /// Retired. Older clients of Quartet write it, and so do many services of the NHS.
+  /// A retired code system, which older Quartet clients and many NHS services still write.
   static let retired = codeSystems + "UKCore-NHSNumberVerificationStatus"
 
-  /// By system and code. Codes that are not here say nothing.
+  /// Maps a code system and a code to whether it means "verified". Codes that are not listed are ignored.
   private static let table: [String: [String: Bool]] = {
     let numbered = ["01": true].merging((2...8).map { ("0\($0)", false) }) { $1 }
     let words = [
@@ -21,7 +22,7 @@ enum NumberVerification {
     let old = numbered.merging(words) { $1 }
     return [
       england: numbered, wales: numbered.merging(["nn": true]) { $1 }, retired: old,
-      // As the retired system was called in drafts, and its forerunner.
+      // The URLs of the retired system in drafts of UK Core, and of its predecessor in CareConnect.
       "https://fhir.nhs.uk/R4/CodeSystem/UKCore-NHSNumberVerificationStatus": old,
       "https://fhir.nhs.uk/R4/CodeSystem/CodeSystem-UKCore-NHSNumberVerificationStatus": old,
       "https://fhir.hl7.org.uk/STU3/CodeSystem/CareConnect-NHSNumberVerificationStatus-1": numbered,
@@ -30,7 +31,7 @@ enum NumberVerification {
     ]
   }()
 
-  /// What a patient's identifier says.
+  /// Returns true if the FHIR identifier has a verification status that means "verified".
   static func isTraced(_ identifier: JSONValue) -> Bool {
     let statuses = (identifier["extension"]?.array ?? []).filter { $0["url"]?.string == Vocabulary.numberVerification }
     return statuses.flatMap { $0["valueCodeableConcept"]?["coding"]?.array ?? [] }.contains { coding in
@@ -39,15 +40,15 @@ enum NumberVerification {
     }
   }
 
-  /// The status of a traced number, in the words of the nation that traced it. Scotland and Northern Ireland have no list
-  /// of their own. Older clients of Quartet take the code 01 of any system.
+  /// Returns the status "verified" in the code system of the nation that verified the number. Scotland and Northern
+  /// Ireland have no system of their own, and use England's. Older Quartet clients accept the code 01 in any system.
   static func traced(by nation: Nation) -> JSONValue {
     nation == .wales
       ? .concept(wales, "01", "Number present & traced") : .concept(england, "01", "Number present and verified")
   }
 
-  /// A patient as older clients write it, for the digest by which requests are told apart: a request that an older client sent
-  /// first can be sent again by a newer one.
+  /// Rewrites a patient's verification status in the form that older clients use. The request digest is computed from
+  /// this form, so that a newer client can retry a request that an older client sent first.
   static func asWrittenByOlderClients(_ patient: JSONValue) -> JSONValue {
     guard let identifier = patient["identifier"]?[0],
       identifier.members?.map(\.name) == ["system", "value", "extension"],

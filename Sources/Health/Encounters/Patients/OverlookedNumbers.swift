@@ -4,13 +4,13 @@ import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
 
-// Older clients do not know all codes that say that a number was traced. They write "not verified" into the index, and
-// register the number for nobody.
+// Older clients do not recognise every code that marks a national number as verified. They index such a number as
+// unverified, and write no claim row to keep it unique. This file searches for such records before a number is stored.
 
-/// An operation that records what is known of a patient.
+/// An operation that creates or amends a patient record.
 protocol PatientRecording {
   var recorded: R4.Patient? { get }
-  /// The record that is there already.
+  /// The id of the existing record that the operation amends, or nil if it creates a new one.
   var amended: ResourceID? { get }
 }
 
@@ -35,8 +35,11 @@ extension OpenEncounter: PatientRecording {
 }
 
 extension EncounterStore {
-  /// Looks who else has the numbers that an operation records. It refuses a verified number that an active record has
-  /// without a claim. Nations that do not answer at once hold up nothing: the checker finds what was missed.
+  /// Searches for other patients who have the national numbers that the operation stores.
+  ///
+  /// Throws if a verified number is already verified in another active record, but has no claim row to enforce its
+  /// uniqueness. The search has a short timeout, so that a slow nation does not block the operation. The invariant
+  /// checker finds any duplicate that the search misses.
   ///
   /// - Returns: a warning for each number that two records will have.
   func checkNumbers(
@@ -66,7 +69,8 @@ extension EncounterStore {
     return warnings
   }
 
-  /// Frees a number that is registered for a record which calls it old. If that fails, the claim refuses its owner.
+  /// Releases the claim on a national number if the record that holds the claim has marked the number as old. Errors
+  /// are ignored: the claim then remains, and registering the number for its new owner is refused.
   func releaseIfGivenUp(_ number: PatientNumber, _ found: PatientsFound, timeout: Interval) async {
     guard !found.formerHolders.isEmpty, let owner = try? await claimant(of: number, Deadline(timeout)),
       found.formerHolders.contains(owner)

@@ -1,7 +1,9 @@
 package import QuartetJSON
 
-/// What a second source says of a patient who is on record. A death or a restriction is added to the record. The other
-/// facts are only named, because nothing tells which source is right.
+/// Details from a second source about a patient who already has a record.
+///
+/// A death or restriction is added to the record. Other differing fields are only listed in a warning, because there is
+/// no way to know which source is right.
 package struct PatientAddition: Hashable, Sendable, Encodable {
   package var record: ResourceID
   /// The Patient resource of the second source.
@@ -17,7 +19,7 @@ package struct PatientAddition: Hashable, Sendable, Encodable {
     let loaded = try view.require(R4.Patient.self, record)
     var changed = loaded.resource
     let gained = changed.takeAlerts(from: other)
-    // The alert would stay behind on a record that nobody reads.
+    // Refuse to add an alert to a merged record. Readers use the surviving record, so they would not see it.
     if !gained.isEmpty, changed.replacedBy != nil {
       throw .refused(
         EncounterError(
@@ -40,8 +42,8 @@ package struct PatientAddition: Hashable, Sendable, Encodable {
 }
 
 extension DecisionView {
-  /// Returns a new version of a patient with the merges and alerts of the stored one. Its writer may not know of these,
-  /// so an alert only ends if the new version denies it.
+  /// Returns the new version of a patient, with the merge links and alerts of the stored version carried over. The
+  /// writer may be unaware of these, so an alert is cleared only if the new version explicitly denies it.
   mutating func next(_ patient: R4.Patient, after earlier: R4.Patient, _ id: ResourceID) -> R4.Patient {
     var next = patient
     for replaced in earlier.replaced where !patient.replaces(replaced) && replaced != patient.replacedBy {
@@ -64,7 +66,7 @@ extension DecisionView {
         : "the record said '\(alert)', and this version takes that back"
       warnings.append(EncounterWarning(.alertChanged, message, about: ["\(R4.Patient.type)/\(id)"]))
     }
-    // What was put back may stand in another place than before.
+    // Fields that were carried over may be in a different order. Return the stored version if nothing else differs.
     return Set(next.json.members ?? []) == Set(earlier.json.members ?? []) ? earlier : next
   }
 }

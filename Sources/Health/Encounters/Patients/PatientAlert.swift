@@ -1,6 +1,6 @@
 import QuartetJSON
 
-/// Something in a patient's record that a desk must see before it acts.
+/// A fact in a patient's record that staff must see before they act.
 public struct PatientAlert: Hashable, Sendable, CustomStringConvertible {
   public let name: String
 
@@ -29,27 +29,28 @@ extension R4.Patient {
 
   private var labels: [JSONValue] { json["meta"]?["security"]?.array ?? [] }
 
-  /// These are HL7's codes for restricted, very restricted and redacted.
+  /// The record's security labels that restrict it: HL7's codes for restricted, very restricted and redacted.
   private var restrictions: [JSONValue] { labels.filter { ["R", "V", "REDACTED"].contains($0["code"]?.string) } }
 
-  /// The alerts that the record denies in so many words.
+  /// The alerts that the record explicitly denies, such as by `deceasedBoolean: false`.
   var deniedAlerts: [PatientAlert] {
     (json["deceasedBoolean"]?.bool == false ? [.deceased] : [])
       + (labels.contains(where: Self.deniesRestriction) ? [.restricted] : [])
   }
 
-  /// These are HL7's codes for unrestricted and normal. A supplier's own system may mean anything by them.
+  /// Returns true for HL7's labels U (unrestricted) and N (normal). The same codes in a supplier's own code system do
+  /// not count, because they may mean something else.
   private static func deniesRestriction(_ label: JSONValue) -> Bool {
     let isOfHL7 = label["system"]?.string?.hasSuffix("Confidentiality") ?? true
     return isOfHL7 && ["U", "N"].contains(label["code"]?.string)
   }
 
-  /// The death and restriction that this record has and `other` lacks.
+  /// Returns those of the alerts `deceased` and `restricted` that this record has and `other` lacks.
   func alerts(missingIn other: R4.Patient) -> [PatientAlert] {
     [.deceased, .restricted].filter { alerts.contains($0) && !other.alerts.contains($0) }
   }
 
-  /// Warns of each death or restriction that a caller has stated here, and that was not stored in `record`.
+  /// Returns a warning for each death or restriction that this submitted resource has and the stored `record` lacks.
   package func warnings(ofAlertsNotIn record: R4.Patient, _ name: VersionedID) -> [EncounterWarning] {
     alerts(missingIn: record).map { alert in
       EncounterWarning(
@@ -79,7 +80,8 @@ extension R4.Patient {
 }
 
 extension EncounterWarning {
-  /// Returns nil unless the facts of two records contradict. The caller has decided that they are one person's.
+  /// Creates a warning that two records, which the caller treats as one person's, have contradicting details. Returns
+  /// nil if they have none.
   init?(ifTwoPeople one: R4.Patient, _ other: R4.Patient, about ids: [ResourceID]) {
     guard let text = PersonIdentity(patient: one.json).contradictions(with: PersonIdentity(patient: other.json)).text
     else { return nil }
@@ -135,8 +137,8 @@ extension DecisionView {
     if let warning = EncounterWarning(ifTwoPeople: one, other, about: ids) { warnings.append(warning) }
   }
 
-  /// Refuses an order for a patient who is recorded as deceased, or warns if the caller has overridden that.
-  /// A nation that does not answer does not hold the order up.
+  /// Refuses a prescription or booking for a patient who is recorded as deceased, or only warns if `isOverridden`. If
+  /// the patient's nation is unreachable, the operation continues with a warning.
   mutating func requireAlive(_ patient: ResourceID?, isOverridden: Bool) throws(DecisionStop) {
     guard let patient else { return warnUnchecked(nil, because: "no patient's record is named") }
     var (id, nation) = (patient, home)
@@ -158,7 +160,8 @@ extension DecisionView {
     warnUnchecked(patient, because: "the patient's merges do not end")
   }
 
-  /// Reads a patient that a resource of `nation` refers to. It warns if there is none, or if a silent nation may have it.
+  /// Reads a patient that a resource in `nation` refers to. Adds a warning if the record is missing or corrupt, or if
+  /// it may be in an unreachable nation.
   private mutating func lookUp(
     _ id: ResourceID, near nation: Nation
   ) throws(DecisionStop) -> (patient: R4.Patient, nation: Nation)? {

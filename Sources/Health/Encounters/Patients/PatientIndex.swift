@@ -21,7 +21,8 @@ extension IndexEntries {
     var row = ClaimRow(owner: "\(R4.Patient.type)/\(id)", home: home, request: .zero, at: SharedRow.epoch).json
     row.setMember("fields", to: marks.fieldsJSON)
     var blocks = marks.plainBlocks
-    // The other rows have the date of birth only together with a gender.
+    // The standard rows index the date of birth only together with the gender. If the gender is neither female nor
+    // male, also index the date of birth with the family name.
     let (details, pair) = (patient.spelledAsIndexed.fields, DemographicPair.birthDateAndFamily)
     if !["female", "male"].contains(patient.demographics.gender), let born = details[pair.one],
       let family = details[pair.other], case let block = pair.code(born.plain, family.plain, secrets),

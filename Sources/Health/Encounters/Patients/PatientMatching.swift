@@ -2,11 +2,11 @@ public import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
-// `PersonIdentity.doubt(thatItIs:)` is the one rule that says who is the same person. The import, registering, a
-// conditional create and a match all go by it.
+// `PersonIdentity.doubt(thatItIs:)` is the single rule that decides whether two records with the same national number
+// describe the same person. Import, registration, conditional create and patient matching all use it.
 
 extension PatientsFound.Match {
-  /// Compares the record with the person who is asked for.
+  /// Compares this match with the person being searched for, and sets `differences` and `isSamePerson`.
   mutating func compare(with person: PersonIdentity) {
     guard let identity else { return }
     let sharesNumber = person.agreesInNumber(with: identity)
@@ -28,7 +28,7 @@ extension EncounterStore {
       do {
         found = try await matchPatients(patient.demographics, timeout: deadline.rest / (person.numbers.isEmpty ? 1 : 2))
       } catch {
-        // The search by number names the silent nations too.
+        // Ignore `unavailable` if a search by number follows, because that search also reports the unreachable nations.
         guard error.code == .unavailable, !person.numbers.isEmpty else { throw error }
       }
     }
@@ -54,7 +54,7 @@ extension EncounterStore {
     return found
   }
 
-  /// Returns each person among the holders of a number once, by the record that stayed after all merges.
+  /// Follows the merges of the records that were found, and returns each person once, with the surviving record's id.
   package func people(among found: PatientsFound, timeout: Interval) async throws(EncounterError)
     -> [(id: ResourceID, identity: PersonIdentity)]
   {
@@ -64,7 +64,8 @@ extension EncounterStore {
     return try await reader.people(found).map { ($0.id, $0.identity) }
   }
 
-  /// The refusal of a number advises to use the record that has it. That must not be said of another person's.
+  /// Rewords a duplicate-number error if the record that has the number seems to be another person's. The default
+  /// message advises using that record, which would then be wrong.
   func explaining(_ refusal: EncounterError, of patient: R4.Patient, _ clock: Deadline) async -> EncounterError {
     guard refusal.code == .duplicate, refusal.rule == 10,
       let holder = refusal.about.first.flatMap({ LocalReference($0) }),

@@ -5,7 +5,8 @@ import QuartetModel
 
 /// Finds the patients of a keyspace who agree with a person in at least three of the five demographics.
 ///
-/// It looks under the names as they were typed, which is all that older programs index, and under the plain spelling.
+/// The search covers both the names as typed, which is all that older releases index, and their plain (unaccented)
+/// spellings.
 struct PatientSearch {
   private let person: SpelledDemographics
   private let likeness: Likeness
@@ -15,13 +16,14 @@ struct PatientSearch {
     likeness = Likeness(person, secrets)
   }
 
-  /// Whether three demographics are known.
+  /// True if at least three demographic fields are known, the minimum for a search.
   var isPossible: Bool { person.fields.count { $0 != nil } >= 3 }
 
-  /// One range of rows.
+  /// One index range that the search reads.
   private struct Part {
     var range: KeyRange
-    /// In which two the owners agree, whatever their rows say: of rows by the plain spelling.
+    /// For a range of plain (unaccented) spellings, the two fields in which all its patients match, regardless of the
+    /// hashes in their rows. Nil for other ranges.
     var pair: DemographicPair?
   }
 
@@ -44,13 +46,13 @@ struct PatientSearch {
 
   var ranges: [KeyRange] { parts.map(\.range) }
 
-  /// Returns the details in which each patient agrees, given the rows of ``ranges``.
+  /// Maps each patient id to the positions of the matching demographic fields, given the rows of ``ranges``.
   func agreements(in rows: [KeyRange: [KeyValue]]) -> [String: Set<Int>] {
     let hits = parts.flatMap { part in (rows[part.range] ?? []).compactMap { hit($0, in: part) } }
     return Dictionary(hits.map { ($0.patient, $0.agreed) }) { $0.union($1) }
   }
 
-  /// Ids of the patients, with the number of demographics in which they agree.
+  /// Runs the search. Returns the id of each matching patient, with the number of demographic fields that match.
   func run(
     in store: some KeyValueStore, within clock: Deadline
   ) async throws(QuartetError) -> (agreements: [String: Int], revision: Revision) {
@@ -65,7 +67,8 @@ struct PatientSearch {
       }
     }
     var agreements = agreed.mapValues(\.count).filter { $0.value >= 3 }
-    // An older program may have changed the record and left its rows by the plain spelling: the record itself tells.
+    // Verify matches by plain (unaccented) spelling against the record itself. An older release may have changed the
+    // record without updating those index rows.
     let ids = agreements.keys.filter { doubtful.contains($0) }.sorted()
     for start in stride(from: 0, to: ids.count, by: Limits.readKeysMax) {
       let some = ids[start..<min(start + Limits.readKeysMax, ids.count)]
@@ -80,7 +83,7 @@ struct PatientSearch {
     return (agreements, revision)
   }
 
-  /// All parts at once.
+  /// Reads all the index ranges concurrently.
   private func read(
     _ parts: [Part], in store: some KeyValueStore, within clock: Deadline
   ) async throws(QuartetError) -> [Answer] {
@@ -101,7 +104,7 @@ struct PatientSearch {
     return answers
   }
 
-  /// Every row of a part: a common name has more than one answer takes.
+  /// Reads one index range page by page, because a common name has more rows than fit in one response.
   private func read(
     _ part: Part, in store: some KeyValueStore, within clock: Deadline
   ) async throws(QuartetError) -> Answer {

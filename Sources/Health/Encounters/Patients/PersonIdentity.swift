@@ -1,38 +1,41 @@
 public import QuartetIdentifiers
 public import QuartetJSON
 
-/// What identifies the person in a patient's record, for comparing two records.
+/// The identifying details of a patient record, used to decide whether two records describe the same person.
 ///
 /// Its description contains no patient data.
 public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
-  /// Numbers of the national schemes.
+  /// The current NHS, CHI and H&C numbers.
   public let numbers: [PatientNumber]
-  /// The verified ones.
+  /// The numbers that are verified.
   public private(set) var verified: Set<PatientNumber>
   private let formerNumbers: [PatientNumber]
   /// Present and former names.
   private var names: [Name]
-  /// Names that are given as one text. Nobody knows which word is what, so they only tell people apart.
+  /// Names that are given as unstructured text. The role of each word is uncertain, so these names are used only to
+  /// detect contradictions, never to confirm a match.
   private var namesInText: [Name]
-  /// As in FHIR: a year, a month or a day.
+  /// The date of birth in FHIR's format, which may be just a year, or a year and month.
   private var birthDate: String?
   /// Nil unless the gender is male or female.
   private var isFemale: Bool?
   private var birthOrder: Int16?
   package let isActive: Bool
 
-  /// The parts are in ``NameFolding/plain(_:)``'s form, without titles.
+  /// A name whose parts are stripped of titles and normalised by ``NameFolding/plain(_:)``.
   private struct Name: Hashable, Sendable {
     var given: String?
     var allGiven: String?
     var family: String?
-    /// The single words of the given names.
+    /// The given names, split into words.
     var words: [String]
 
-    /// Newborns are recorded as "Twin One" or "Baby Girl", so these words say nothing alone.
+    /// Words that do not identify anybody on their own. Newborns are recorded under names like "Twin One" or "Baby
+    /// Girl".
     private static let placeholders: Set<String> = ["baby", "infant", "twin", "triplet"]
 
-    /// People also go by a middle name or an initial.
+    /// Returns true if `other`'s given name matches this name. A middle name or an initial counts as a match, because
+    /// people also go by those.
     func hasGivenName(of other: Name) -> Bool {
       guard allGiven != other.allGiven else { return true }
       guard let first = other.words.first, !Self.placeholders.contains(first) else { return false }
@@ -67,7 +70,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   private var given: String? { names.first?.given }
 
-  /// The first word counts as the given name, or the first after a comma. The family name counts as none.
+  /// Extracts the given names from a name in unstructured text. The first given name is the first word, or the first
+  /// word after a comma. Words that equal the `family` field are skipped.
   private static func name(inText name: JSONValue) -> Name? {
     guard let text = name["text"]?.string?.shortened(to: TextLimit.name) else { return nil }
     let ordered = text.split(separator: ",", maxSplits: 1).reversed().joined(separator: " ")
@@ -86,7 +90,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   public var description: String { "a person's identity" }
 
-  /// Whether there is anything to compare.
+  /// True if the record has a number, a name or a date of birth to compare.
   public var isKnown: Bool { !numbers.isEmpty || !names.isEmpty || birthDate != nil }
 
   /// Why two records are not of the same person.
@@ -109,17 +113,18 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Why this cannot be a later version of `earlier`; nil if it can. A name or a date of birth may be corrected, but
-  /// not everything at once. A record without any identity may get one.
+  /// Returns the reason why this cannot be a later version of `earlier`, or nil if it can. A new version may correct
+  /// the name or the date of birth, but not both at once. If `earlier` has no identifying details, any are accepted.
   public func difference(from earlier: PersonIdentity) -> Difference? {
     guard earlier.isKnown else { return nil }
-    // A record that lists its earlier number as old has been given a new one.
+    // Treat the numbers as matching if this version lists the earlier number as old: the patient has been given a new
+    // one.
     let number = formerNumbers.contains { earlier.numbers.contains($0) } ? true : agreesInNumber(with: earlier)
     switch (number, names(comparedWith: earlier), agreesInBirthDate(with: earlier)) {
     case (false, _, _): return .number
     case (_, .another, false), (_, .partly, false): return .nameAndBirthDate
     case (true, _, _), (_, .same, _), (_, .partly, true), (_, .unknown, true): return nil
-    // A family name alone may change by marriage.
+    // Accept this if only the family names could be compared, because a family name may change by marriage.
     case (nil, .another, true): return given == nil || earlier.given == nil ? nil : .name
     case (nil, .another, nil), (nil, .partly, nil): return .name
     case (nil, .unknown, false): return .birthDate
@@ -127,14 +132,14 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Whether it is the same person beyond doubt, judged by the data alone.
+  /// Returns true if the details alone establish that both records describe the same person.
   public func isCertainly(_ other: PersonIdentity) -> Bool {
     guard difference(from: other) == nil, contradictions(with: other).isEmpty else { return false }
     if agreesInNumber(with: other) == true { return true }
     return names(comparedWith: other) == .same && agreesInBirthDate(with: other) == true
   }
 
-  /// Nil if the two have no scheme in common.
+  /// Returns whether the two records share a number, or nil if they have no numbering scheme in common.
   public func agreesInNumber(with other: PersonIdentity) -> Bool? {
     if numbers.contains(where: { other.numbers.contains($0) }) { return true }
     let schemes = Set(numbers.map(\.scheme))
@@ -143,13 +148,14 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   var hasNameOrBirthDate: Bool { birthDate != nil || !names.isEmpty }
 
-  /// Nil if one is unknown. A year agrees with each of its days.
+  /// Returns whether the dates of birth match, or nil if either is unknown. A partial date, such as a year, matches
+  /// every day within it.
   public func agreesInBirthDate(with other: PersonIdentity) -> Bool? {
     guard let one = birthDate, let another = other.birthDate else { return nil }
     return one.hasPrefix(another) || another.hasPrefix(one)
   }
 
-  /// The cases are ordered from the best agreement to the worst.
+  /// How well two names match. The cases are ordered from the best match to the worst.
   private enum Names: Comparable { case same, partly, another, unknown }
 
   private func names(comparedWith other: PersonIdentity) -> Names {
@@ -166,9 +172,9 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     return parts.isEmpty ? .unknown : same == parts.count ? .same : same == 0 ? .another : .partly
   }
 
-  // MARK: One person or two
+  // MARK: Contradictions between records
 
-  /// A fact in which two records cannot both be right about one person.
+  /// A detail that, if it differs, suggests that two records describe different people.
   package enum Contradiction: String, Sendable {
     case birthDate = "date of birth"
     case givenName = "given name"
@@ -176,7 +182,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     case birthOrder = "birth order"
   }
 
-  /// Twins share a date of birth and a family name, and sometimes a number by mistake. These facts tell them apart.
+  /// Returns the details in which the two records contradict each other. Given name, gender and birth order are
+  /// compared to distinguish twins, who share a date of birth and a family name, and sometimes by mistake a number.
   package func contradictions(with other: PersonIdentity) -> [Contradiction] {
     var found: [Contradiction] = []
     if agreesInBirthDate(with: other) == false { found.append(.birthDate) }
@@ -189,7 +196,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     return found
   }
 
-  /// Adds what a record says that was merged into this one. The one that stayed may be a bare number.
+  /// Adds the details of a record that was merged into this one, because the surviving record may hold nothing but a
+  /// national number.
   mutating func add(_ merged: PersonIdentity) {
     verified.formUnion(merged.verified)
     names += merged.names.filter { !names.contains($0) }
@@ -199,23 +207,26 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     birthOrder = birthOrder ?? merged.birthOrder
   }
 
-  /// Why two records with the same number are not taken for one person; nil if they are.
+  /// For two records with the same national number, returns the reason not to treat them as one person, or nil if there
+  /// is none.
   package func doubt(thatItIs other: PersonIdentity) -> String? {
     if let text = contradictions(with: other).text { return "the two differ in \(text)" }
     guard agreesInBirthDate(with: other) == nil, verified.isDisjoint(with: other.verified) else { return nil }
     return "no date of birth tells whether it is the same person"
   }
 
-  /// Whether another record has this one's number, and nothing speaks against one person. A family name may change,
-  /// so another one counts only if no date of birth agrees.
+  /// Returns true if both records have the same national number and no detail suggests different people. Family names
+  /// can change, so a different one is ignored if the dates of birth match.
   func sharesNumberBeyondDoubt(with other: PersonIdentity) -> Bool {
     guard agreesInNumber(with: other) == true, contradictions(with: other).isEmpty else { return false }
     return agreesInBirthDate(with: other) == true || [.same, .unknown].contains(names(comparedWith: other))
       || names.contains { name in other.names.contains { name.family == nil || $0.family == name.family } }
   }
 
-  /// Whether these details, as a caller gave them, can describe the patient to whom the call is linked. With the right
-  /// number one may be wrong. A number that the patient lacks may be a stranger's, so it needs the date of birth.
+  /// Returns true if these details, which a caller gave, could describe the patient to whom the call is linked.
+  ///
+  /// If the national number matches, one other detail may be wrong. If the patient has no number to compare it with,
+  /// the caller's number could be a stranger's, so the date of birth must match too.
   func canDescribe(_ patient: PersonIdentity) -> Bool {
     guard isKnown else { return true }
     let wrong = contradictions(with: patient).count
@@ -223,23 +234,24 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     return wrong == 0 && (numbers.isEmpty || agreesInBirthDate(with: patient) == true)
   }
 
-  /// Whether both were traced, and to different numbers of one scheme.
+  /// Returns true if the records have different verified numbers of the same scheme, and no verified number in common.
   func wasTracedApart(from other: PersonIdentity) -> Bool {
     verified.isDisjoint(with: other.verified)
       && !Set(verified.map(\.scheme)).isDisjoint(with: other.verified.map(\.scheme))
   }
 
-  /// What the earlier record has that keeps this one from being its next version; nil if it can be.
+  /// Describes the difference that prevents this record from replacing `earlier` as its next version, or returns nil if
+  /// there is none.
   package func obstacle(toReplacing earlier: PersonIdentity) -> String? {
     if let difference = difference(from: earlier) { return difference.description }
-    // A given name or a birth order may be corrected. Both at once make the record a twin's.
+    // Either the given name or the birth order may be corrected. If both differ, treat this as a twin's record.
     let found = contradictions(with: earlier)
     return found.contains(.givenName) && found.contains(.birthOrder) ? "another given name and birth order" : nil
   }
 }
 
 extension [PersonIdentity.Contradiction] {
-  /// For example "given name and gender". It is nil for an empty list.
+  /// The list as a phrase for messages, such as "given name and gender". Nil if the list is empty.
   package var text: String? {
     guard let last else { return nil }
     return (count > 1 ? dropLast().map(\.rawValue).joined(separator: ", ") + " and " : "") + last.rawValue

@@ -1,7 +1,7 @@
 /// Records a patient. A verified number that another active patient has is refused (`duplicate`).
 public struct RegisterPatient: EncounterOperation {
   public static let name = "registerPatient"
-  /// Where the record is at home.
+  /// The home nation of the new record.
   public var nation: Nation
   public var patient: R4.Patient
 
@@ -21,8 +21,8 @@ public struct RegisterPatient: EncounterOperation {
   }
 }
 
-/// Replaces what is recorded of a patient: a traced number, a corrected name. A death or restriction stays unless the new
-/// version denies it.
+/// Replaces a patient's details, for example to add a verified number or to correct a name. A recorded death or
+/// restriction is kept unless the new version explicitly denies it.
 public struct AmendPatient: EncounterOperation {
   public static let name = "amendPatient"
   public var id: ResourceID

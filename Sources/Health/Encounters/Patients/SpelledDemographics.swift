@@ -1,20 +1,22 @@
 import QuartetJSON
 
-/// The five demographics of a person, each in the forms in which it is compared with another person's.
+/// A person's five demographic fields, each in all the normalised spellings that are used for matching.
 struct SpelledDemographics {
   struct Field {
-    /// As index rows have it that every version of the program writes and reads.
+    /// The value as typed, in lower case and without punctuation. Every release writes and reads this form in index
+    /// rows.
     let indexed: String
-    /// One form for all spellings.
+    /// The canonical form, without accents, which is the same for all spellings.
     private(set) var plain: String
-    /// Forms that others may have on record, each once: first plain ones, as some write two given names where others write
-    /// one, then what older programs have made of the same, by how it was typed.
+    /// The distinct forms under which the value may be indexed. The plain forms come first. There can be several,
+    /// because some systems record two given names where others record one. The as-typed forms that older releases
+    /// index follow.
     private(set) var texts: [String]
     private var plainCount: Int
 
-    /// Nil if nothing is left of `text`.
+    /// Returns nil if `text` is nil or has no letters or digits.
     ///
-    /// - Parameter others: Other ways to write it.
+    /// - Parameter others: alternative spellings of the same value.
     init?(_ text: String?, others: [String] = []) {
       guard let text else { return nil }
       indexed = NameFolding.indexed(text)
@@ -26,7 +28,7 @@ struct SpelledDemographics {
       texts = Self.unique(texts + ([text] + others).flatMap { NameFolding.indexedAnyway($0) })
     }
 
-    /// A date of birth, which may be in another spelling than FHIR's.
+    /// Creates the field for a date of birth, which need not be in FHIR's format.
     init?(birthDate text: String?) {
       self.init(text)
       guard let iso = text.flatMap({ BirthDateText.iso($0) }) else { return }
@@ -35,7 +37,8 @@ struct SpelledDemographics {
       plainCount = 1
     }
 
-    /// By their bytes: strings are equal in more cases.
+    /// Removes empty and duplicate texts. Compares bytes, because Swift treats different Unicode forms as equal
+    /// strings.
     private static func unique(_ texts: [String]) -> [String] {
       var seen: Set<[UInt8]> = []
       return texts.filter { !$0.isEmpty && seen.insert(Array($0.utf8)).inserted }
@@ -43,14 +46,15 @@ struct SpelledDemographics {
 
     var plainTexts: ArraySlice<String> { texts.prefix(plainCount) }
 
-    /// Whether both forms are the same bytes, as of ASCII names.
+    /// True if `indexed` and `plain` have the same bytes, as they do for ASCII names.
     var isPlain: Bool { indexed.utf8.elementsEqual(plain.utf8) }
   }
 
-  /// Given name, family name, date of birth, gender, postcode; nil for what is not known. `unknown` gender is not known.
+  /// Given name, family name, date of birth, gender and postcode, in that order. Missing values and the gender
+  /// `unknown` are nil.
   let fields: [Field?]
 
-  /// - Parameter furtherGiven: The given names after the first, which alone is indexed.
+  /// - Parameter furtherGiven: the given names after the first. Only the first is indexed.
   init(_ person: Demographics, furtherGiven: [String] = []) {
     fields = [
       Self.given(person.given, furtherGiven), Field(person.family, others: Self.untitled(person.family ?? "")),
@@ -59,7 +63,7 @@ struct SpelledDemographics {
     ]
   }
 
-  /// In how many of the five `other`, as it is on record, agrees with this person.
+  /// Returns how many of the five fields match between this person and the stored record `other`.
   func agreement(withRecord other: SpelledDemographics) -> Int {
     zip(fields, other.fields).count { mine, theirs in
       guard let mine, let theirs else { return false }
@@ -79,7 +83,8 @@ struct SpelledDemographics {
     )
   }
 
-  /// The name without titles that were typed before it; empty if there are none.
+  /// Strips leading titles such as "Dr". Returns the remaining name as a single element, or an empty array if there was
+  /// no title.
   static func untitled(_ name: String) -> [String] {
     let words = words(name)
     let rest = words.dropLast().drop { titles.contains(NameFolding.indexed($0)) } + words.suffix(1)

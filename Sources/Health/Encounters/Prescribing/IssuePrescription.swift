@@ -1,18 +1,21 @@
 import QuartetIdentifiers
 
-/// Issues a prescription of one to four items. A number is used once for ever, and a second use is refused
-/// (`duplicate`). A token's number is unique in all four nations, and a paper form's in its own nation.
+/// Issues a prescription of one to four items.
 ///
-/// It warns of the patient's active allergies and of the same medicine in another item, and issues the prescription all the same.
+/// A prescription number can be used only once: a second use fails with `duplicate`. An electronic prescription's
+/// number is unique across all four nations, and a paper form's within its own nation.
+///
+/// Active allergies, and other items with the same medicine, cause warnings but do not block the prescription.
 public struct IssuePrescription: EncounterOperation {
   public static let name = "issuePrescription"
   public static let itemsMax = 4
   public var encounter: ResourceID
-  /// An electronic token's number, or the serial number of a paper form.
+  /// The number of an electronic prescription, or the serial number of a paper form.
   public var number: String
   public var form: PrescriptionForm
   public var items: [R4.MedicationRequest]
-  /// ODS code of the pharmacy that is to dispense it: needed for a token, as urgent care sends to a named pharmacy.
+  /// The ODS code of the dispensing pharmacy. Required for an electronic prescription, because urgent care sends those
+  /// to a named pharmacy.
   public var pharmacy: String?
   /// Set it to true to prescribe although the record says that the patient has died.
   public var despiteDeath: Bool?
@@ -67,7 +70,8 @@ public struct IssuePrescription: EncounterOperation {
     return Written(written)
   }
 
-  /// The item claims its number as it was typed, which is all that earlier releases check.
+  /// Reserves the normalised form of a paper serial number, so that other spellings of it are refused too. Storing the
+  /// item has already reserved the number as typed, which is the only form that earlier releases check.
   private func claimNormalisedSerial(for first: VersionedID, _ view: inout DecisionView) throws(DecisionStop) {
     let serial = PrescriptionForm.normalised(serial: number)
     guard serial != number else { return }
@@ -95,7 +99,8 @@ public struct IssuePrescription: EncounterOperation {
     }
   }
 
-  /// One text for one prescription, however it was typed.
+  /// Validates an electronic prescription number and returns its canonical spelling. A paper serial is returned as
+  /// typed.
   private func canonicalNumber() throws(DecisionStop) -> String {
     guard form == .electronic else { return number }
     do {
@@ -135,7 +140,8 @@ public struct IssuePrescription: EncounterOperation {
     return item
   }
 
-  /// Other systems put the prescription's number into `identifier`. Their own ids of orders are no such numbers.
+  /// Returns the name of a field in which the item gives a different prescription number, or nil. Other systems put the
+  /// number into `identifier`, so that field is checked too, but their own order ids in it are ignored.
   private func memberWithOtherNumber(in item: R4.MedicationRequest, than number: String) -> String? {
     func isOther(_ text: String) -> Bool {
       form == .electronic ? (try? PrescriptionNumber(text).text) != number : codeText(text) != codeText(number)
@@ -157,7 +163,8 @@ public struct IssuePrescription: EncounterOperation {
 }
 
 extension R4.MedicationRequest {
-  /// The ODS codes that its performer gives: as that of an organisation or a site, or as the id that it refers to.
+  /// The ODS codes in `dispenseRequest.performer`, taken from its organisation or site identifier and from the id that
+  /// it refers to.
   fileprivate var statedPharmacies: [String] {
     guard let performer = json["dispenseRequest"]?["performer"] else { return [] }
     let isODS = performer["identifier"]?["system"]?.string?.lowercased().contains("/ods-") ?? true
@@ -167,7 +174,8 @@ extension R4.MedicationRequest {
     return [code, isIDCode ? id : nil].compactMap(\.self)
   }
 
-  /// The member by which an item says that it must not be given out. A draft is issued, with a warning.
+  /// The name of the field, if any, which says that the item must not be dispensed. The status `draft` does not count:
+  /// such an item is issued with a warning.
   fileprivate var forbiddingMember: String? {
     if json["doNotPerform"]?.bool == true { return "doNotPerform" }
     if let status, [.onHold, .cancelled, .completed, .enteredInError, .stopped].contains(status) { return "status" }

@@ -1,25 +1,26 @@
 public import QuartetJSON
 
 extension R4.MedicationRequest {
-  /// An item that states no end is valid for six months.
+  /// The default validity of an item without an end date: six months.
   private static let validSeconds: Int64 = 184 * 86_400
-  /// The patient may still be taking a dispensed item for so long.
+  /// How long after dispensing the patient may still be taking an item.
   private static let courseSeconds: Int64 = 7 * 86_400
   private static let dispensedURL: String = Vocabulary.extensionBase + "last-dispensed"
 
-  /// It is nil if an earlier release or another system has recorded the dispense.
+  /// When the item was last dispensed. Nil if it never was, or if an earlier release or another system recorded the
+  /// dispense.
   var lastDispensed: Instant? { json.extension(Self.dispensedURL)?["valueInstant"]?.instant }
 
   mutating func setLastDispensed(_ time: Instant?) {
     json.setExtension(Self.dispensedURL, "valueInstant", time.map { .instant($0) })
   }
 
-  /// Sets how much is to be given out, such as 21 of the unit `capsule`.
+  /// Sets the quantity to dispense, such as 21 of the unit `capsule`.
   public mutating func setQuantity(_ value: JSONNumber, unit: String?) {
     setDispenseRequest("quantity", to: .object(present: ["value": .number(value), "unit": .text(unit)]))
   }
 
-  /// Names the prescriber in words. A reference or identifier may be put into `requester` instead.
+  /// Sets the prescriber's display name. To use a reference or identifier instead, set `requester` directly.
   public mutating func setPrescriber(_ name: String) { json.setMember("requester", to: ["display": .string(name)]) }
 
   public mutating func setValidity(until end: Instant) {
@@ -37,7 +38,7 @@ extension R4.MedicationRequest {
 
   var medication: ResourceID? { referenced("medicationReference", "Medication") }
 
-  /// Whether it can still be given out, or the patient may be taking it.
+  /// Returns true if the item is still open, or was dispensed so recently that the patient may be taking it.
   func isCurrent(at now: Instant) -> Bool { isOpenOrDispensed(since: now.adding(seconds: -Self.courseSeconds)) }
 
   func isOpenOrDispensed(since: Instant) -> Bool {
@@ -55,7 +56,7 @@ extension R4.MedicationRequest {
       return EncounterWarning(
         .notValid, "the item has expired: ask the prescriber before it is handed over", about: [name])
     }
-    // A day begins an hour before UTC's in summer.
+    // Allow one hour, because in summer a UK day begins an hour before the UTC day.
     guard let start, start.seconds(since: time) > 3_600 else { return nil }
     return EncounterWarning(.notValid, "the item is not valid yet: do not hand it over before its start", about: [name])
   }

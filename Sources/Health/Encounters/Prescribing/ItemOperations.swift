@@ -1,7 +1,7 @@
-/// Takes a whole prescription back, before anything of it was given out.
+/// Cancels all items of a prescription. Fails if any of them has been dispensed, even in part.
 public struct CancelPrescription: EncounterOperation {
   public static let name = "cancelPrescription"
-  /// Any item of it.
+  /// The id of any item of the prescription.
   public var item: ResourceID
   public var reason: String
 
@@ -28,7 +28,7 @@ public struct CancelPrescription: EncounterOperation {
       })
     var items: [Loaded<R4.MedicationRequest>] = []
     for id in ids { items.append(try view.require(R4.MedicationRequest.self, id)) }
-    // An item that was cancelled by itself does not keep the others from being cancelled.
+    // Skip items that were already cancelled individually, so that they do not block cancelling the others.
     let left = items.filter { $0.resource.status != .cancelled }
     for item in left.isEmpty ? items : left {
       let status = try view.next(LifeCycles.prescription, item.resource.status, .cancel, of: item.reference)
@@ -44,9 +44,9 @@ public struct CancelPrescription: EncounterOperation {
   }
 }
 
-/// Stops one item, or what is left of it. The prescription's other items stay as they are.
+/// Cancels one item, or its undispensed remainder. The prescription's other items are unchanged.
 ///
-/// The item becomes `cancelled`, or `stopped` if a part of it was given out.
+/// The item becomes `cancelled`, or `stopped` if it was partly dispensed.
 public struct CancelItem: EncounterOperation {
   public static let name = "cancelItem"
   public var item: ResourceID
@@ -68,9 +68,11 @@ public struct CancelItem: EncounterOperation {
   }
 }
 
-/// An item was given out, in part or whole. Any pharmacy may begin, and then only that one may go on.
+/// Records that an item was dispensed, fully or in part. Any pharmacy may make the first supply, and only that pharmacy
+/// may supply the remainder.
 ///
-/// It checks the item again: its patient, allergies, validity and other items with the same medicine.
+/// The operation repeats the safety checks: the patient, allergies, the item's validity, and other items with the same
+/// medicine.
 public struct RecordDispense: EncounterOperation {
   public static let name = "recordDispense"
   public var item: ResourceID
@@ -128,7 +130,7 @@ public struct RecordDispense: EncounterOperation {
 
   private func lastPharmacy(_ view: inout DecisionView) throws(DecisionStop) -> String? {
     if let latest = try view.dispenses(of: item, limit: 1).first { return latest.pharmacy }
-    // An import brings no versions.
+    // An imported item has no version history in which to find its dispenses, so use the pharmacy on the item itself.
     let imported = try view.load(R4.MedicationRequest.self, item)?.resource
     return imported?.lastDispensed == nil ? nil : imported?.pharmacy
   }
@@ -141,7 +143,8 @@ public struct RecordDispense: EncounterOperation {
       .broken(rule: 16, "pharmacy \(other) has begun to give it out: send the patient there", [loaded.reference]))
   }
 
-  /// The item of an encounter in error may still be open: an older program has marked it, or the cancelling failed.
+  /// Refuses to dispense an item whose encounter was entered in error. Such an item can still be open if an older
+  /// release marked the encounter, or if cancelling the item failed.
   private func requireNotInError(_ view: inout DecisionView, _ loaded: Loaded<R4.MedicationRequest>)
     throws(DecisionStop)
   {
@@ -156,7 +159,8 @@ public struct RecordDispense: EncounterOperation {
 }
 
 extension DecisionView {
-  /// Returns the message that a cancellation owes. One of a paper form owes none.
+  /// Queues a message that notifies the pharmacy of a cancellation, and returns its id. Paper prescriptions need no
+  /// message.
   fileprivate mutating func tellPharmacy(_ topic: R4.Communication.Topic, of item: Loaded<R4.MedicationRequest>)
     throws(DecisionStop)
     -> [VersionedID]
@@ -169,7 +173,7 @@ extension DecisionView {
     return [try create(message, role: "message")]
   }
 
-  /// The item that the operation is about, which must have been issued here.
+  /// Loads the item that the operation acts on. The item must have been issued in this nation.
   fileprivate mutating func item(_ id: ResourceID) throws(DecisionStop) -> Loaded<R4.MedicationRequest> {
     let loaded = try subject(R4.MedicationRequest.self, id)
     note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
@@ -178,7 +182,8 @@ extension DecisionView {
 }
 
 extension RecordDispense {
-  /// Other systems leave an item active after a dispense, also to repeat it. So this is no reason to refuse.
+  /// Warns if an import has already recorded a dispense of this item. This is not an error, because other systems leave
+  /// an item active after a dispense, for example for a repeat prescription.
   fileprivate func warnIfGivenOut(_ view: inout DecisionView, _ item: Loaded<R4.MedicationRequest>) throws(DecisionStop)
   {
     guard try view.stored(R4.MedicationRequest.type, item.id)?.head.isImported == true, !item.resource.isPartlyGiven,

@@ -4,21 +4,21 @@ import QuartetJSON
 /// Compares items of prescriptions with a patient's allergies and other items.
 struct MedicineCheck {
   struct Item {
-    /// How a warning calls it.
+    /// The name of the item in warnings.
     var name: String
     var resource: R4.MedicationRequest
-    /// A CodeableConcept. It is nil if the item refers to a medicine that cannot be read.
+    /// The medicine as a FHIR CodeableConcept. Nil if the item refers to a Medication that cannot be read.
     var medicine: JSONValue?
     var isCertain: Bool = true
   }
 
   /// The items that are checked.
   var items: [Item]
-  /// The patient's stored items that are open, or were given out lately.
+  /// The patient's stored items that are open or were recently dispensed.
   var current: [Item]
 
-  /// Warns of each active allergy in the summary's order, and in the same words. A shared code or name only adds a
-  /// hint, because most dangerous pairs have neither.
+  /// Returns a warning for each active allergy, in the order of the safety summary. If an item has the allergy's code
+  /// or name, the wording stays the same and only gains a hint, because most dangerous combinations share neither.
   func warnings(of allergies: [RecordEntry]) -> [EncounterWarning] {
     var all: [(warning: EncounterWarning, hasHint: Bool)] = []
     for entry in allergies {
@@ -34,7 +34,7 @@ struct MedicineCheck {
     }
     let rest: Int = all.count - SafetySummary.namedMax
     guard rest > 0 else { return all.map(\.warning) }
-    // Released programs rely on the hints, so the limit drops those last.
+    // There are too many warnings. Drop those without a hint first, because released clients rely on the hints.
     let named = (all.indices.filter { all[$0].hasHint } + all.indices.filter { !all[$0].hasHint }).dropLast(rest)
     return named.sorted().map { all[$0].warning } + [.allergiesUnchecked("\(rest) more are active than are named here")]
   }
@@ -59,7 +59,7 @@ struct MedicineCheck {
 }
 
 extension EncounterStore {
-  /// - Parameter found: it must have been searched with the patient's items.
+  /// - Parameter found: a safety summary that was requested with the patient's prescription items (`.items`).
   func medicineCheck(of items: [MedicineCheck.Item], _ found: SafetySummary, near home: Nation, _ clock: Deadline)
     async -> MedicineCheck
   {

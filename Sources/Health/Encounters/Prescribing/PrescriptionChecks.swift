@@ -1,8 +1,9 @@
 import QuartetBase
 import QuartetJSON
 
-// A prescription is checked when it is issued and dispensed, when its call is linked, and when an allergy is recorded.
-// Each search takes half the time at most, because the operation itself must still have some when a nation is slow.
+// A prescription is checked when it is issued or dispensed, when its call is linked to a patient, and when an allergy
+// is recorded. Each search may use at most half of the remaining time, so that a slow nation still leaves time for the
+// operation itself.
 
 extension IssuePrescription: Advised {
   func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
@@ -87,7 +88,8 @@ extension EncounterStore {
     return Advice(warnings: warnings)
   }
 
-  /// Checks all current items of a call's patient, because a link brings both items and allergies.
+  /// Rechecks all current items of a call's patient after the call was linked, because the link can add both items and
+  /// allergies to that patient.
   func recheckPrescriptions(in encounter: ResourceID, at time: Instant, _ clock: Deadline) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
     let found = await safetySummary(about: .call(encounter), adding: [.items], clock)

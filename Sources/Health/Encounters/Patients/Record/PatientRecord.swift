@@ -5,20 +5,23 @@ import QuartetModel
 
 /// Everything that belongs to one person, in all four nations.
 public struct PatientRecord: Hashable, Sendable {
-  /// The record that stands for the person. After a merge it is the one that stayed.
+  /// The id of the person's patient record. After a merge, this is the surviving record.
   public var patient: ResourceID
-  /// The person's records and all their resources, by nation, type and id. Those entered in error are among them.
+  /// The person's patient records and all their resources, sorted by nation, type and id. Includes resources that were
+  /// entered in error.
   public var resources: [StoredJSON]
-  /// Resources that may be the person's, as `Type/id`. They give a number that is old or shared, or facts that
-  /// contradict the record, or they are unmerged records. A person must decide.
+  /// Resources that may or may not be the person's, as `Type/id`, for a human to review. Each has an old or shared
+  /// national number, has details that contradict the record, or is an unmerged patient record.
   public var doubtful: [String]
-  /// Show these. They name what ``resources`` leaves out: archived calls, and the active allergies of possible records.
+  /// Warnings to show to the user. They list what ``resources`` omits: archived calls, and active allergies in other
+  /// records that may be this patient's.
   public var warnings: [EncounterWarning] = []
-  /// Those of possible records are among them.
+  /// Each resource with its owner. Unlike ``resources``, this includes resources of records that are only possible
+  /// matches.
   var entries: [RecordEntry] = []
 }
 
-/// A resource of a record that is the patient's, or may be.
+/// A resource, with the patient record that owns it and whether that record is certainly the patient's.
 struct RecordEntry: Hashable, Sendable {
   var resource: StoredJSON
   var owner: ResourceID
@@ -31,20 +34,22 @@ struct RecordEntry: Hashable, Sendable {
 extension EncounterStore {
   /// Returns a person's whole record, given any of the records that were merged into it.
   ///
-  /// A nation that ``nationsToRebuild(timeout:)`` names is read from end to end, which is slow.
+  /// Any nation listed by ``nationsToRebuild(timeout:)`` needs a full scan, which is slow.
   ///
-  /// - Parameter timeout: for each read.
-  /// - Throws: `unavailable` if a nation is silent. ``despiteSilence(timeout:_:)`` answers without that nation.
+  /// - Parameter timeout: the time limit of each read.
+  /// - Throws: `unavailable` if a nation is unreachable. Use ``despiteSilence(timeout:_:)`` to get an answer without
+  ///   that nation.
   public func record(of patient: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
     -> PatientRecord
   {
     try await record(of: patient, scanning: try await nationsToRebuild(timeout: timeout), timeout: timeout)
   }
 
-  /// The same with the resources of one type alone, such as `AllergyIntolerance`, `MedicationRequest`, `Condition`,
-  /// `Observation` or `Appointment`. It needs no right to read the other types.
+  /// Returns a person's resources of one type, such as `AllergyIntolerance`, `MedicationRequest`, `Condition`,
+  /// `Observation` or `Appointment`. The caller needs no permission to read the other types.
   ///
-  /// It covers unmerged records that are certainly the person's. The resources of possible ones are `doubtful`.
+  /// The result covers unmerged records that are certainly the person's. Resources of records that are only possible
+  /// matches are listed in `doubtful`.
   public func record(of patient: ResourceID, only type: String, timeout: Interval = .seconds(5))
     async throws(EncounterError) -> PatientRecord
   {
@@ -84,8 +89,8 @@ extension EncounterStore {
     return found
   }
 
-  /// A whole record is what leaves in an export, so it has merged records only. This names the other related records,
-  /// and warns of their allergies.
+  /// Returns references to the unmerged records that may be the patient's, and warnings about their active allergies. A
+  /// whole record is used for exports, so it includes merged records only, and merely lists these.
   func unmergedRecords(of patient: ResourceID, scanning: [Nation], timeout: Interval) async throws(EncounterError)
     -> (names: [String], warnings: [EncounterWarning])
   {
@@ -101,8 +106,8 @@ extension EncounterStore {
 
   /// The encounters of a person, latest first, wherever they took place. Those without a start come last.
   ///
-  /// In ``nationsToRebuild(timeout:)`` it misses encounters that name the patient by number, or a record that only
-  /// the duplicate calls merged.
+  /// In the nations listed by ``nationsToRebuild(timeout:)``, the result misses encounters that refer to the patient by
+  /// national number, or to a duplicate record that the surviving record does not link back to.
   public func encounters(
     of patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
@@ -111,7 +116,8 @@ extension EncounterStore {
     return try await search.encounters(limit: limit)
   }
 
-  /// The answering nations whose resources may lack the index rows of 0.3.0. ``rebuildIndexes(timeout:)`` adds them.
+  /// Returns the reachable nations that may lack the index rows introduced in 0.3.0. ``rebuildIndexes(timeout:)`` adds
+  /// those rows.
   public func nationsToRebuild(timeout: Interval = .seconds(5)) async throws(EncounterError) -> [Nation] {
     try await indexGaps(timeout: timeout).heard.filter(\.value).map(\.nation)
   }

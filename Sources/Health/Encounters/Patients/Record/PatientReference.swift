@@ -1,23 +1,23 @@
 package import QuartetIdentifiers
 package import QuartetJSON
 
-/// How a resource says whose it is.
+/// A resource's reference to its patient: by record id, by national number, or to a contained Patient.
 package struct PatientReference: Hashable, Sendable {
   /// The FHIR Reference itself.
   package let json: JSONValue
-  /// The record, if the reference names one of this store.
+  /// The id of the patient record, if the reference points to one in this cluster.
   package let record: ResourceID?
-  /// Without a record: what the contained patient or the identifier says of the person.
+  /// If ``record`` is nil, the person's details from the contained Patient or from the reference's identifier.
   package let identity: PersonIdentity?
 
   /// The number by which the person is looked up.
   package var number: PatientNumber? { identity?.numbers.first }
 
-  /// Members that name the person whom a resource is about.
+  /// The JSON fields that refer to the person whom a resource is about.
   package static let members = ["subject", "patient", "for", "beneficiary"]
 
-  /// Returns nil if the resource is a patient or names none. One without a subject, such as an appointment, belongs
-  /// to the first patient that it mentions.
+  /// Finds the patient reference in a resource. Returns nil if the resource is itself a Patient, or refers to none. A
+  /// resource without a subject, such as an appointment, belongs to the first patient that it mentions.
   package init?(in resource: JSONValue) {
     guard resource.resourceType != R4.Patient.type else { return nil }
     var found = Self.members.lazy.compactMap { resource[$0].flatMap { Self($0, resource, isSubject: true) } }.first
@@ -58,8 +58,8 @@ package struct PatientReference: Hashable, Sendable {
     identity = described.map { PersonIdentity(patient: $0) }
   }
 
-  /// Returns the people whom the reference can mean, among those who have its number. Inactive records count only if
-  /// no active one fits.
+  /// Filters the people who have the reference's national number down to those whose details do not contradict it.
+  /// Inactive records are returned only if no active record matches.
   package func fitting<Person>(_ people: [Person], _ identityOf: (Person) -> PersonIdentity) -> [Person] {
     let fitting = people.filter { identity?.contradictions(with: identityOf($0)).isEmpty ?? true }
     let active = fitting.filter { identityOf($0).isActive }
@@ -68,7 +68,7 @@ package struct PatientReference: Hashable, Sendable {
 }
 
 extension JSONValue {
-  /// The encounter that a resource was recorded for. An encounter has none.
+  /// The encounter that this resource was recorded for. Nil if the resource is itself an Encounter.
   var encounterReferred: ResourceID? {
     if let appointment = R4.Appointment(json: self) { return appointment.encounter }
     return self[resourceType == R4.MedicationDispense.type ? "context" : "encounter"]?.referenced(R4.Encounter.type)
@@ -76,11 +76,11 @@ extension JSONValue {
 }
 
 extension IndexEntries {
-  /// The row that leads from a patient to a resource, or from a record to one that was merged into it.
+  /// Returns the index row that lists a resource under its patient, or a merged patient record under its survivor.
   func filing(_ type: String, _ id: ResourceID, _ json: JSONValue) -> IndexEntry? {
     let reference = PatientReference(in: json)
     guard let prefix = filingPrefix(json, reference) else { return nil }
-    // The list of a patient's encounters has these.
+    // These encounters need no such row, because the separate index of a patient's encounters already lists them.
     if let status = R4.Encounter(json: json)?.status, status != .enteredInError,
       json["subject"]?.referenced(R4.Patient.type) != nil
     {
@@ -94,8 +94,11 @@ extension IndexEntries {
     return reference?.number.map { Keys.filing(number: secrets.code(of: $0)) }
   }
 
-  /// Whether a resource is found through its encounter, and needs no filing row. An operation gives it the
-  /// encounter's patient, except that a booking of an older program may name another. An allergy is always filed.
+  /// Returns true if a resource can be found through its encounter, and so needs no index row under its patient.
+  ///
+  /// This holds for resources that operations write, because they get the encounter's patient. Appointments are an
+  /// exception, because an older release may have booked one for another patient. Allergies are always indexed by
+  /// patient.
   package static func isFoundByEncounter(_ json: JSONValue, isImported: Bool) -> Bool {
     let isAlwaysFiled = json.resourceType == R4.Appointment.type || json.resourceType == R4.AllergyIntolerance.type
     return !isImported && !isAlwaysFiled && json.encounterReferred != nil

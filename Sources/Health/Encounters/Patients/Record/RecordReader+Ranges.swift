@@ -46,7 +46,8 @@ extension RecordReader {
   ) async throws(QuartetError) -> [KeyRange: [KeyValue]] {
     let results = await withTaskGroup(of: RangeRows.self) { group in
       for range in ranges {
-        // Such a range is `quartet/of/PATIENT/TYPE/` or `ix/enc/ENCOUNTER/TYPE/`.
+        // Apply the limit only to ranges that list the limited type: `quartet/of/PATIENT/TYPE/` or
+        // `ix/enc/ENCOUNTER/TYPE/`.
         let limit: Int? = listLimit.flatMap { range.start.parts.dropFirst(3) == [$0.type, ""] ? $0.count : nil }
         group.addTask { await RangeRows(range, of: keyspace, limit: limit, options) }
       }
@@ -63,7 +64,8 @@ private struct RangeRows: Sendable {
   private(set) var rows: [KeyValue] = []
   private(set) var error: QuartetError?
 
-  /// - Parameter limit: how many rows are enough, if the range is a prefix that ids follow.
+  /// - Parameter limit: stop reading after at least this many rows. Pass it only for a range whose keys are a prefix
+  ///   followed by a resource id.
   init(_ range: KeyRange, of keyspace: some KeyValueStore, limit: Int?, _ options: ReadOptions) async {
     self.range = range
     var missing: Int = limit ?? .max
@@ -73,7 +75,8 @@ private struct RangeRows: Sendable {
       while missing > 0, let page = try await pages.next() {
         rows += page.value.items
         guard limit != nil else { continue }
-        // A corrupt key must not count, or a list that was cut short would look complete.
+        // Count only keys with a valid id. If corrupt keys counted towards the limit, a truncated list would look
+        // complete.
         missing -= page.value.items.count { row in
           ResourceID(String(decoding: row.key.bytes.dropFirst(range.start.bytes.count), as: UTF8.self)) != nil
         }

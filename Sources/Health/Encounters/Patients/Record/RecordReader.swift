@@ -4,16 +4,17 @@ import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
 
-/// Decides whose a resource is. It reads what that takes from all nations, and each resource once.
+/// Determines which person a resource belongs to, following merges, relinked calls and national numbers. The reader
+/// fetches the necessary rows from all nations, and caches each resource that it loads.
 struct RecordReader<Store: KeyValueStore> {
-  /// A person is known by the record at the end of all merges. The home is nil if that record is not stored.
+  /// Identifies a person by the patient record that survives all merges. `home` is nil if that record is not stored.
   struct Person: Hashable {
     var id: ResourceID
     var home: Nation?
   }
 
   struct Record {
-    /// It has its home.
+    /// The record's id, with its home nation filled in.
     var id: ResourceID
     var nation: Nation
     var resource: R4.Patient
@@ -25,15 +26,15 @@ struct RecordReader<Store: KeyValueStore> {
   let store: EncounterStore<Store>
   /// How long the next read may take.
   let timeout: () -> Interval
-  /// Whether single resources of a nation that is away may come from an old state.
+  /// If true, reads of individual resources may return stale data for a nation that is known to be partitioned.
   var takesLastKnown: Bool = false
-  /// An index range that lists resources of this type is read only until it has given this many.
+  /// If set, reading an index range that lists resources of `type` stops once it has yielded `count` of them.
   var listLimit: (type: String, count: Int)?
   private var bodies: [RowAddress: JSONValue?] = [:]
   private var ends: [Person: Record] = [:]
   private var holders: [PatientNumber: [Record]] = [:]
   private var links: FetchedLinkRows = FetchedLinkRows()
-  /// The rows of the ranges that were read.
+  /// A cache of the rows of every range read so far.
   var rowsRead: [Nation: [KeyRange: [KeyValue]]] = [:]
 
   init(_ store: EncounterStore<Store>, timeout: @escaping () -> Interval) {
@@ -41,9 +42,10 @@ struct RecordReader<Store: KeyValueStore> {
     self.timeout = timeout
   }
 
-  // MARK: Whose it is
+  // MARK: Finding a resource's owner
 
-  /// Returns nil if the resource names nobody, or if the facts do not tell one person.
+  /// Returns the person whom the resource belongs to, or nil if it refers to nobody or does not identify exactly one
+  /// person.
   mutating func owner(of resource: StoredJSON) async throws(EncounterError) -> Person? {
     if resource.type == R4.Patient.type { return try await person(resource.id, near: resource.nation) }
     let reference = PatientReference(in: resource.json)
@@ -59,7 +61,7 @@ struct RecordReader<Store: KeyValueStore> {
       case .asNamed: break
       case .linkedAway: return call
       case .unknown:
-        // Without the encounter's history nobody can tell whose the resource is.
+        // The owner cannot be determined without the encounter's version history, so report the encounter as corrupt.
         store.reportDamage(Keys.head(encounter.type, encounter.id), of: encounter.nation)
         return nil
       }
@@ -95,7 +97,8 @@ struct RecordReader<Store: KeyValueStore> {
     return try await person(of: record).key
   }
 
-  /// Follows merges to their end. In a circle, the lowest id stands for all.
+  /// Follows merge links to the surviving record. If the links form a cycle, returns the record in it with the lowest
+  /// id.
   mutating func person(of first: Record) async throws(EncounterError) -> Record {
     var path = [first]
     var places = [first.key: 0]
@@ -118,7 +121,7 @@ struct RecordReader<Store: KeyValueStore> {
     return end
   }
 
-  /// Returns each person once.
+  /// Resolves the matches to their surviving records, and returns each person once.
   mutating func people(_ found: PatientsFound) async throws(EncounterError) -> [Record] {
     var people: [Record] = []
     for match in found.patients {
@@ -152,7 +155,8 @@ struct RecordReader<Store: KeyValueStore> {
       identity: PersonIdentity(patient: found.json, at: store.clock()))
   }
 
-  /// An imported id means the resource of the nation that refers to it, or else the only one elsewhere.
+  /// Loads a resource by id. An imported id does not encode its home nation, so it is first looked up in `nation`,
+  /// where the referring resource is stored. Failing that, it resolves only if exactly one other nation has it.
   mutating func find(
     _ type: String, _ id: ResourceID, near nation: Nation?
   ) async throws(EncounterError) -> StoredJSON? {
@@ -165,7 +169,8 @@ struct RecordReader<Store: KeyValueStore> {
     return found.count == 1 ? found[0] : nil
   }
 
-  /// Reads resources of all nations at once, so that ``load(_:of:)`` need not wait. Their ids must tell their homes.
+  /// Fetches resources from all nations concurrently into the cache of ``load(_:of:)``. Skips ids without a home
+  /// nation.
   mutating func preload(_ names: [ResourceName]) async throws(EncounterError) {
     var missing: [RowAddress: String] = [:]
     for name in names {
@@ -187,7 +192,7 @@ struct RecordReader<Store: KeyValueStore> {
     }
   }
 
-  /// Returns those of the resources that exist.
+  /// Loads resources from one nation, through the cache. Missing resources are omitted from the result.
   mutating func load(_ names: [ResourceName], of nation: Nation) async throws(EncounterError) -> [StoredJSON] {
     let keys = names.map { Keys.body($0.type, $0.id) }
     let missing = zip(names, keys).filter { bodies[RowAddress(nation, $1)] == nil }
@@ -205,7 +210,7 @@ struct RecordReader<Store: KeyValueStore> {
   func rows(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [KeyValue?] {
     guard !keys.isEmpty else { return [] }
     let read = { (keyspace: EncryptedKeyspace<Store>) async throws(QuartetError) in
-      // An old state serves here, so even a patient caller gains nothing by waiting.
+      // Cap the timeout if stale data is acceptable, because the caller then gains nothing from a long wait.
       let patience = takesLastKnown ? min(timeout(), AbsenceWatch.timeoutMax) : timeout()
       return try await keyspace.get(keys, options: ReadOptions(timeout: patience)).value
     }

@@ -3,39 +3,44 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-/// Finds the resources that may be a person's. ``RecordReader`` says which of them are.
+/// Collects a person's resources from all nations.
+///
+/// The search first finds the person's patient records: the survivor, those merged into it and, optionally, related
+/// unmerged records. It then takes candidate resources from the indexes, and keeps those that ``RecordReader`` confirms
+/// to belong to one of these records.
 struct RecordSearch<Store: KeyValueStore> {
   private var reader: RecordReader<Store>
   private let person: RecordReader<Store>.Person
   private let scanning: [Nation]
   private let alert: PatientAlert?
   private let suspected: [ResourceID]
-  /// The only type that is looked for, if there is one.
+  /// The resource type to search for, or nil for all types.
   private var type: String?
   /// The ids of the person's records.
   private(set) var ids: [ResourceID] = []
   private var records: [RecordReader<Store>.Record] = []
   /// The records that may be the person's too, but were never merged.
   private(set) var related: [RecordReader<Store>.Related] = []
-  /// Candidates for ``related`` that were too many to be looked at.
+  /// Candidates for ``related`` that were not examined, because there were too many.
   private var overlooked: [ResourceID] = []
   private var warnings: [EncounterWarning] = []
-  /// A place names nobody. It belongs to the patient whose request for help names it.
+  /// The Locations that belong to the person. A Location has no patient reference, so it belongs to the patient whose
+  /// request for help refers to it.
   private var places: Set<RowAddress> = []
-  /// The records that were merged into each record, as a scan has found them.
+  /// Maps a patient record to the records that were merged into it, as found by scanning the nations in `scanning`.
   private var scannedMerges: [ResourceID: [ResourceID]] = [:]
 
-  /// The record that stands for the person, unless it is not stored.
+  /// The person's surviving patient record, or nil if it is not stored.
   var own: RecordReader<Store>.Record? { records.first }
 
   private var store: EncounterStore<Store> { reader.store }
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
   /// - Parameters:
-  ///   - limit: how many candidates of `type` are enough.
+  /// - limit: the maximum number of candidates of `type` to list.
   ///   - withRelated: whether the search also covers ``related``.
-  ///   - suspected: further records that those cover.
-  ///   - alert: narrows those to the records that have it.
+  /// - suspected: further records to treat as candidates for ``related``.
+  /// - alert: if set, ``related`` holds only records that have this alert.
   init(
     _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, limit: Int? = nil,
     withRelated: Bool = false, suspected: [ResourceID] = [], having alert: PatientAlert? = nil,
@@ -45,7 +50,7 @@ struct RecordSearch<Store: KeyValueStore> {
     do {
       located = try await store.locate(R4.Patient.type, patient, timeout: timeout())
     } catch  where error.code == .notFound {
-      // An imported resource may name somebody who is not on record.
+      // Continue without a record, because an imported resource may refer to a patient who is not stored.
     }
     reader = RecordReader(store, timeout: timeout)
     if let type, let limit { reader.listLimit = (type, limit) }
@@ -89,14 +94,15 @@ struct RecordSearch<Store: KeyValueStore> {
     try await addMerged(from: count)
   }
 
-  /// Those of each record and nation come latest first.
+  /// Returns the encounters that the index lists for the person's records, latest first within each record and nation.
   private mutating func listedEncounters() async throws(EncounterError) -> [ResourceID] {
     try await reader.rows(ids.map { Keys.ofPatient($0) }).compactMap { nation, row in
       row.key.lastPart.flatMap { ResourceID($0, at: nation) }
     }
   }
 
-  /// Walks from records that stayed back through all merges. Either side of a merge may be the only one to say so.
+  /// Appends all records that were merged, directly or indirectly, into `records[start...]`. Links in both directions
+  /// are checked, because a merge may be recorded in only one of the two records.
   private mutating func addMerged(from start: Int) async throws(EncounterError) {
     var seen = Set(records.map(\.key))
     var place = start
@@ -125,7 +131,7 @@ struct RecordSearch<Store: KeyValueStore> {
 
   private static func mergesPrefix(_ id: ResourceID) -> String { Keys.filing(id) + "\(R4.Patient.type)/" }
 
-  /// Reads in one round all the ranges that ``record()`` will begin with for these records.
+  /// Prefetches, in one round, the index ranges that ``record()`` reads first for these patient records.
   private mutating func readAhead(for records: ArraySlice<RecordReader<Store>.Record>, and others: [KeyRange] = [])
     async throws(EncounterError)
   {
@@ -135,7 +141,8 @@ struct RecordSearch<Store: KeyValueStore> {
     _ = try await reader.rows(filings.map { KeyRange(prefix: Key($0)) } + ids.map { Keys.ofPatient($0) } + others)
   }
 
-  /// The filing prefixes of the person's records and of all numbers that these have or had.
+  /// The index key prefixes that list resources under the person's records, and under their current and former national
+  /// numbers.
   private var prefixes: [String] { ids.map { Keys.filing($0) } + numberPrefixes(of: records[...]) }
 
   private func numberPrefixes(of records: ArraySlice<RecordReader<Store>.Record>) -> [String] {
@@ -143,18 +150,20 @@ struct RecordSearch<Store: KeyValueStore> {
     return Set(numbers.map { Keys.filing(number: store.secrets.code(of: $0.number)) }).sorted()
   }
 
-  /// Narrows prefixes to the type that is looked for, and to the encounters that lead to it.
+  /// Restricts index prefixes to the wanted resource type, and to encounters, through which such resources are also
+  /// found.
   private func narrowed(_ prefixes: [String]) -> [String] {
     guard let type else { return prefixes }
     let types = isForAllergies ? [type] : [type, R4.Encounter.type]
     return prefixes.flatMap { prefix in types.map { "\(prefix)\($0)/" } }
   }
 
-  /// An allergy is filed under the record that it names. So its encounter matters only after a link to another
-  /// patient, and it is at home with that encounter.
+  /// True if the search is for allergies, which needs fewer reads. An allergy is indexed under the patient that it
+  /// refers to. Its encounter matters only if that was relinked to another patient, and the allergy is then in the
+  /// encounter's nation.
   private var isForAllergies: Bool { type == R4.AllergyIntolerance.type }
 
-  // MARK: Answers
+  // MARK: Results
 
   /// Searches the same records for another type.
   mutating func record(only type: String) async throws(EncounterError) -> PatientRecord {
@@ -162,7 +171,8 @@ struct RecordSearch<Store: KeyValueStore> {
     return try await record()
   }
 
-  /// Returns what the index has for the person's records. It needs no right to the resources themselves.
+  /// Returns the type and id of each resource that the indexes list for the person's records. Reading the indexes needs
+  /// no permission to read those resources.
   mutating func candidates() async throws(EncounterError) -> [ResourceName] {
     var names = records.map { ResourceName(type: R4.Patient.type, id: $0.id) }
     let (wanted, index) = (Set(prefixes), index)
@@ -189,7 +199,8 @@ struct RecordSearch<Store: KeyValueStore> {
     return found
   }
 
-  /// Names the person's archived calls, unless nothing of the type that is looked for leaves with them.
+  /// Returns warnings that list the person's archived calls, or none if the wanted resource type is not archived with
+  /// calls.
   mutating func archiveWarnings() async throws(EncounterError) -> [EncounterWarning] {
     if let type, !ArchivedParts.types.contains(type) { return [] }
     let calls =
@@ -197,7 +208,8 @@ struct RecordSearch<Store: KeyValueStore> {
     return try await store.archiveWarnings(about: calls, timeout: reader.timeout())
   }
 
-  /// The same as ``record()`` for a caller that reads the resources itself, a few at a time.
+  /// Like ``record()``, but returns the candidates and a filter, for a caller that loads the resources itself in
+  /// batches.
   mutating func listing(where isWanted: @escaping (JSONValue) -> Bool) async throws(EncounterError) -> Candidates {
     var listing = Candidates(names: try await orderedCandidates().map { ($0.type, $0.id) }, warnings: warnings)
     listing.warnings += try await archiveWarnings()
@@ -211,7 +223,7 @@ struct RecordSearch<Store: KeyValueStore> {
     let resources: [StoredJSON] = versions.map {
       StoredJSON(type: $0.name.type, id: $0.name.id, nation: $0.name.id.home ?? .england, json: $0.json)
     }
-    // What the copy reads is freed with it.
+    // Work on a copy of the search, so that the rows it caches are freed after this batch.
     var search: RecordSearch = self
     let found: PatientRecord = try await search.judge(resources)
     let own: Set<RowAddress> = Set(found.resources.map(\.address))
@@ -220,7 +232,7 @@ struct RecordSearch<Store: KeyValueStore> {
       doubtful: found.doubtful + found.entries.filter { !$0.isCertain }.map(\.reference))
   }
 
-  /// Returns each candidate once, by nation, type and id.
+  /// Returns the candidate resources without duplicates, sorted by nation, type and id.
   private mutating func orderedCandidates() async throws(EncounterError) -> [ResourceName] {
     var names: [ResourceName] = try await candidates()
     if type == nil {
@@ -234,7 +246,7 @@ struct RecordSearch<Store: KeyValueStore> {
 
   private static func ordered(_ names: [ResourceName]) -> [ResourceName] {
     Nation.allCases.flatMap { nation -> [ResourceName] in
-      // Each range is in order already, which makes the sort cheap.
+      // Deduplicate without reordering. The names from each index range are already sorted, which makes the sort cheap.
       var seen: Set<ResourceName> = []
       return names.filter { $0.id.home == nation && seen.insert($0).inserted }.sorted()
     }
@@ -252,7 +264,8 @@ struct RecordSearch<Store: KeyValueStore> {
     return try await reader.names(in: ranges)
   }
 
-  /// Returns those of the resources that are the person's, and the ``places`` that they name. It keeps no bodies.
+  /// Returns the resources among `names` that belong to the person, and the Locations that they refer to, which it also
+  /// adds to ``places``. Resources are loaded in batches, and are not kept in the cache.
   private mutating func survey(_ names: [ResourceName]) async throws(EncounterError)
     -> (own: [ResourceID], places: [ResourceName])
   {
@@ -274,7 +287,7 @@ struct RecordSearch<Store: KeyValueStore> {
     return found
   }
 
-  /// Reports the resources that are missing.
+  /// Loads the resources, and reports each missing one as a corrupt row.
   private mutating func load(_ names: [ResourceName]) async throws(EncounterError) -> [StoredJSON] {
     try await reader.preload(names)
     var resources: [StoredJSON] = []
@@ -288,7 +301,8 @@ struct RecordSearch<Store: KeyValueStore> {
     return resources
   }
 
-  /// Returns the part of the record that is among these resources, in their order.
+  /// Determines the owner of each resource. Returns the person's resources in their given order, and lists those
+  /// without a known owner as doubtful.
   private mutating func judge(_ resources: [StoredJSON]) async throws(EncounterError) -> PatientRecord {
     var found = PatientRecord(patient: person.id, resources: [], doubtful: [])
     let encounters = resources.compactMap { resource in
@@ -320,7 +334,7 @@ struct RecordSearch<Store: KeyValueStore> {
         try await store.listReader(of: nation, clock).list(EncounterFound.self, Keys.ofPatient(id), limit: limit)
       }
       for (nation, listed) in try answers.all() where !listed.isEmpty {
-        // An imported id may mean somebody else in this nation.
+        // Skip these encounters if the id resolves to somebody else in this nation, as an imported id can.
         guard let meant = ResourceID(id.text), try await reader.person(meant, near: nation) == person else { continue }
         found += listed.map(\.item)
       }

@@ -3,20 +3,24 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-// The one rule for which unmerged records may be a patient's. Checks, lists, searches and the board all go by it.
+// Decides which unmerged records may belong to a patient. Safety checks, lists, searches and the dispatch board all use
+// this one rule.
 extension RecordReader {
+  /// An unmerged patient record that is certainly or possibly the same person's.
   struct Related {
-    /// The record that stayed after all merges.
+    /// The related record or, if that has itself been merged, its survivor.
     var record: Record
-    /// Otherwise it is only possible, and its contents must never pass for the patient's.
+    /// True if the record is certainly the patient's. If false, its contents must never be presented as the patient's.
     var isCertain: Bool
-    /// Whether it was made with a call that is now the patient's, and its details fit the patient.
+    /// True if the record was created for a call that has since been linked to the patient, and its details fit the
+    /// patient.
     var isCaller: Bool
   }
 
   static var relatedMax: Int { 64 }
 
-  /// These details must agree without a number. Any three would also fit relatives and namesakes.
+  /// Without a shared national number, a record must match in all fields of one of these sets. Accepting any three
+  /// fields would also match relatives and namesakes.
   private static var tellingDetails: [Set<Int>] {
     let (given, family, born, postcode) = (0, 1, 2, 4)
     return [[family, born], [given, born, postcode], [given, family, postcode]]
@@ -27,13 +31,14 @@ extension RecordReader {
     numberRanges(of: patient) + searches(for: patient).flatMap(\.ranges)
   }
 
+  /// Finds the unmerged records that are certainly or possibly the patient's.
   /// - Parameters:
   ///   - merged: the records that were merged into the patient's.
   ///   - own: all the person's records.
-  ///   - callers: the records that were made with the person's calls.
-  ///   - suspected: records that are at least possible, whatever their details.
-  ///   - alert: only records that have it are wanted. None of those is overlooked, however many the candidates are.
-  /// - Returns: also the candidates that were too many to be looked at.
+  /// - callers: the records that were created together with the person's calls.
+  /// - suspected: records to treat as possible matches even if their demographics differ.
+  /// - alert: if set, returns only records with this alert, and examines all candidates without a limit.
+  /// - Returns: the related records, and the candidates beyond `relatedMax`, which were not examined.
   mutating func related(
     to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = [],
     suspected: [ResourceID] = [], having alert: PatientAlert? = nil
@@ -66,7 +71,8 @@ extension RecordReader {
       else { continue }
       var theirs = survivor.identity
       theirs.add(record.identity)
-      // An unverified number that stands only on a merged record may have been a slip.
+      // A shared number does not make the match certain if it is unverified and appears only on a merged record, not on
+      // its survivor. It may have been mistyped.
       let isByNumber =
         identity.sharesNumberBeyondDoubt(with: record.identity) && identity.contradictions(with: theirs).isEmpty
         && identity.agreesInNumber(with: theirs) ?? !record.identity.verified.isEmpty
@@ -78,7 +84,9 @@ extension RecordReader {
     return (Self.doubtingContradictory(found, for: identity), Array(candidates.dropFirst(examined.count)))
   }
 
-  /// A bare number fits two people who have it by mistake equally well, whether it is the patient's or a record's.
+  /// Downgrades certain matches to possible ones if different people share a national number by mistake. A record that
+  /// has the number and no other details would match both people equally well. This applies whether it is the patient's
+  /// own record or a related one that lacks the details.
   private static func doubtingContradictory(_ all: [Related], for patient: PersonIdentity) -> [Related] {
     let strangers = all.map(\.record.identity).filter { !patient.contradictions(with: $0).isEmpty }
     return all.map { one in
@@ -95,7 +103,9 @@ extension RecordReader {
     patient.numbers(at: store.clock()).map { Keys.patients(ofNumber: store.secrets.code(of: $0.number)) }
   }
 
-  /// Day and month are often swapped. Dates of birth are indexed with the gender, so an unknown one is tried both ways.
+  /// Returns the demographic searches to run for a patient. The date of birth is also tried with day and month swapped,
+  /// a common mistake. Dates of birth are indexed together with the gender, so an unknown gender is tried as both
+  /// female and male.
   private func searches(for patient: R4.Patient) -> [PatientSearch] {
     let details = patient.demographics
     guard details.given != nil || details.family != nil else { return [] }
@@ -123,14 +133,16 @@ extension RecordReader {
     }
   }
 
-  /// Returns the records that were made with these calls. A link may leave such a record unmerged.
+  /// Returns the patient records that were created together with these calls. Linking a call to another patient may
+  /// leave such a record unmerged.
   func callers(of encounters: [ResourceID]) async throws(EncounterError) -> [ResourceID] {
     var callers: [ResourceID] = []
     for nation in Nation.allCases {
       let ids = encounters.filter { $0.isMadeHere && $0.home == nation }
       let keys = ids.flatMap { [Keys.body(R4.Encounter.type, $0), Keys.oldHead(R4.Encounter.type, $0, 1)] }
       let found = try await rows(keys, of: nation)
-      // The history tells it after links by any release, but an import brings none.
+      // Use the caller's record id that is stored in the encounter, or else derive it from the encounter's first
+      // version. The version history works after a link by any release, but an imported encounter has no history.
       callers += ids.enumerated().compactMap { place, id in
         found[2 * place]?.json.flatMap { R4.Encounter(json: $0) }?.callerRecord
           ?? ResourceHead(found[2 * place + 1]?.value?.bytes ?? [])?.caller(of: id)
@@ -141,7 +153,8 @@ extension RecordReader {
 }
 
 extension ResourceHead {
-  /// Returns the record that was made with an encounter, given the head of its first version.
+  /// Returns the id that a patient record has if the same request created it and `encounter`. Call this on the head
+  /// (version metadata) of the encounter's first version.
   package func caller(of encounter: ResourceID) -> ResourceID? {
     guard let home = encounter.home, encounter == ResourceID(home: home, request: request, role: "encounter") else {
       return nil
